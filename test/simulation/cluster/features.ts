@@ -13,6 +13,7 @@ import type { Fault } from '../../../src/testbed/scenario/faults/fault.js';
 import { resolveClusterConfig } from '../../../src/testbed/scenario/membership.js';
 import { EMPTY_SCENARIO, modeOf } from '../../../src/testbed/scenario/scenario.js';
 import type { NamedStrategy, ScenarioNode } from '../../../src/testbed/scenario/scenario-node.js';
+import { CAPACITY_VALUES } from './capacities.mjs';
 
 /** The probability of each feature, and the feature that it requires. A requirement precedes its dependents. */
 const FEATURES = {
@@ -81,11 +82,31 @@ const DELAY_FEATURES = {
   'delay steps': [0.25, 'delay steps 1766'],
 } as const;
 
+/**
+ * The probability of each feature that leads to rare states, and the feature that it requires. Each has its own random
+ * stream. The regression seeds draw none of them (see seeds.ts).
+ */
+const RARE_STATES = {
+  'small capacities': [0.5],
+  'small logs': [0.4],
+  'crash loops': [0.3],
+  'link moves': [0.35],
+  'degraded networks': [0.2],
+  suspensions: [0.15],
+  'many nodes': [0.04],
+  'other intervals': [0.15],
+  'no extensions': [0.15, 'course mode'],
+  'sync errors': [0.3, 'disks'],
+  'damaged last writes': [0.25, 'disks'],
+  'damaged private messages': [0.5, 'damaged records'],
+} as const;
+export const RARE_STATE_FEATURES = keysOf(RARE_STATES);
+
 const NO_CLUSTER = { membership: 0, encryption: 0 } as const;
 
 /** The ways to start the nodes, each with the features whose probability differs from the tables above. */
 const SETUPS = {
-  /** Plain nodes without any option, except for a data directory in some runs. */
+  /** Plain nodes without any option, except for a data directory and the settings of `RARE_STATES` in some runs. */
   defaults: {
     ...NO_CLUSTER,
     mongering: 0,
@@ -108,22 +129,43 @@ const SETUPS = {
 
 export type Setup = keyof typeof SETUPS;
 
-export type Load = keyof typeof LOADS;
-
 export type Feature =
   | Setup
   | keyof typeof FEATURES
-  | Load
+  | keyof typeof LOADS
+  | keyof typeof RARE_STATES
   | keyof typeof STORAGE_FEATURES
   | keyof typeof DELAY_FEATURES;
 export const FEATURE_NAMES = keysOf({
   ...SETUPS,
   ...FEATURES,
   ...LOADS,
+  ...RARE_STATES,
   ...STORAGE_FEATURES,
   ...DELAY_FEATURES,
 });
 
+/** The features whose guarantees rely on packets that the course's protocol lacks, such as gaps and confirmations. */
+const EXTENSION_FEATURES: readonly Feature[] = [
+  'unequal retention',
+  'declined history',
+  'small logs',
+  'age limits',
+  'changing limits',
+  'damaged records',
+  'damaged private messages',
+  'damaged last writes',
+  'graceful stops',
+  'replica counts',
+  'private bursts',
+  'best-effort messages',
+  'downloads',
+  'small MTU',
+  'small queues',
+];
+
+/** The node through which the members of a self-organizing cluster join. It may crash, but never leaves for good. */
+export const SEED_NODE = 0;
 /** The `originExpiry` setting of the runs in which origins expire. */
 const SHORT_EXPIRY_MS = 30_000;
 /** Maximum clock offset if origins expire. Expiry requires offsets that are much smaller than `originExpiry`. */
@@ -148,6 +190,8 @@ export interface Machine {
 export class Features {
   readonly drawn = new Set<Feature>();
   readonly settings: Settings;
+  /** The values of the capacities that the run shrinks (see capacities.mjs). */
+  readonly capacities: Readonly<Record<string, number>>;
   readonly strategy: NamedStrategy;
   /** The faults that apply to all links for the whole run. */
   readonly linkFaults: readonly Fault[];
@@ -157,7 +201,7 @@ export class Features {
   constructor(
     private readonly random: Random,
     setup: Setup,
-    omitted: readonly Load[] = [],
+    omitted: readonly Feature[],
   ) {
     this.drawn.add(setup);
     for (const name of keysOf(DELAY_FEATURES)) {
@@ -175,7 +219,19 @@ export class Features {
     for (const name of keysOf(STORAGE_FEATURES))
       if (this.has('disks') && random.fork(name).chance(overrides[name] ?? STORAGE_FEATURES[name]))
         this.drawn.add(name);
+    for (const name of RARE_STATE_FEATURES) {
+      const [probability, required]: readonly [number, Feature?] = RARE_STATES[name];
+      const isAllowed = !omitted.includes(name) && (required === undefined || this.has(required));
+      if (isAllowed && random.fork(name).chance(probability)) this.drawn.add(name);
+    }
+    // The members of a self-organizing cluster choose their own links.
+    if (this.has('self-organization')) this.drawn.delete('link moves');
+    if (this.has('no extensions')) for (const name of EXTENSION_FEATURES) this.drawn.delete(name);
+    this.capacities = this.has('small capacities') ? drawCapacities(random.fork('capacities')) : {};
     this.settings = settings({
+      ...(this.has('small logs') && { maxLogEntries: drawFrom(random.fork('log size'), [4, 16, 32, 64]) }),
+      ...(this.has('other intervals') && drawIntervals(random.fork('intervals'))),
+      ...(this.has('no extensions') && { extensions: false }),
       ...(this.has('origin expiry') && { originExpiry: SHORT_EXPIRY_MS }),
       ...(this.has('route rumors') && { routeRumorInterval: 5_000 }),
       ...(this.has('sparse overlay') && { minNeighbors: 2, maxNeighbors: 3 }),
@@ -204,6 +260,8 @@ export class Features {
       : { maxLogBytes: 10_000 + random.below(30_000) };
     const declines = this.has('declined history') && random.chance(0.4);
     const retentionAge = this.drawAgeLimit();
+    // With a disk, `maxLogEntries` limits only the cache.
+    const evicts = isSmall || (this.has('small logs') && !this.has('disks'));
     return {
       node: {
         name: `n${index}`,
@@ -223,7 +281,7 @@ export class Features {
         ...(isSmall && { retentionSize: this.drawSizeLimit() }),
       },
       clockOffsetMs: this.has('clock offsets') ? this.drawClockOffset() : 0,
-      keepsAll: !isSmall && !declines && retentionAge === undefined,
+      keepsAll: !evicts && !declines && retentionAge === undefined,
     };
   }
 
@@ -272,6 +330,23 @@ export class Features {
     }
     return faults;
   }
+}
+
+/** Shrinks a fraction of the capacities. Each has its own random stream, so a new one leaves the others as they are. */
+function drawCapacities(random: Random): Record<string, number> {
+  const fraction = drawFrom(random.fork('fraction'), [0.1, 0.25, 0.5]);
+  const drawn: Record<string, number> = {};
+  for (const [name, values] of CAPACITY_VALUES) {
+    const stream = random.fork(name);
+    if (stream.chance(fraction)) drawn[name] = drawFrom(stream, values);
+  }
+  // Reconciliation splits only a range that is too long to list, and assumes that such a range fills all subranges.
+  if ('MAX_LISTED_ORIGINS' in drawn) drawn['SUBRANGE_COUNT'] = 2;
+  return drawn;
+}
+
+function drawIntervals(random: Random): Partial<Settings> {
+  return { antiEntropy: 300 + random.below(1_500), idRecoveryTimeout: 100 + random.below(900) };
 }
 
 function keysOf<Key extends string>(table: Record<Key, unknown>): readonly Key[] {

@@ -93,6 +93,8 @@ interface Log {
   evictedCount: number;
   /** Number of entries that a watcher has been able to read. */
   visibleCount: number;
+  /** The incarnation with which the node has last crashed, if it has a disk. */
+  incarnation?: string | undefined;
   client?: LogClient;
   crashedAt?: number;
   /** Start of the latest graceful stop that has reported all retained messages that no remaining node had. */
@@ -140,6 +142,7 @@ export class Oracle {
   /** Starts to observe a node. `entries` are those of a new or replaced disk, and undefined if the disk is intact. */
   onStarted(node: number, entries: readonly Entry[] | undefined): void {
     const { log: live, origin, name, settings } = this.network.node(node);
+    this.checkOffsets(node, live);
     if (entries !== undefined) {
       this.logs[node] = {
         node,
@@ -170,6 +173,14 @@ export class Oracle {
       this.onAppended(node, entry, summarize(entry).origin === origin && entry.receivedFrom === undefined);
       return append(entry);
     };
+  }
+
+  /** Checks that a restarted node assigns an offset that clients have seen only in a new incarnation. */
+  private checkOffsets(node: number, live: MessageLog): void {
+    const { incarnation, visibleCount = 0 } = this.logs[node] ?? {};
+    if (incarnation === undefined || live.next >= visibleCount) return;
+    if (incarnation === this.network.logDisks?.incarnationOf(node))
+      this.report.fail('history', `n${node} reuses the offset ${live.next} in the same incarnation`);
   }
 
   /** Records the IDs that a node in the course mode assigns to messages and route rumors. */
@@ -232,6 +243,8 @@ export class Oracle {
     const entry = this.logOf(node).entries[position] as Entry;
     const { message } = entry;
     if (content !== undefined && textOf({ content }) === entry.privateText) return;
+    // A private message has no copies from which the node could repair it.
+    if (entry.isDamaged && entry.privateText !== undefined && gap !== undefined) return;
     if (entry.mayBeUnidentified && gap !== undefined && origin === '') {
       // The node has no trace of the message anymore, so it must fetch the message again.
       const { at, savedBefore } = entry;
@@ -264,15 +277,28 @@ export class Oracle {
     const { entries, live, visibleCount } = this.logOf(node);
     return entries
       .slice(live?.oldest, entries[visibleCount - 1]?.savedBefore ?? 0)
-      .flatMap(({ message, isDamaged }) =>
-        message === undefined || isDamaged || this.isRepublished(message) ? [] : labelOf(message.text),
-      );
+      .flatMap((entry) => this.findDamageableLabel(entry) ?? []);
+  }
+
+  /** Returns the label of the newest saved record of a crashed node, if that record may be damaged. */
+  findLastSaved(node: number): string | undefined {
+    const { entries, evictedCount, visibleCount } = this.logOf(node);
+    return visibleCount > evictedCount ? this.findDamageableLabel(entries[visibleCount - 1] as Entry) : undefined;
+  }
+
+  private findDamageableLabel({ message, privateText, isDamaged }: Entry): string | undefined {
+    if (isDamaged) return undefined;
+    if (message !== undefined) return this.isRepublished(message) ? undefined : labelOf(message.text);
+    return privateText !== undefined && this.features.has('damaged private messages')
+      ? labelOf(privateText)
+      : undefined;
   }
 
   onDamaged(node: number, label: string): void {
-    const message = this.messages.get(label) as Message;
-    message.hasDamagedCopy = true;
-    for (const entry of this.logOf(node).entries) if (entry.message === message) entry.isDamaged = true;
+    const message = this.messages.get(label);
+    if (message !== undefined) message.hasDamagedCopy = true;
+    for (const entry of this.logOf(node).entries)
+      if (labelOf(entry.message?.text ?? entry.privateText ?? '') === label) entry.isDamaged = true;
   }
 
   /** Returns the labels of the retained messages that the client of a node has received. */
@@ -402,6 +428,8 @@ export class Oracle {
       const log = this.logOf(node);
       if (log.live === undefined) continue;
       log.visibleCount = Math.max(log.visibleCount, log.live.durable?.persistedEnd ?? log.live.next);
+      if (log.evictedCount === 0 && log.live.oldest > 0)
+        this.report.note('eviction', `n${node} begins to evict entries`);
       while (log.evictedCount < log.live.oldest) this.onEvicted(node, log.entries[log.evictedCount++] as Entry);
       if (this.network.state(node) === 'up') log.client?.poll();
     }
@@ -409,7 +437,8 @@ export class Oracle {
 
   onCrashed(node: number): void {
     this.poll();
-    Object.assign(this.logOf(node), { live: undefined, crashedAt: this.network.now });
+    const incarnation = this.network.logDisks?.incarnationOf(node);
+    Object.assign(this.logOf(node), { live: undefined, crashedAt: this.network.now, incarnation });
   }
 
   /** Examines an entry that retention has deleted. `checkOnlyCopies` decides later whether a neighbor has missed it. */

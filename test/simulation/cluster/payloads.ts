@@ -4,6 +4,8 @@ import { listSegments, segmentName } from '../../../src/node/storage/log/segment
 import type { VirtualLogDisk } from '../../../src/testbed/engines/emulated/log-disks.js';
 
 const LABEL_PATTERN = /<message \d+>/g;
+/** Decodes each byte into one character, so that an index in the text is also an offset in the bytes. */
+const LATIN1 = new TextDecoder('latin1');
 
 /** Returns a unique payload of about `bytes` bytes. */
 export function createPayload(number: number, bytes: number): string {
@@ -16,27 +18,27 @@ export function labelOf(text: string): string {
 
 /** Returns the labels of the payloads that some bytes contain. */
 export function findLabels(bytes: Uint8Array): readonly string[] {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1').match(LABEL_PATTERN) ?? [];
+  return LATIN1.decode(bytes).match(LABEL_PATTERN) ?? [];
 }
 
 /** Returns the labels of the payloads in the segments of a disk. */
 export function listStoredLabels(disk: VirtualLogDisk): readonly string[] {
-  return readSegments(disk).flatMap(({ bytes }) => findLabels(bytes));
+  return readSegments(disk).flatMap(({ text }) => text.match(LABEL_PATTERN) ?? []);
 }
 
 /** Flips a bit in the record that contains a label. An earlier match would be the remains of an interrupted write. */
 export function damageRecord(disk: VirtualLogDisk, label: string, bit: number): void {
-  const segment = readSegments(disk).findLast(({ bytes }) => bytes.includes(label));
-  if (segment !== undefined) disk.flipBit(segment.name, segment.bytes.lastIndexOf(label), bit);
+  const segment = readSegments(disk).findLast(({ text }) => text.includes(label));
+  if (segment !== undefined) disk.flipBit(segment.name, segment.text.lastIndexOf(label), bit);
 }
 
-function readSegments(disk: VirtualLogDisk): readonly { readonly name: string; readonly bytes: Buffer }[] {
+function readSegments(disk: VirtualLogDisk): readonly { readonly name: string; readonly text: string }[] {
   return listSegments(disk)
     .map(segmentName)
     .map((name) => {
       const file = disk.open(name);
-      const bytes = Buffer.alloc(file.size);
+      const bytes = new Uint8Array(file.size);
       file.read(0, bytes);
-      return { name, bytes };
+      return { name, text: LATIN1.decode(bytes) };
     });
 }

@@ -2,7 +2,7 @@
 // injected faults and the emulator's links, and not from what the nodes report about their peers.
 
 import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
-import { type Features } from './features.js';
+import { type Features, SEED_NODE } from './features.js';
 
 /**
  * Time for which a node must have been reachable before a guarantee depends on it, in milliseconds. It covers several
@@ -37,6 +37,10 @@ export class Reachability {
   readonly stopping = new Set<number>();
   /** The nodes on one side of the partition. Empty if there is no partition. */
   side: readonly number[] = [];
+  /** Whether a fault makes the links too unreliable for any guarantee that depends on reachability. */
+  isDegraded = false;
+  /** Pairs that no fault separates, with or without a link. */
+  private readonly unblocked = new PairTimes();
   private readonly linked = new PairTimes();
   /** Pairs that a path of working links connects. */
   private readonly connected = new PairTimes();
@@ -54,7 +58,7 @@ export class Reachability {
     this.firstLinkAt.delete(node);
   }
 
-  /** Records that a crash, a stop, a pause or a partition has just begun or ended. */
+  /** Records that a fault, such as a crash, a stop, a pause or a partition, has just begun or ended. */
   onFault(): void {
     this.lastFaultAt = this.network.now;
     this.update();
@@ -64,6 +68,7 @@ export class Reachability {
     const { network, activeSince } = this;
     const { now } = network;
     this.active = [...network.names.keys()].filter((node) => network.state(node) === 'up' && !this.stopping.has(node));
+    this.unblocked.update(this.active, now, (node) => this.active.filter((other) => this.canCommunicate(node, other)));
     this.linked.update(this.active, now, (node) => this.listLinked(node));
     this.connected.update(this.active, now, (node) => this.listConnected(node));
     for (const node of activeSince.keys()) if (!this.active.includes(node)) activeSince.delete(node);
@@ -90,6 +95,7 @@ export class Reachability {
   listSources(node: number): readonly number[] {
     const start = this.network.now - MIN_REACHABLE_MS;
     const canDial = this.features.has('self-organization');
+    if (canDial && !this.firstLinkAt.has(node)) return this.listFutureSources(node, start);
     const times = canDial ? this.connected : this.linked;
     const reached = this.active.filter(
       (other) => times.since(node, other) <= Math.max(start, this.firstLinkAt.get(node) ?? start),
@@ -117,9 +123,24 @@ export class Reachability {
     return isConnected && at - this.lastFaultAt > MAX_DETECTION_MS;
   }
 
+  /**
+   * Returns the sources of a member that has had no link since its start. The member must not give up on a message
+   * before it has joined, provided that it can reach the seed. If it is the seed, the other members dial it.
+   */
+  private listFutureSources(node: number, start: number): readonly number[] {
+    const since = Math.max(start, this.activeSince.get(node) ?? start);
+    return this.active.filter(
+      (source) =>
+        source !== node &&
+        this.unblocked.since(node, source) <= since &&
+        (this.activeSince.get(source) as number) <= start &&
+        (node === SEED_NODE || source === SEED_NODE || this.connected.since(SEED_NODE, source) <= start),
+    );
+  }
+
   private canCommunicate(a: number, b: number): boolean {
     const { active, side } = this;
-    return active.includes(a) && active.includes(b) && side.includes(a) === side.includes(b);
+    return !this.isDegraded && active.includes(a) && active.includes(b) && side.includes(a) === side.includes(b);
   }
 
   private listLinked(node: number): readonly number[] {

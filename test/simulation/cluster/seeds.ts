@@ -1,6 +1,6 @@
 // The seeds of the swarm simulation that `make test-all` runs, and the setup of each seed.
 
-import type { Load, Setup } from './features.js';
+import { type Feature, RARE_STATE_FEATURES, type Setup } from './features.js';
 
 /** The regression seeds. Many of them have found a bug, so each seed keeps the setup under which it is listed. */
 const PINNED_SEEDS: Readonly<Record<Setup, readonly number[]>> = {
@@ -23,10 +23,13 @@ const PINNED_SETUPS = new Map(
   Object.entries(PINNED_SEEDS).flatMap(([setup, list]) => list.map((seed) => [seed, setup as Setup])),
 );
 /** The features that the pinned seeds never draw, because those seeds found their bugs without them. */
-const LATER_FEATURES: readonly Load[] = ['best-effort messages'];
+const LATER_FEATURES: readonly Feature[] = ['best-effort messages', ...RARE_STATE_FEATURES];
 
-/** The seeds that `make test-all` runs. Together, they must exercise every feature and every kind of event. */
-export const SAMPLE = [...PINNED_SETUPS.keys(), 4011, 4014, 4027, 4069];
+/** Seeds that draw the later features. */
+const FURTHER_SEEDS = [4011, 4014, 4027, 4069, 50118, 50153, 50193, 50202, 50225, 50309, 50312, 50976, 51151, 50315];
+
+/** The seeds that `make test-all` runs. Together, they must exercise every feature, capacity and kind of event. */
+export const SAMPLE = [...PINNED_SETUPS.keys(), ...FURTHER_SEEDS];
 
 /** Chooses the setup of a seed that is not pinned by its last digit, so that any ten consecutive seeds have the same mix. */
 export function setupOf(seed: number): Setup {
@@ -38,6 +41,6 @@ export function setupOf(seed: number): Setup {
   return digit < 8 ? 'cluster' : 'course mode';
 }
 
-export function listOmittedFeatures(seed: number): readonly Load[] {
+export function listOmittedFeatures(seed: number): readonly Feature[] {
   return PINNED_SETUPS.has(seed) ? LATER_FEATURES : [];
 }

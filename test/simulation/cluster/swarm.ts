@@ -3,13 +3,15 @@
 // The seed determines the features (features.ts), the topology and a sequence of actions that those features allow.
 // Finally, all faults are healed and the network must converge and serve new requests. The oracle (oracle.ts) observes
 // the whole run.
+//
+// The determinism check also runs the swarm in a browser, so its files must not use Node.js APIs.
 
-import { createHash } from 'node:crypto';
 import { epochOf } from '../../../src/core/protocol/epoch.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { findReadinessProblem } from '../../../src/node/control/readiness.js';
+import { Digest } from '../../../src/testbed/engines/digest.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import type { DiskBackup, VirtualLogDisk } from '../../../src/testbed/engines/emulated/log-disks.js';
 import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
@@ -19,8 +21,10 @@ import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 import { encryptedKindOf } from '../../../src/wire/cluster-header.js';
 import { linksBetween } from '../../support/graphs.js';
 import { BestEffortWorkload } from './best-effort.js';
+import { shrinkCapacities } from './capacities.mjs';
 import { Delays } from './delays.js';
-import { drawFrom, type Feature, Features, MAX_STALL_MS, type Machine } from './features.js';
+import { drawFrom, type Feature, Features, MAX_STALL_MS, type Machine, SEED_NODE } from './features.js';
+import { LinkFaults } from './link-faults.js';
 import { type Entry, Oracle } from './oracle.js';
 import { createPayload, damageRecord, findLabels } from './payloads.js';
 import { Reachability } from './reachability.js';
@@ -34,14 +38,14 @@ import { Workloads } from './workloads.js';
 const HEAL_TIMEOUT_MS = 180_000;
 /** Time within which an overdue transfer must make progress, in milliseconds. */
 const MAX_TRANSFER_PAUSE_MS = 30_000;
-/** Maximum number of nodes that a run creates. */
+/** Number of nodes from which no further node joins. */
 const MAX_NODES = 7;
+const SMALL_TOPOLOGIES = ['line', 'ring', 'star', 'complete'];
+const LARGE_TOPOLOGIES = ['ring', 'tree', 'small-world:4', 'preferential:2'];
 /** Number of messages after which a run publishes no more bursts. It bounds the run's CPU time. */
 const MAX_BURST_MESSAGES = 300;
 /** Number of concurrent calls with which a burst is published. */
 const MAX_CLIENTS = 16;
-/** The node through which the members of a self-organizing cluster join. It may crash, but never leaves for good. */
-const SEED_NODE = 0;
 const WEEK_MS = 7 * 86_400_000;
 /** The messages with which a run with long logs starts. They are six times as large as the smallest cache. */
 const LONG_LOG = { messages: 100, messageBytes: 4_000 };
@@ -50,26 +54,30 @@ const OBSERVED_EVENTS = new Set<NodeEvent['kind']>(['member', 'join-refused', 'p
 export interface SwarmOptions {
   /** Receives the lines of the timeline. */
   readonly print?: (line: string) => void;
+  /** Whether to compute `SwarmResult.digest`, which slows the run down. */
+  readonly computesDigest?: boolean;
 }
 
 export interface SwarmResult {
-  readonly features: ReadonlySet<Feature>;
+  readonly features: Features;
   readonly report: Report;
-  /** A hash of the timeline, of the amount of traffic and of the contents of all encrypted datagrams. */
-  readonly digest: string;
+  /** A hash of all packets, including their encrypted form, and of all events. */
+  readonly digest: string | undefined;
 }
+
+type RestartKind = 'restart' | 'lost disk' | 'restored backup' | 'damaged last write';
 
 /** An action, its relative frequency, and the feature that enables it. */
 type Action = readonly [run: (node: number) => void | Promise<void>, weight: number, feature?: Feature];
 
 class Swarm {
   private readonly random: Random;
-  private readonly features: Features;
   private readonly machines: Machine[] = [];
   private readonly faults: ActiveFaults;
   private readonly delays: Delays;
   private readonly network: EmulatedEngine;
   private readonly reachability: Reachability;
+  private readonly linkFaults: LinkFaults;
   private readonly retention: RetentionChecker;
   private readonly oracle: Oracle;
   private readonly routeRumors: RouteRumorChecker;
@@ -77,10 +85,9 @@ class Swarm {
   private readonly bestEffort: BestEffortWorkload;
   private readonly report: Report;
   private readonly backups = new Map<number, { readonly disk: DiskBackup; readonly entries: readonly Entry[] }>();
-  private readonly hash = createHash('sha1');
+  private readonly digest: Digest | undefined;
   /** The nodes whose wall clock was set back. The messages of their earlier runs can look newer than their start. */
   private readonly rewoundNodes = new Set<number>();
-  private partitionId: string | undefined;
   private publishedCount = 0;
   /** Time by which all wall clocks have been moved forward, in milliseconds. */
   private agedMs = 0;
@@ -88,21 +95,15 @@ class Swarm {
   private pendingCalls = 0;
   private encryptedBytes = 0;
 
-  constructor(seed: number, { print }: SwarmOptions) {
-    this.report = new Report(
-      () => this.network.now,
-      (line) => {
-        this.hash.update(line);
-        print?.(line);
-      },
-    );
+  constructor(
+    seed: number,
+    private readonly features: Features,
+    { print = () => {}, computesDigest }: SwarmOptions,
+  ) {
+    this.report = new Report(() => this.network.now, print);
+    this.digest = computesDigest ? new Digest() : undefined;
     const random = (this.random = new Random(seed).fork('actions'));
-    const features = (this.features = new Features(
-      new Random(seed).fork('features'),
-      setupOf(seed),
-      listOmittedFeatures(seed),
-    ));
-    for (let count = 3 + random.below(3); count > 0; count--) this.addMachine();
+    for (let count = (features.has('many nodes') ? 8 : 3) + random.below(3); count > 0; count--) this.addMachine();
     const nodes = this.machines.map(({ node }) => node);
     this.faults = new ActiveFaults(
       random.fork('faults'),
@@ -112,7 +113,7 @@ class Swarm {
     this.delays = new Delays(new Random(seed).fork('delays'), features, this.faults, this.report);
     const topology = features.has('self-organization')
       ? undefined
-      : drawFrom(random, ['line', 'ring', 'star', 'complete']);
+      : drawFrom(random, features.has('many nodes') ? LARGE_TOPOLOGIES : SMALL_TOPOLOGIES);
     this.network = EmulatedEngine.open({
       seed,
       mode: features.nodeMode,
@@ -123,11 +124,13 @@ class Swarm {
       nodes,
       links: topology ? makeLinks(topology, nodes.length, random.fork('topology')) : linksBetween(nodes.length, []),
       behavior: this.faults,
+      audit: { invariants: false, digest: this.digest },
       storage: features.has('disks') ? RELIABLE_DISK : undefined,
       diskBehaviorOf: (node) => this.machineOf(node).disk,
       clockOffsetOf: (node) => this.machineOf(node).clockOffsetMs + this.agedMs,
     });
     this.reachability = new Reachability(this.network, features);
+    this.linkFaults = new LinkFaults(this.network, this.faults, random, this.reachability, this.report);
     this.retention = new RetentionChecker(this.network, this.machines, this.report);
     this.oracle = new Oracle(this.network, features, this.reachability, this.retention, this.delays, this.report);
     this.workloads = new Workloads(
@@ -142,6 +145,7 @@ class Swarm {
     this.routeRumors = new RouteRumorChecker(this.network, this.report);
     this.observeNetwork();
     this.report.note('configuration', `seed ${seed} draws ${[...features.drawn].join(', ')}`);
+    this.report.note('configuration', `the shrunken capacities are ${JSON.stringify(features.capacities)}`);
     this.report.note('configuration', `${topology ?? 'chosen'} links with ${JSON.stringify(features.linkFaults)}`);
     if (features.has('jitter')) this.delays.startJitter(this.network.names);
     for (const node of nodes.keys()) this.onCreated(node);
@@ -163,7 +167,7 @@ class Swarm {
     if (features.has('replacement of every member')) await this.replaceEveryMember();
     if (features.has('age limits')) await this.checkAgeLimits();
     if (features.has('best-effort messages')) await this.checkBestEffort();
-    await this.checkServices();
+    if (!features.has('no extensions')) await this.checkServices();
     this.oracle.finish();
     if (features.has('encryption') && !features.has('duplication') && this.encryptedBytes !== network.sent.bytes)
       report.fail(
@@ -171,7 +175,7 @@ class Swarm {
         `the datagrams have ${this.encryptedBytes} bytes, but ${network.sent.bytes} were counted`,
       );
     await network.close();
-    return { features: features.drawn, report, digest: this.hash.update(JSON.stringify(network.sent)).digest('hex') };
+    return { features, report, digest: this.digest?.hex() };
   }
 
   /** Returns the actions that the features allow. Each action is repeated according to its weight. */
@@ -189,7 +193,7 @@ class Swarm {
       [(node) => this.pause(node), 1, 'pauses'],
       [(node) => this.backUp(node), 2, 'backups'],
       [(node) => this.stallDisk(node), 1, 'slow disks'],
-      [() => this.togglePartition(), 2, 'partitions'],
+      [() => this.linkFaults.togglePartition(), 2, 'partitions'],
       [() => this.age(), 1, 'weeks of age'],
       [(node) => this.oracle.readFromBeginning(node), 1, 'disks'],
       [(node) => this.damage(node), 3, 'damaged records'],
@@ -197,18 +201,25 @@ class Swarm {
       [(node) => this.takeDown(node), 2, 'long downtime'],
       [() => this.stepClock(), 2, 'clock steps'],
       [(node) => this.stepDelay(node), 3, 'delay steps'],
+      [(node) => this.crashRepeatedly(node), 1, 'crash loops'],
+      [(node) => this.moveLink(node), 4, 'link moves'],
+      [() => this.linkFaults.toggleDegradation(), 2, 'degraded networks'],
+      [(node) => this.suspend(node), 1, 'suspensions'],
+      [(node) => this.failSync(node), 2, 'sync errors'],
+      [(node) => this.damageLastWrite(node), 1, 'damaged last writes'],
+      [(node) => this.workloads.sendPrivateMessage(node), 5, 'damaged private messages'],
     ];
     return actions
       .filter(([, , feature]) => feature === undefined || this.features.has(feature))
       .flatMap(([run, weight]) => Array.from({ length: weight }, () => run));
   }
 
-  private async wait(ms: number): Promise<void> {
+  private async wait(ms: number, isDone?: () => boolean): Promise<void> {
     await this.network.time.until(() => {
       this.retention.poll();
       this.oracle.poll();
       this.workloads.poll();
-      return false;
+      return isDone?.() === true;
     }, ms);
   }
 
@@ -233,9 +244,9 @@ class Swarm {
     if (!this.features.has('encryption')) return network.observeDatagrams({});
     this.encryptedBytes = network.sent.bytes;
     network.observeDatagrams({
-      sent: (_at, from, _to, datagram) => {
+      sent: (at, from, to, datagram) => {
         this.encryptedBytes += datagram.length;
-        this.hash.update(datagram);
+        this.digest?.packet(at, from, to, 0, datagram);
         if (encryptedKindOf(datagram) === undefined || findLabels(datagram).length > 0)
           this.report.fail('encryption', `n${from} sent a datagram that is not encrypted`);
       },
@@ -328,6 +339,55 @@ class Swarm {
     this.reachability.onFault();
   }
 
+  /** Restarts a node many times in quick succession. Each run publishes, so that the node leaves many origins behind. */
+  private async crashRepeatedly(node: number): Promise<void> {
+    const { random } = this;
+    this.report.note('crash loop', `n${node} enters a crash loop`);
+    for (let left = 2 + random.below(15); left > 0; left--) {
+      this.publish(node, 1 + random.below(2));
+      await this.wait(random.below(random.chance(0.5) ? 20 : 400));
+      await this.kill(node);
+      await this.wait(1 + random.below(20));
+      await this.restart(node, 'restart');
+    }
+  }
+
+  /** Makes the syncs of a node fail for a while. The node exits at the first error. */
+  private async failSync(node: number): Promise<void> {
+    const { disk } = this.machineOf(node);
+    const hasExited = (): boolean => this.network.state(node) === 'down';
+    disk.syncErrors = 0.5;
+    this.publish(node, 1 + this.random.below(8));
+    await this.wait(1_000, hasExited);
+    disk.syncErrors = 0;
+    if (!hasExited()) return;
+    this.report.note('sync error', `n${node} exits after a failed sync`);
+    this.oracle.onCrashed(node);
+    this.reachability.onFault();
+  }
+
+  /** Damages the newest saved message in a crash. Recovery may take the damage for an interrupted write. */
+  private async damageLastWrite(node: number): Promise<void> {
+    await this.crash(node);
+    const label = this.oracle.findLastSaved(node);
+    if (label === undefined) return;
+    this.damageCopy(node, label);
+    await this.wait(1 + this.random.below(20));
+    await this.restart(node, 'damaged last write');
+  }
+
+  /** Suspends a machine. Unlike a paused node, its node misses the datagrams that arrive in the meantime. */
+  private async suspend(node: number): Promise<void> {
+    await this.maybePublish(node);
+    this.report.note('suspension', `n${node} is suspended`);
+    await this.network.crash(node);
+    this.reachability.onFault();
+    await this.wait(this.random.below(8_000));
+    this.report.note('suspension', `n${node} continues with its memory`);
+    await this.network.restart(node, 'kept');
+    this.reachability.onFault();
+  }
+
   /** Begins a graceful stop. Other actions continue meanwhile, so several nodes can stop at once. */
   private async stop(node: number): Promise<void> {
     const { reachability, random } = this;
@@ -392,18 +452,20 @@ class Swarm {
     this.reachability.update();
   }
 
-  private async restart(node: number, kind: 'restart' | 'lost disk' | 'restored backup'): Promise<void> {
+  private async restart(node: number, kind: RestartKind): Promise<void> {
     const disk = this.network.logDisks?.diskOf(node);
     const backup = kind === 'restored backup' ? this.backups.get(node) : undefined;
     this.report.note(kind, `n${node} restarts${kind === 'restart' ? '' : ` with a ${kind}`}`);
     const marker = disk?.progress;
-    if (kind !== 'restart') disk?.replace(backup?.disk ?? new Map());
+    const isReplaced = kind === 'lost disk' || kind === 'restored backup';
+    if (isReplaced) disk?.replace(backup?.disk ?? new Map());
     if (this.features.has('changing limits') && this.random.chance(0.5)) this.changeLimits(node);
     // In the course mode, the progress marker lists the used IDs. It survives only if just the log was replaced.
-    const mayKeepMarker = kind !== 'restart' && this.features.has('course mode');
+    const mayKeepMarker = isReplaced && this.features.has('course mode');
     if (disk !== undefined && mayKeepMarker && !this.random.chance(0.5)) disk.progress = marker;
     await this.network.restart(node, 'lost');
-    this.onStarted(node, kind === 'restart' && disk !== undefined ? undefined : (backup?.entries ?? []));
+    const entries = kind === 'damaged last write' ? this.oracle.copyEntries(node) : (backup?.entries ?? []);
+    this.onStarted(node, kind === 'restart' && disk !== undefined ? undefined : entries);
     this.reachability.onFault();
   }
 
@@ -441,12 +503,17 @@ class Swarm {
     const labels = oracle.listDamageable(node);
     if (labels.length === 0) return;
     const label = drawFrom(random, labels);
-    for (const each of random.chance(0.25) ? this.reachability.active : [node]) {
-      if (!oracle.listDamageable(each).includes(label)) continue;
-      this.report.note('damage', `${label} is damaged on the disk of n${each}`);
-      damageRecord(this.diskOf(each), label, random.below(8));
-      oracle.onDamaged(each, label);
-    }
+    for (const each of random.chance(0.25) ? this.reachability.active : [node])
+      if (oracle.listDamageable(each).includes(label)) this.damageCopy(each, label);
+  }
+
+  private damageCopy(node: number, label: string): void {
+    this.report.note(
+      label.startsWith('<private') ? 'private damage' : 'damage',
+      `${label} is damaged on the disk of n${node}`,
+    );
+    damageRecord(this.diskOf(node), label, this.random.below(8));
+    this.oracle.onDamaged(node, label);
   }
 
   /** Moves all wall clocks forward, because simulating weeks of keepalives would take too long. */
@@ -472,6 +539,11 @@ class Swarm {
     this.delays.step(this.network.names);
   }
 
+  private async moveLink(node: number): Promise<void> {
+    await this.maybePublish(node);
+    await this.linkFaults.moveLink(node);
+  }
+
   private async join(neighbor: number): Promise<void> {
     if (this.machines.length >= MAX_NODES) return;
     const { node: scenarioNode } = this.addMachine();
@@ -483,41 +555,22 @@ class Swarm {
     if (isFixed) await this.network.link(node, neighbor);
   }
 
-  private togglePartition(): void {
-    const { faults, reachability, report } = this;
-    if (this.partitionId !== undefined) {
-      faults.remove(this.partitionId);
-      this.partitionId = undefined;
-      reachability.side = [];
-      report.note('partition', 'the partition heals');
-    } else {
-      reachability.side = [...this.network.names.keys()].filter(() => this.random.chance(0.4));
-      if (reachability.side.length === 0) return;
-      const names = reachability.side.map((node) => `n${node}`);
-      this.partitionId = faults.add({
-        on: { links: 'across', groups: [names, ['*']] },
-        fault: { kind: 'linkFailure' },
-      });
-      report.note('partition', `a partition separates ${names.join(', ')} from the other nodes`);
-    }
-    reachability.onFault();
-  }
-
   // The end of a run.
 
-  /** Ends all faults, and reconnects a fixed topology from which nodes have departed. */
+  /** Ends all faults, and reconnects a fixed topology from which nodes have departed or in which links have moved. */
   private async heal(): Promise<void> {
     const { network } = this;
     const deadline = network.now + HEAL_TIMEOUT_MS;
     while (this.reachability.stopping.size > 0 && network.now < deadline) await this.wait(500);
     this.report.note('healing', 'all faults end');
-    if (this.partitionId !== undefined) this.togglePartition();
+    this.linkFaults.heal();
     for (const node of this.listNodes('paused')) await this.resume(node);
     for (const node of this.listNodes('down')) await this.restart(node, 'restart');
     const { active } = this.reachability;
     // An origin that has expired in the meantime must come back with its next message.
     if (this.features.has('origin expiry')) for (const node of active) this.publish(node, 1);
-    if (this.features.has('self-organization') || active.length === network.names.length) return;
+    const mayBeSplit = active.length < network.names.length || this.linkFaults.hasMovedLinks;
+    if (this.features.has('self-organization') || !mayBeSplit) return;
     for (const [at, node] of active.slice(1).entries())
       if (!network.areLinked(active[at] as number, node)) await network.link(active[at] as number, node);
   }
@@ -693,6 +746,12 @@ class Swarm {
 }
 
 /** Runs one simulation. The same seed reproduces the same run. */
-export function simulateSwarm(seed: number, options: SwarmOptions = {}): Promise<SwarmResult> {
-  return new Swarm(seed, options).run();
+export async function simulateSwarm(seed: number, options: SwarmOptions = {}): Promise<SwarmResult> {
+  const features = new Features(new Random(seed).fork('features'), setupOf(seed), listOmittedFeatures(seed));
+  const restoreCapacities = shrinkCapacities(features.capacities);
+  try {
+    return await new Swarm(seed, features, options).run();
+  } finally {
+    restoreCapacities();
+  }
 }

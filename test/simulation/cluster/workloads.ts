@@ -7,10 +7,9 @@ import type { Download } from '../../../src/core/files/download.js';
 import { createContent } from '../../../src/core/protocol/content.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import type { MessageRange } from '../../../src/core/protocol/packet.js';
-import type { Random } from '../../../src/core/protocol/random.js';
+import { Random } from '../../../src/core/protocol/random.js';
 import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import type { MemoryDisk } from '../../../src/testbed/engines/emulated/memory-disk.js';
-import { isEqual, seededBytes } from '../../support/bytes.js';
 import { drawFrom, type Features } from './features.js';
 import type { Oracle } from './oracle.js';
 import type { Reachability } from './reachability.js';
@@ -126,7 +125,7 @@ export class Workloads {
     const name = `file ${++this.count}`;
     // Each chunk overflows a small queue, so the largest file can need more time than a run allows after healing.
     const maxBytes = this.isStrict && this.features.has('small queues') ? 20_000 : 150_000;
-    const bytes = seededBytes(drawFrom(this.random, [100, 20_000, maxBytes]), this.count);
+    const bytes = createFile(drawFrom(this.random, [100, 20_000, maxBytes]), this.count);
     const { metahash } = network.act(source, ({ files }) =>
       files.share((network.fileDisk(source) as MemoryDisk).index(name, bytes)),
     );
@@ -138,7 +137,9 @@ export class Workloads {
     this.add('download', {
       poll: () => {
         if (download.state !== 'done') return false;
-        if (!isEqual(network.fileDisk(node)?.results.get(name), bytes)) report.fail('download', `${name} is corrupt`);
+        const result = network.fileDisk(node)?.results.get(name);
+        if (result?.length !== bytes.length || result.some((byte, at) => byte !== bytes[at]))
+          report.fail('download', `${name} is corrupt`);
         return true;
       },
       isExempt: () => this.isStarved(download),
@@ -228,4 +229,9 @@ export class Workloads {
     const others = this.reachability.active.filter((other) => other !== node);
     return others.length === 0 ? undefined : drawFrom(this.random, others);
   }
+}
+
+function createFile(length: number, seed: number): Uint8Array {
+  const random = new Random(seed);
+  return new Uint8Array(length).map(() => random.below(256));
 }

@@ -3,7 +3,7 @@
 import { MODE_NAMES, type ModeName } from '../../support/simulator.js';
 import { runUnicastScenario } from '../../testbed/engines/emulated/unicast-scenario.js';
 import { setupOf } from '../cluster/seeds.js';
-import { simulateSwarm } from '../cluster/swarm.js';
+import { type SwarmOptions, simulateSwarm } from '../cluster/swarm.js';
 import { checkPath, drawScenario } from '../congestion/paths.js';
 import { simulateDownloads } from '../download-scenario.js';
 
@@ -14,16 +14,16 @@ export interface Violation {
 
 export interface RunResult {
   readonly violations: readonly Violation[];
-  /** The features that a run of the swarm has drawn, and the kinds of events that have occurred in it. */
+  /** The features and capacities that a run of the swarm has drawn, and the kinds of events that have occurred in it. */
   readonly exercised?: readonly string[];
-  /** A hash that identifies a run of the swarm. */
-  readonly digest?: string;
+  /** A hash that identifies a run of the swarm, if the job has requested it. */
+  readonly digest?: string | undefined;
 }
 
-/** One simulated network. `print` receives the lines of its timeline. */
+/** One simulated network. Only the swarm computes a digest. */
 interface Run {
   readonly mode: ModeName;
-  readonly simulate: (print: (line: string) => void) => RunResult | Promise<RunResult>;
+  readonly simulate: (options: Required<SwarmOptions>) => RunResult | Promise<RunResult>;
 }
 
 /** For each simulation, a function that returns the runs of a seed. */
@@ -31,10 +31,14 @@ export const SIMULATIONS: Readonly<Record<string, (seed: number) => readonly Run
   swarm: (seed) => [
     {
       mode: setupOf(seed) === 'course mode' ? 'course' : 'default',
-      simulate: async (print) => {
-        const { features, report, digest } = await simulateSwarm(seed, { print });
+      simulate: async (options) => {
+        const { features, report, digest } = await simulateSwarm(seed, options);
         const violations = Array.from(report.violations, ([property, problem]) => ({ property, problem }));
-        return { violations, exercised: [...features, ...report.kinds], digest };
+        return {
+          violations,
+          exercised: [...features.drawn, ...Object.keys(features.capacities), ...report.kinds],
+          digest,
+        };
       },
     },
   ],
@@ -44,7 +48,7 @@ export const SIMULATIONS: Readonly<Record<string, (seed: number) => readonly Run
     MODE_NAMES.map((mode) => ({ mode, simulate: () => toResult('download', simulateDownloads(seed, mode).failures) })),
   paths: (seed) => {
     const scenario = drawScenario(seed);
-    const simulate: Run['simulate'] = async (print) => {
+    const simulate: Run['simulate'] = async ({ print }) => {
       print(JSON.stringify(scenario));
       return toResult('transfer limits', await checkPath(scenario));
     };

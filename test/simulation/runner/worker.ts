@@ -12,6 +12,8 @@ export interface Job {
   readonly seed: number;
   /** Whether to print the timeline of each run to standard output. */
   readonly printsTimeline?: boolean;
+  /** See `SwarmOptions.computesDigest`. */
+  readonly computesDigest?: boolean;
 }
 
 /** For each job, a worker sends `started` and `finished` for each run, and then `idle`. */
@@ -25,12 +27,12 @@ function send(message: WorkerMessage): Promise<unknown> {
   return new Promise((resolve) => process.send?.(message, resolve));
 }
 
-async function runJob({ simulation, seed, printsTimeline }: Job): Promise<void> {
+async function runJob({ simulation, seed, printsTimeline, computesDigest = false }: Job): Promise<void> {
   const listRuns = SIMULATIONS[simulation];
   if (listRuns === undefined) throw new Error(`unknown simulation "${simulation}"`);
   for (const { mode, simulate } of listRuns(seed)) {
     await send({ kind: 'started', mode });
-    const result = await simulate(printsTimeline ? console.log : () => {});
+    const result = await simulate({ print: printsTimeline ? console.log : () => {}, computesDigest });
     // Node.js reports an unhandled rejection only when the event loop continues. It belongs to this run.
     await setImmediate();
     await send({ kind: 'finished', result });
