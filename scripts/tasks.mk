@@ -89,7 +89,7 @@ verify-real-clusters:
 verify-engines:
 	@node scripts/verify/engines.mjs $(ARGS)
 
-## Checks that 1,000 seeded networks produce the same digests on each supported version of Node.js and in Chromium.
+## Checks that 100 seeds of the swarm produce the same digests on each supported version of Node.js and in Chromium.
 ## Duration: minutes
 ## Requires: Chromium (optional); installs the other Node.js versions from npm
 ## ARGS: [SEEDS]

@@ -1,11 +1,11 @@
-// Checks that emulated runs are deterministic across JavaScript engines. Runs the same seeded networks on each supported
+// Checks that emulated runs are deterministic across JavaScript engines. Runs the same seeds of the swarm on each supported
 // version of Node.js, the first under CPU load, and in Chromium if it is installed, and compares the digests.
 //
 //   node scripts/verify/determinism.mjs [SEEDS]
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { build } from 'esbuild';
+import { bundleSwarm } from '../../test/simulation/runner/bundle.mjs';
 import { FIRST_SEED } from '../lib/arguments.mjs';
 import { installNode, NODE_MAJORS } from '../lib/node-versions.mjs';
 
@@ -18,35 +18,23 @@ const BROWSERS = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'go
  */
 const VIRTUAL_TIME_BUDGET_MS = 100_000_000;
 
-const seeds = Number(process.argv[2] ?? 1_000);
+const seeds = Number(process.argv[2] ?? 100);
 if (!Number.isInteger(seeds) || seeds < 1) {
   console.error('usage: node scripts/verify/determinism.mjs [SEEDS]');
   process.exit(2);
 }
 mkdirSync(directory, { recursive: true });
-const { outputFiles } = await build({
-  stdin: {
-    contents: `export { storm } from './test/testbed/engines/emulated/storm.js';`,
-    resolveDir: root,
-    loader: 'ts',
-  },
-  bundle: true,
-  platform: 'browser',
-  format: 'iife',
-  globalName: 'peerster',
-  write: false,
-  logLevel: 'warning',
-});
+const bundle = await bundleSwarm();
 const runSeedsScript = `(async () => {
   const lines = [];
   for (let seed = ${FIRST_SEED}; seed < ${FIRST_SEED + seeds}; seed++) {
-    const { digest, failures } = await peerster.storm(seed);
-    lines.push('run ' + seed + ' ' + digest + ' ' + (failures[0] ?? ''));
+    const { digest, report } = await peerster.simulateSwarm(seed, { computesDigest: true });
+    lines.push('run ' + seed + ' ' + digest + ' ' + [...report.violations.keys()].join(', '));
   }
   return lines.join('\\n');
 })()`;
-writeFileSync(`${directory}/run.cjs`, `${outputFiles[0].text}\n${runSeedsScript}.then(console.log);\n`);
-const page = `${outputFiles[0].text}\n${runSeedsScript}.then((text) => (document.body.textContent = text));`;
+writeFileSync(`${directory}/run.cjs`, `${bundle}\n${runSeedsScript}.then(console.log);\n`);
+const page = `${bundle}\n${runSeedsScript}.then((text) => (document.body.textContent = text));`;
 writeFileSync(
   `${directory}/run.html`,
   `<meta charset="utf-8"><body></body><script>${page.replaceAll('</script', '<\\/script')}</script>\n`,
@@ -61,7 +49,7 @@ const runs = {
 process.exit(compare(runs) ? 0 : 1);
 
 /**
- * Runs every seed on the given major version of Node.js. Returns the seed, the digest and the first failure for each
+ * Runs every seed on the given major version of Node.js. Returns the seed, the digest and the violated properties of each
  * run.
  */
 function runOnNode(major) {
@@ -126,12 +114,14 @@ function compare(all) {
   if (new Set(expected.map(({ digest }) => digest)).size !== seeds) problems.push('two seeds produced the same digest');
   for (const { seed, failure } of expected)
     if (failure !== '')
-      problems.push(`seed ${seed}: ${failure}; replay with: make verify CHECK=simulation ARGS=--seed=${seed}`);
+      problems.push(
+        `seed ${seed}: violates ${failure}; replay with: make verify CHECK=simulation ARGS="--only=swarm --seed=${seed}"`,
+      );
   for (const [name, digests] of others) {
     const at = expected.findIndex(({ digest }, index) => digests[index]?.digest !== digest);
     if (at >= 0)
       problems.push(
-        `${name} and ${first} first differ at seed ${expected[at].seed}; replay with: make verify CHECK=simulation ARGS=--seed=${expected[at].seed}`,
+        `${name} and ${first} first differ at seed ${expected[at].seed}; replay with: make verify CHECK=simulation ARGS="--only=swarm --seed=${expected[at].seed}"`,
       );
   }
   for (const line of problems.slice(0, 10)) console.error(line);

@@ -1,11 +1,10 @@
 // Checks that the core, the codec and the emulator are deterministic and portable. These modules must not use the wall
 // clock, unseeded randomness, I/O or Node.js APIs, so that a run is reproducible from its seed in Node.js and in
-// browsers.
+// browsers. test/simulation/swarm.test.ts also runs a whole network without Node.js APIs.
 
 import { createContext, runInContext } from 'node:vm';
 import { build } from 'esbuild';
 import { describe, expect, test } from 'vitest';
-import { storm } from '../testbed/engines/emulated/storm.js';
 import { ROOT, sourcesIn } from './sources.js';
 
 const PURE = [
@@ -94,12 +93,5 @@ describe('deterministic modules', () => {
       bare,
     ) as string;
     expect(JSON.parse(sent)).toMatchObject({ kind: 'rumor', origin: 'Ann', id: 1, content: { payload: 'hello' } });
-  });
-
-  test('an emulated network produces the same packets in a JavaScript context without Node.js APIs', async () => {
-    const text = await bundleForBrowser(`export { storm } from './test/testbed/engines/emulated/storm.js';`);
-    const bare = createContext({ TextEncoder, TextDecoder, AbortController, setTimeout });
-    runInContext(text, bare);
-    expect(await runInContext('peerster.storm(1)', bare)).toEqual(await storm(1));
   });
 });
