@@ -8,14 +8,13 @@ import { runCommand } from '../support/run-command.js';
  * The expected digest of each example with seed 1. Any change in protocol behavior changes the digests. If that is
  * intended, update the file and explain why in the commit message.
  *
- * The key is the file name for a run in the course mode or in the mode that the file selects. A few examples also have
- * a digest for the default mode, with the key `default/FILE`.
+ * The key is the file name for a run in the course mode or in the mode that the file selects. An example that selects
+ * no mode also has a digest for the default mode, with the key `default/FILE`.
  */
 const DIGESTS = JSON.parse(readFileSync(new URL('network-digests.json', import.meta.url), 'utf8')) as Record<
   string,
   string
 >;
-const ANY_DIGEST: unknown = expect.any(String);
 const DIRECTORY = join(ROOT, 'examples/networks');
 const FILES = readdirSync(DIRECTORY).filter((name) => name.endsWith('.yaml'));
 /** Matches the examples that take seconds to run because they are large or long. */
@@ -40,14 +39,9 @@ for (const file of FILES) {
   const selectsMode = /^(course|profile|join):/m.test(source);
   const options = { tags: LARGE.test(file) ? ['extended'] : [] };
 
-  test(
-    `the example network ${file} passes its assertions and reproduces its digest, if one is recorded`,
-    options,
-    async () => {
-      const expected = selectsMode ? DIGESTS[file] : (DIGESTS[`default/${file}`] ?? ANY_DIGEST);
-      expect(await runExample(file)).toEqual(expected);
-    },
-  );
+  test(`the example network ${file} passes its assertions and reproduces its digest`, options, async () => {
+    expect(await runExample(file)).toBe(DIGESTS[selectsMode ? file : `default/${file}`]);
+  });
 
   if (selectsMode) continue;
   test(
