@@ -1,5 +1,5 @@
-// Implements `make verify CHECK=fuzz`: sends ten million hostile datagrams from `PacketFuzzer` to three nodes on UDP
-// sockets.
+// Implements `make verify CHECK=fuzz`: sends ten million hostile datagrams from `PacketFuzzer` to three plain nodes
+// on UDP sockets.
 //
 // Each round first sends honest datagrams, which are the baseline for CPU cost. The round then sends a batch of each
 // hostile kind while a new node joins the network. Hostile datagrams come from unvalidated senders, which never
@@ -12,9 +12,12 @@ import type { Socket } from 'node:dgram';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fromHex } from '../src/core/hashing/hash.js';
+import { joinOrigin } from '../src/core/protocol/epoch.js';
 import { IP_UDP_HEADER_BYTES } from '../src/core/protocol/limits.js';
+import { PLAIN_MODE } from '../src/core/protocol/node-mode.js';
 import { rumor } from '../src/core/protocol/packet.js';
 import { bundle, encode } from '../src/wire/codec.js';
+import { withEnvelope } from '../src/wire/envelope.js';
 import {
   PACKET_KINDS,
   PacketFuzzer,
@@ -40,6 +43,7 @@ const [UNVALIDATED_SENDERS, VALIDATED_SENDERS] = [1_100, 16];
 const [BATCH_SIZE, WINDOW_SIZE] = [Math.min(20_000, Math.ceil(DATAGRAMS / PACKET_KINDS.length / 8)), 32];
 /** Labels of the honest batches, which are the baseline for the CPU cost of hostile datagrams. */
 const [HONEST_SINGLE, HONEST_BUNDLE] = ['honest: 1 message', 'honest: 10 messages'];
+const HONEST_EPOCH = '1'.repeat(16);
 
 class Sender {
   sent = 0;
@@ -52,7 +56,7 @@ class Sender {
     socket.on('message', (bytes, { port }) => {
       this.received += bytes.length + IP_UDP_HEADER_BYTES;
       const response = isUnvalidated ? undefined : respondToChallenge(bytes);
-      if (response !== undefined) this.send(response, port);
+      if (response !== undefined) this.send(withEnvelope(response, PLAIN_MODE), port);
     });
   }
 
@@ -82,27 +86,25 @@ const sockets = await Promise.all(NAMES.map(openUdpSocket));
 const ports = sockets.map((socket) => socket.address().port);
 sockets.forEach((socket) => socket.close());
 
-async function open(
-  name: string,
-  port: number,
-  messages: number,
-): Promise<{ readonly node: Worker; readonly file: string }> {
+interface OpenedNode {
+  readonly node: Worker;
+  readonly origin: string;
+  /** The metahash of the file that the node shares. */
+  readonly file: string;
+}
+
+async function open(name: string, port: number, messages: number): Promise<OpenedNode> {
   const node = Worker.start('fuzzed-node', ['--expose-gc', '--max-old-space-size=1024']);
   const peers = ports.filter((each) => each !== port).map((each) => `127.0.0.1:${each}`);
-  const options = {
-    name,
-    peers,
-    messages,
-    // The fuzzer generates the packets of the course mode.
-    course: true,
-    gossipAddress: `127.0.0.1:${port}`,
-  };
-  return { node, file: await node.call<string>('open', options) };
+  const options = { name, peers, messages, gossipAddress: `127.0.0.1:${port}` };
+  return { node, ...(await node.call<Omit<OpenedNode, 'node'>>('open', options)) };
 }
 
 const opened = await Promise.all(NAMES.map((name, at) => open(name, ports[at] as number, INITIAL_MESSAGES)));
 const nodes = opened.map(({ node }) => node);
-const fuzzer = new PacketFuzzer(SEED, NAMES, fromHex((opened[0] as { file: string }).file) as Uint8Array);
+const origins = opened.map(({ origin }) => origin);
+const block = fromHex((opened[0] as OpenedNode).file) as Uint8Array;
+const fuzzer = new PacketFuzzer(SEED, [...NAMES, ...origins], block);
 const [unvalidatedSenders, validatedSenders] = [
   await openSenders(UNVALIDATED_SENDERS, true),
   await openSenders(VALIDATED_SENDERS, false),
@@ -118,7 +120,7 @@ let isJoining = false;
 async function timeJoin(): Promise<number> {
   isJoining = true;
   const { node } = await open('new', 0, 0);
-  const ms = await node.call<number>('waitForMessages', { names: NAMES, messages: INITIAL_MESSAGES });
+  const ms = await node.call<number>('waitForMessages', { origins, messages: INITIAL_MESSAGES });
   await node.stop();
   isJoining = false;
   return ms;
@@ -198,12 +200,11 @@ const lastIds = NAMES.map(() => 0);
 function createHonestDatagram(to: number, count: number): Uint8Array {
   const first = (lastIds[to] as number) + 1;
   lastIds[to] = first + count - 1;
-  return encode(
-    bundle(
-      Array.from({ length: count }, (_, at) => rumor(`honest ${memory.length} ${to}`, first + at, 'hello'.padEnd(100))),
-    ),
-    'course',
-  );
+  const origin = joinOrigin(`honest ${memory.length} ${to}`, HONEST_EPOCH);
+  const fields = { publishedAt: Date.now(), requestId: '', requestIndex: 0, previous: undefined };
+  const text = 'hello'.padEnd(100);
+  const rumors = Array.from({ length: count }, (_, at) => rumor(origin, first + at, text, undefined, fields));
+  return withEnvelope(encode(bundle(rumors), 'course'), PLAIN_MODE);
 }
 
 console.log(`seed ${SEED}: replay with ARGS="${DATAGRAMS} ${SEED}"`);
@@ -217,9 +218,13 @@ for (let sent = 0; sent < DATAGRAMS; ) {
   const baselineMs = await timeJoin();
   const joining = timeJoin();
   for (const kind of UNVALIDATED_PEER_KINDS)
-    await sendBatch(`unvalidated: ${kind}`, BATCH_SIZE, unvalidatedSenders, () => fuzzer.next(kind, true));
+    await sendBatch(`unvalidated: ${kind}`, BATCH_SIZE, unvalidatedSenders, () =>
+      fuzzer.wrap(fuzzer.next(kind, true), PLAIN_MODE),
+    );
   for (const kind of PACKET_KINDS)
-    await sendBatch(`validated: ${kind}`, BATCH_SIZE, validatedSenders, () => fuzzer.next(kind, false));
+    await sendBatch(`validated: ${kind}`, BATCH_SIZE, validatedSenders, () =>
+      fuzzer.wrap(fuzzer.next(kind, false), PLAIN_MODE),
+    );
   slowdowns.push((await joining) / baselineMs);
   sent += BATCH_SIZE * (UNVALIDATED_PEER_KINDS.length + PACKET_KINDS.length);
   memory.push(Math.max(...(await report(true)).map((node) => node.memory)) / 1e6);

@@ -8,12 +8,13 @@ import { publish } from './messages.js';
 let node: UdpNode;
 
 handleRequests({
-  /** Starts the node, publishes `messages` messages and shares a file. Returns the file's metahash. */
-  async open({ messages, ...options }: UdpNodeOptions & { readonly messages: number }): Promise<string> {
+  /** Starts the node, publishes `messages` messages and shares a file. Returns its origin and the file's metahash. */
+  async open({ messages, ...options }: UdpNodeOptions & { readonly messages: number }) {
     node = await openUdpNode(options);
     await node.ready();
     publish([node], 0, messages);
-    return (await node.files.shareBytes('shared', fileContents())).metahash;
+    const { metahash } = await node.files.shareBytes('shared', fileContents());
+    return { origin: node.query((core) => core.origin), file: metahash };
   },
   /**
    * Returns this process's CPU time in microseconds, its memory use in bytes, and the number of datagrams that the
@@ -25,18 +26,18 @@ handleRequests({
     const { heapUsed, external } = process.memoryUsage();
     return { cpu: user + system, memory: heapUsed + external, lost: node.receiveBufferErrorCount() ?? 0 };
   },
-  /** Waits until the node has `messages` messages from each origin in `names`. Returns the wait in milliseconds. */
+  /** Waits until the node has `messages` messages from each of `origins`. Returns the wait in milliseconds. */
   waitForMessages({
-    names,
+    origins,
     messages,
   }: {
-    readonly names: readonly string[];
+    readonly origins: readonly string[];
     readonly messages: number;
   }): Promise<number> {
     const start = performance.now();
     return new Promise((resolve) => {
       const check = (): void => {
-        if (names.every((name) => node.query((core) => core.nextId(name)) > messages))
+        if (origins.every((origin) => node.query((core) => core.nextId(origin)) > messages))
           resolve(performance.now() - start);
       };
       node.onChange(check);
