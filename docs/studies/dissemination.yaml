@@ -2,7 +2,6 @@
 name: time and cost of spreading
 nodes: 48
 topology: torus:8
-course: true
 strategy: tree
 links: { delay: 40-60 ms }
 workload: { from: [n1, n25], every: 200 ms, messages: 10 }
