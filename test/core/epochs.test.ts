@@ -109,6 +109,15 @@ describe('the order of epochs', () => {
     expect(node.wait(60_000).node.vector()).toEqual([want(ann(2), 2)]);
   });
 
+  test('a held message is not delivered if its epoch has been skipped and has expired in the meantime', () => {
+    const node = createNode().receive(a, message(2, 1, after(1, 1)));
+    const discarded = [{ origin: ann(2), firstId: 2, nextId: 2, publishedAt: 1 }];
+    for (const kind of ['offer', 'start'] as const)
+      for (const from of [a, b]) node.receive(from, historyPacket(kind, discarded, DEFAULT_CAPABILITIES));
+    expect(node.wait(120_000).node.vector()).toEqual([]);
+    expect(delivered(node.receive(b, message(1, 1)))).toEqual(['gap 1-1', '1.1']);
+  });
+
   test('forged epochs that name each other are discarded', () => {
     const node = createNode().receive(a, message(1, 1, after(2, 1)), message(2, 1, after(1, 1)));
     expect(delivered(node.wait(2_000).receive(a, message(1, 1)))).toEqual(['1.1']);
