@@ -212,10 +212,11 @@ export class RumorStore {
   receive(run: RumorRun, from: Peer): ReceiveResult {
     const rumor = run[0];
     const origin = this.find(rumor.origin);
-    // The origin of a held rumor may have been removed since `screen`.
     const nextId = origin?.nextId ?? this.nextIdOf(rumor.origin);
     if (rumor.id > nextId) return this.bufferRumor(rumor, nextId, from);
-    if (rumor.id < nextId) return origin === undefined ? 'known' : this.receiveOld(origin, rumor, from);
+    if (origin !== undefined && rumor.id < nextId) return this.receiveOld(origin, rumor, from);
+    // A tombstone may have replaced the origin while the rumor was held.
+    if (rumor.id < nextId) return 'known';
     const admitted = origin ?? this.getOrAddOrigin(rumor.origin, from);
     if (admitted === undefined) return 'origins-full';
     this.accept(admitted, run, from);
