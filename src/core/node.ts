@@ -56,13 +56,16 @@ import type { Settings } from './protocol/settings.js';
 import { validateAttributes, validatePacket, validatePayload } from './protocol/validation.js';
 import type { MessageLog } from './rumors/log.js';
 import type { RumorStore } from './rumors/rumor-store.js';
-import { type NodeOptions, NodeRuntime } from './runtime/runtime.js';
+import { type Auditor, type NodeOptions, NodeRuntime } from './runtime/runtime.js';
 import { RouteDiscovery } from './unicast/route-discovery.js';
 import type { RoutingTable } from './unicast/routing-table.js';
 import { UnicastServices } from './unicast-services.js';
 
 export type { PeerInfo } from './peers/peers.js';
 export type { NodeOptions } from './runtime/runtime.js';
+
+/** Number of origins and peers from which an audited node no longer checks its state in every iteration. */
+const AUDITED_ENTRIES_PER_ITERATION = 128;
 
 /** A packet that can make its sender a peer, unlike the packets of membership. */
 type PeerPacket = Exclude<Packet, LinkPacket | MemberUpdate>;
@@ -310,6 +313,25 @@ export class Node {
   endIteration(): void {
     this.broadcast.endIteration();
     this.handover?.check();
+    if (this.parts.auditor !== undefined) this.audit(this.parts.auditor);
+  }
+
+  /** A check visits every origin and peer, so a node with very large tables checks only some of its iterations. */
+  private audit(auditor: Auditor): void {
+    const { peers, rumors } = this.parts;
+    const interval = 1 + Math.floor((peers.count + rumors.origins.length) / AUDITED_ENTRIES_PER_ITERATION);
+    if (this.broadcast.delivery.links.iteration % interval === 0) auditor(this.name, () => this.checkInvariants());
+  }
+
+  /** Throws InvariantError if the state at the end of an iteration is inconsistent. Has no side effects. */
+  checkInvariants(): void {
+    this.parts.peers.checkInvariants();
+    this.parts.rumors.checkInvariants();
+    this.broadcast.checkInvariants();
+    this.membership?.checkInvariants();
+    this.unicastServices?.checkInvariants();
+    this.routeDiscovery?.checkInvariants();
+    this.startupCheck?.checkInvariants();
   }
 
   /** Monotonic time at which the host must next wake the node, in milliseconds, or Infinity if no timer is armed. */

@@ -182,4 +182,9 @@ export class UnicastServices {
     if (this.fileSharing === undefined) return packet.kind === 'dataRequest' ? 'not-found' : 'unsolicited';
     return this.fileSharing.receive(packet, from);
   }
+
+  checkInvariants(): void {
+    this.router.checkInvariants();
+    this.fileSharing?.checkInvariants();
+  }
 }

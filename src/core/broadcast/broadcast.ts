@@ -350,4 +350,11 @@ export class Broadcast {
   get membership(): Membership | undefined {
     return this.node.membership;
   }
+
+  checkInvariants(): void {
+    this.strategy.checkInvariants?.();
+    this.delivery.links.checkInvariants();
+    this.receiver.routes.checkInvariants();
+    this.progressTracker?.checkInvariants();
+  }
 }

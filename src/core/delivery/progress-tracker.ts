@@ -17,6 +17,7 @@
 import type { Neighbor } from '../peers/neighbor.js';
 import { Progress, type ReceivedRange } from '../peers/progress.js';
 import { nodeNameOf } from '../protocol/epoch.js';
+import { invariant } from '../protocol/invariant.js';
 import {
   Capability,
   DECLINED_ID,
@@ -436,6 +437,23 @@ export class ProgressTracker implements Timer {
     const own = vector.withEntries([want(context.origin, rumors.nextIdOf(context.origin))]);
     if (!peers.areCapabilitiesKnown(peer)) context.outbox.send(challengeStatusFor(this.parts, peer), peer);
     else if (answersQueries(neighbor)) context.outbox.send({ kind: 'poll', status: own }, peer);
+  }
+
+  checkInvariants(): void {
+    const { context, peers, rumors } = this.parts;
+    for (const { peer, progress } of peers.neighbors)
+      for (const [origin, { from, to }] of progress?.received ?? [])
+        invariant(
+          rumors.find(origin.name) === origin && from <= to && to <= origin.nextId,
+          'the progress of a neighbor covers only rumors that this node has accepted',
+          { peer, origin: origin.name, from, to, nextId: origin.nextId },
+        );
+    const { dueAt } = this;
+    const timerAt = context.timers.deadlineOf(this);
+    invariant(Number.isFinite(timerAt) || !Number.isFinite(dueAt), 'a due progress query has a timer', {
+      dueAt,
+      timerAt,
+    });
   }
 }
 

@@ -63,4 +63,5 @@ export interface Dissemination extends DeliveryListener {
    * milliseconds. If so, anti-entropy skips its next exchange.
    */
   hasSentVectorSince?(since: number): boolean;
+  checkInvariants?(): void;
 }

@@ -441,6 +441,10 @@ export class Tree implements Dissemination, StatusPolicy {
     const { parts, delivery } = this;
     return (this.fallback ??= new Mongering(parts, { delivery, includes: (peer) => !this.supportsTrees(peer) }));
   }
+
+  checkInvariants(): void {
+    this.missingRumors?.checkInvariants();
+  }
 }
 
 function statusOf(entries: readonly TreeEntry[]): Status {

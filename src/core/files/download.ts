@@ -8,6 +8,7 @@
 // 2. A running download fails if no block arrives for its idle timeout, not even one that is queued ahead of it.
 
 import { PeersterError } from '../protocol/errors.js';
+import { invariant } from '../protocol/invariant.js';
 import { CHUNK_BYTES } from './blocks.js';
 import { LocalFile } from './catalog.js';
 import { type FilePart, HashTree } from './hash-tree.js';
@@ -280,5 +281,12 @@ export class Download implements BlockReceiver {
     }
     part.markRequested(index);
     return this.scheduler.addRequest({ receiver: this, part, index }, part.hash(index), key);
+  }
+
+  /** @param timerAt Time at which `tick` will next be called, in monotonic milliseconds. */
+  checkInvariants(timerAt: number): void {
+    const { state, spec } = this;
+    invariant(state !== 'running' || Number.isFinite(timerAt), 'a running download has a timeout', { name: spec.name });
+    this.scheduler.checkInvariants();
   }
 }

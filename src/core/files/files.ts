@@ -9,6 +9,7 @@ import { RateLimiter } from '../peers/rate-limiter.js';
 import type { Context, PacketRouter, Peer } from '../protocol/context.js';
 import { limitError, PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
+import { invariant } from '../protocol/invariant.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type DataBlock, type DataReply, type DataRequest, dataReply } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
@@ -206,6 +207,17 @@ export class FileSharing implements Timer {
     let earliest = Number.POSITIVE_INFINITY;
     for (const download of this.running) earliest = Math.min(earliest, download.deadline);
     this.context.timers.armBy(this, earliest);
+  }
+
+  checkInvariants(): void {
+    const timerAt = this.context.timers.deadlineOf(this);
+    let scheduledCount = 0;
+    for (const download of this.running) {
+      download.checkInvariants(timerAt);
+      scheduledCount += download.scheduler.requestCount;
+    }
+    const { size } = this.shared.requests;
+    invariant(scheduledCount === size, 'each requested block is scheduled once', { scheduledCount, size });
   }
 }
 

@@ -8,6 +8,7 @@
 
 import { MAX_RESPONSE_DELAY_MS, RoundTripTime } from '../peers/round-trip-time.js';
 import type { Context, PacketRouter } from '../protocol/context.js';
+import { invariant } from '../protocol/invariant.js';
 import { LIMITS } from '../protocol/limits.js';
 import { dataRequest } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
@@ -243,6 +244,19 @@ export class RequestScheduler {
       chunk,
       from: source.name,
     });
+  }
+
+  /** Number of requests that are queued or in flight. */
+  get requestCount(): number {
+    return this.sources.reduce((sum, { inflight }) => sum + inflight.length, this.queue.length);
+  }
+
+  checkInvariants(): void {
+    for (const requests of [this.queue, ...this.sources.map(({ inflight }) => inflight)])
+      for (const request of requests) {
+        const { key } = request;
+        invariant(this.shared.requests.get(key) === request, 'a node has one request per block', { key });
+      }
   }
 }
 

@@ -12,6 +12,7 @@
 import type { NodeComponents } from '../delivery/components.js';
 import { STALL_TIMEOUT_MS } from '../delivery/stall-detector.js';
 import type { Overlay } from '../membership/overlay.js';
+import { invariant } from '../protocol/invariant.js';
 import { historyPacket, type Status } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import { backOff, type Timer } from '../protocol/timers.js';
@@ -168,6 +169,13 @@ export class StartupCheck implements Timer {
     const { context, vector } = this.parts;
     source.requestedAt = context.now;
     context.outbox.send(historyPacket('list', [], vector.capabilities, after, 0), peer);
+  }
+
+  /** Only the timer changes `wait`, so a check that has passed without a timer never fails again. */
+  checkInvariants(): void {
+    const { wait } = this;
+    const isArmed = Number.isFinite(this.parts.context.timers.deadlineOf(this));
+    invariant(isArmed === (wait !== undefined), 'the startup check repeats exactly until it passes', { wait, isArmed });
   }
 }
 

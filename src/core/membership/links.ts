@@ -13,6 +13,7 @@
 import { LONG_ROUND_TRIP_MS } from '../peers/neighbor.js';
 import type { Peers } from '../peers/peers.js';
 import type { Peer } from '../protocol/context.js';
+import { invariant } from '../protocol/invariant.js';
 import { type Keepalive, KeepaliveType, keepalive, SHORT_STAMP_RANGE } from '../protocol/link-packet.js';
 import type { LinkedMember, LinkState, MembershipContext } from './link-state.js';
 import { STAMP_TICK_MS, type Stamps } from './stamps.js';
@@ -256,6 +257,14 @@ export class MemberLinks {
   private probeTimeOf(link: MemberLink): number {
     const { stretch } = this;
     return Math.max(this.silentSince(link) + stretch * this.probeDelay, link.probedAt + stretch * this.probeInterval);
+  }
+
+  checkInvariants(): void {
+    for (const link of this.all) {
+      const { peer, epoch } = link;
+      const isUnique = this.byEpoch.get(epoch) === link && this.byEpoch.size === this.byPeer.size;
+      invariant(isUnique, 'a member has one link per peer and per epoch', { peer, epoch });
+    }
   }
 }
 

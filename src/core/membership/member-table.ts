@@ -34,6 +34,7 @@
 // Invariant: `unsettled` contains every entry whose state may change without a further packet or link change.
 
 import { epochOf } from '../protocol/epoch.js';
+import { invariant } from '../protocol/invariant.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type MemberRecord, type MemberUpdate, type Tags } from '../protocol/member.js';
 import type { Connections, Peer } from '../protocol/peer.js';
@@ -524,5 +525,22 @@ export class MemberTable implements LinkState, Timer {
     this.hasLeft = true;
     this.context.timers.disarm(this);
     this.listener?.onLeft();
+  }
+
+  checkInvariants(): void {
+    const { store } = this;
+    store.checkInvariants();
+    if (this.isLeaving) return; // A leaving node keeps its last view.
+    const timerAt = this.context.timers.deadlineOf(this);
+    const batchAt = this.nextBatchAt;
+    invariant(timerAt <= batchAt, 'a batch of records is sent when it is due', { batchAt, timerAt });
+    for (const entry of store.entries) {
+      if (entry === store.self || entry.record.departure !== undefined || this.unsettled.has(entry)) continue;
+      const state = this.members.stateOf(entry);
+      const isReachable = store.isReachable(entry);
+      const isSettled = isReachable ? entry.isLive : entry.isStale && state !== 'alive';
+      const values = { name: entry.record.name, state, isReachable };
+      invariant(isSettled, 'a member whose state may still change is unsettled', values);
+    }
   }
 }

@@ -182,4 +182,9 @@ export class Membership {
   get hasLeft(): boolean {
     return this.table.hasLeft;
   }
+
+  checkInvariants(): void {
+    this.table.checkInvariants();
+    this.overlay.checkInvariants();
+  }
 }

@@ -17,6 +17,7 @@ import { setBounded } from '../collections.js';
 import type { Peers } from '../peers/peers.js';
 import type { Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
+import { invariant } from '../protocol/invariant.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
   declineLink,
@@ -475,6 +476,15 @@ export class Overlay implements LinkStateListener, Timer {
   release(peer: Peer): void {
     if (this.probes.isProbing(peer)) return;
     if (!this.host.peers.has(peer) && this.dialer.find(peer) === undefined) this.table.connections.close?.(peer);
+  }
+
+  checkInvariants(): void {
+    const { peers } = this.host;
+    this.links.checkInvariants();
+    for (const { peer } of this.links.all)
+      invariant(peers.isLinked(peer) && peers.isValidated(peer), 'the peer of a member link is validated', { peer });
+    for (const { peer } of peers.neighbors)
+      invariant(!peers.isLinked(peer) || this.links.find(peer) !== undefined, 'a linked peer has a link', { peer });
   }
 }
 

@@ -4,6 +4,7 @@
 // 1. The graph has an edge between two entries if and only if each record lists the other's epoch.
 // 2. `hash` and `rangeHashes` cover exactly the records of the live entries.
 
+import { invariant } from '../protocol/invariant.js';
 import { type MemberRecord, SUMMARY_RANGES } from '../protocol/member.js';
 import type { Peer } from '../protocol/peer.js';
 import { LinkGraph } from './link-graph.js';
@@ -140,5 +141,34 @@ export class RecordStore {
     const { hash, range } = infoOf(record);
     this.hash ^= hash;
     this.rangeHashes[range] = (this.rangeHashes[range] as number) ^ hash;
+  }
+
+  get entries(): Iterable<MemberEntry> {
+    return this.byEpoch.values();
+  }
+
+  checkInvariants(): void {
+    let hash = 0;
+    for (const { record, vertex, isLive } of this.entries) {
+      if (isLive) hash ^= infoOf(record).hash;
+      const edges = this.graph.edgesOf(vertex);
+      let mutualCount = 0;
+      let edgeCount = 0;
+      for (const epoch of record.neighbors) {
+        const other = this.find(epoch);
+        if (other === undefined || !other.record.neighbors.includes(record.epoch)) continue;
+        mutualCount++;
+        if (edges.includes(other.vertex)) edgeCount++;
+      }
+      invariant(
+        edgeCount === mutualCount && edgeCount === edges.length,
+        'the member graph has exactly the links that both records list',
+        { name: record.name, neighbors: record.neighbors, edges },
+      );
+    }
+    let rangeHash = 0;
+    for (const each of this.rangeHashes) rangeHash ^= each;
+    const values = { expected: hash, hash: this.hash, rangeHash };
+    invariant(hash === this.hash && hash === rangeHash, 'the hashes cover exactly the live records', values);
   }
 }

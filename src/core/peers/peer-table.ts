@@ -1,6 +1,7 @@
 // The ordered list of a node's peers, and the records of the peers with which the node has exchanged packets.
 
 import type { Peer, PeerList } from '../protocol/context.js';
+import { invariant } from '../protocol/invariant.js';
 import { Neighbor, NeighborFlag } from './neighbor.js';
 
 /**
@@ -128,6 +129,14 @@ export class PeerTable {
     this.indexes?.delete(list[index] as Peer);
     this.indexes?.set(peer, index);
     list[index] = peer;
+  }
+
+  checkInvariants(): void {
+    for (let at = 0; at < this.count; at++) {
+      const peer = this.at(at);
+      invariant(this.indexOf(peer) === at, 'the peer list has no duplicates', { peer, at });
+    }
+    for (const { peer } of this.neighbors) invariant(this.has(peer), 'only listed peers have records', { peer });
   }
 }
 

@@ -13,6 +13,7 @@
 
 import type { Context, Peer, PeerList } from '../protocol/context.js';
 import { limitError } from '../protocol/errors.js';
+import { invariant } from '../protocol/invariant.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
   Capability,
@@ -509,6 +510,18 @@ export class Peers extends PeerTable {
     const neighbor = this.find(peer);
     const { name, heardAt, dialect, capabilities = 0 } = neighbor ?? {};
     return { peer, name, configured, reachability: this.reachability(neighbor, now), heardAt, dialect, capabilities };
+  }
+
+  override checkInvariants(): void {
+    super.checkInvariants();
+    for (const neighbor of this.neighbors) {
+      const { peer } = neighbor;
+      const isChosen = this.isChosen(peer);
+      const isDiscovered = this.discovered?.has(neighbor) === true;
+      invariant(!this.isSelf(peer), 'a node is not its own peer', { peer });
+      invariant(isChosen !== isDiscovered, 'exactly the discovered peers can be evicted', { peer, isChosen });
+      invariant(!isChosen || !this.isUnvalidated(peer), 'a configured or linked peer is validated', { peer });
+    }
   }
 }
 

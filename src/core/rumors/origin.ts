@@ -11,6 +11,7 @@
 
 import { lowerBound } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
+import { invariant } from '../protocol/invariant.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
   type IdRange,
@@ -272,5 +273,21 @@ export class Origin {
   private locate(id: number, mode: ReadMode): number | undefined {
     const { segments } = this.log;
     return segments === undefined ? (this.messages?.find(id) ?? NOT_LOGGED) : segments.locate(this.name, id, mode);
+  }
+
+  /** Returns whether all IDs of a range have been accepted and none has been deleted, skipped or damaged. */
+  retains(range: IdRange): boolean {
+    return range.from >= this.firstRetainedId && range.to <= this.nextId && this.knownHoles?.overlaps(range) !== true;
+  }
+
+  checkInvariants(): void {
+    const { name: origin, nextId, nextMessageId, firstRetainedId, routeCount } = this;
+    const advertisedId = this.cachedWant?.nextId ?? 1;
+    invariant(nextId >= advertisedId, 'the next ID of an origin never decreases', { origin, nextId, advertisedId });
+    invariant(
+      firstRetainedId <= nextId && nextMessageId + routeCount <= nextId,
+      'the records of an origin end at its next ID',
+      { origin, nextId, nextMessageId, firstRetainedId, routeCount },
+    );
   }
 }

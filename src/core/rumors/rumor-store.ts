@@ -17,6 +17,7 @@ import type { Context, Peer } from '../protocol/context.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import { limitError } from '../protocol/errors.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
+import { invariant } from '../protocol/invariant.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { MemoryLimits } from '../protocol/memory-limits.js';
 import {
@@ -600,6 +601,33 @@ export class RumorStore {
     const key = kind === 'retry' || this.log.durable === undefined ? undefined : requestKey;
     if (key === undefined && routeCount === 0) this.log.append({ kind, message, receivedFrom, at });
     else this.log.append({ kind, message, receivedFrom, at, requestKey: key, routeCount: routeCount || undefined });
+  }
+
+  checkInvariants(): void {
+    const slotCount = this.origins.length + (this.freeSlots?.length ?? 0);
+    for (const origin of this.origins) {
+      const { name, slot } = origin;
+      const isStoredOnce = this.find(name) === origin && this.tombstones?.find(name) === undefined;
+      invariant(isStoredOnce, 'an origin is stored once, or else has a tombstone', { name });
+      invariant(slot < slotCount && !this.freeSlots?.includes(slot), 'the slot of an origin is not free', {
+        name,
+        slot,
+      });
+      origin.checkInvariants();
+    }
+    this.checkLogEnds();
+  }
+
+  /** Checks the oldest and the newest entry in memory. Reading the whole log after each step would be too slow. */
+  private checkLogEnds(): void {
+    const { log } = this;
+    if (log.tailStart >= log.next) return;
+    for (const entry of [log.at(log.tailStart), log.at(log.next - 1)]) {
+      if (entry.kind === 'gap' || entry.message.kind !== 'rumor') continue;
+      const { origin, id } = entry.message;
+      const nextId = this.nextIdOf(origin);
+      invariant(id < nextId, 'an origin or its tombstone covers each message in the log', { origin, id, nextId });
+    }
   }
 }
 

@@ -36,6 +36,10 @@ import type { VolatileSegments } from '../rumors/log-segments.js';
 import { type OriginListener, RumorStore } from '../rumors/rumor-store.js';
 import { LocalVersionVector } from '../rumors/version-vector.js';
 import { DurabilityGate } from './durability-gate.js';
+import { checkPacketInvariants } from './packet-invariants.js';
+
+/** Runs a function that checks invariants of the named node, and handles its `InvariantError`. */
+export type Auditor = (node: string, check: () => void) => void;
 
 /** The configuration of a `Node` and the services that its host provides. */
 export interface NodeOptions {
@@ -78,6 +82,8 @@ export interface NodeOptions {
   readonly storage?: OpenedLog | undefined;
   /** Keeps the older entries of a log without `storage` in encoded form. If unset, they stay objects. */
   readonly segments?: VolatileSegments | undefined;
+  /** Checks each outgoing packet, and the state after each iteration. Only Peerster's own tests set this option. */
+  readonly auditor?: Auditor | undefined;
 }
 
 /** The context, outbox and shared state that all components of a node receive. */
@@ -99,6 +105,7 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   readonly stalls: StallDetector | undefined;
   readonly capabilitiesOf: NodeComponents['capabilitiesOf'];
   readonly connections: Connections | undefined;
+  readonly auditor: Auditor | undefined;
   private readonly host: Outbox;
   private readonly toWall: (at: number) => number;
   private readonly startedAt: number;
@@ -112,6 +119,7 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     this.random = options.random;
     this.secureSource = options.secureRandom === 'seeded' ? undefined : options.secureRandom;
     this.host = options.outbox;
+    this.auditor = options.auditor;
     this.settings = options.settings;
     this.capabilitiesOf = options.capabilitiesOf;
     this.connections = options.connections;
@@ -179,6 +187,8 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   }
 
   sendDirectly(packet: Packet, to: Peer): void {
+    // Unlike a closure, `bind` allocates nothing in a node without an auditor.
+    this.auditor?.(this.name, checkPacketInvariants.bind(undefined, this, packet, to));
     (this.gate ?? this.host).send(packet, to);
   }
 

@@ -17,6 +17,7 @@ import type { Peers } from '../peers/peers.js';
 import { RateLimiter } from '../peers/rate-limiter.js';
 import type { Context, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
+import { invariant } from '../protocol/invariant.js';
 import { LIMITS } from '../protocol/limits.js';
 import { Capability, type RouteReply, type RouteRequest, routeReply, routeRequest } from '../protocol/packet.js';
 import { NO_PEER } from '../protocol/peer.js';
@@ -172,6 +173,15 @@ export class RouteDiscovery {
     setBounded(this.queriedAt, peer, context.now, LIMITS.routeFloodRate);
     const status = this.parts.vector.toSingleStatus([], settings.maxStatusBytes);
     context.outbox.send({ kind: 'capabilityQuery', status }, peer);
+  }
+
+  checkInvariants(): void {
+    for (const { destination, upstream, downstream, hopLimit } of this.paths.values()) {
+      if (downstream === undefined) continue;
+      const values = { destination, downstream, hopLimit };
+      invariant(downstream !== upstream, 'a path does not return to its previous hop', values);
+      invariant(hopLimit > 0, 'a path ends at its hop limit', values);
+    }
   }
 }
 

@@ -43,6 +43,7 @@ import {
   sendUnqueued,
 } from '../protocol/context.js';
 import type { DropReason, RouteRepairStep } from '../protocol/events.js';
+import { invariant } from '../protocol/invariant.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { MemberState } from '../protocol/member.js';
 import {
@@ -729,6 +730,23 @@ export class RouteRepair implements PacketRouter, Timer {
   private emit(destination: string, step: RouteRepairStep, nextHop?: Peer): void {
     const { outbox } = this.parts.context;
     if (outbox.wants('route-repair')) outbox.emit({ kind: 'route-repair', destination, step, nextHop });
+  }
+
+  checkInvariants(): void {
+    const timerAt = this.parts.context.timers.deadlineOf(this);
+    let bytes = 0;
+    for (const held of this.held) {
+      const { packet, state, attempts } = held;
+      const { destination } = packet;
+      const deadline = state === 'discovering' ? this.discoveries.get(destination)?.deadline : held.deadline;
+      const values = { destination, state, attempts, deadline, timerAt };
+      const hasDeadline = deadline !== undefined && Number.isFinite(deadline) && timerAt <= deadline;
+      invariant(hasDeadline || state === 'saving', 'a held packet has a deadline or waits for the disk', values);
+      invariant(attempts <= MAX_ATTEMPTS, 'a held packet has a limited number of attempts', values);
+      bytes += held.bytes;
+    }
+    const { heldBytes } = this;
+    invariant(heldBytes === bytes, 'route repair counts exactly the held packets', { heldBytes, bytes });
   }
 }
 

@@ -20,6 +20,7 @@
 import { setBounded } from '../collections.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { nodeNameOf } from '../protocol/epoch.js';
+import { invariant } from '../protocol/invariant.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { Member, MemberState } from '../protocol/member.js';
 import { findEquivalentName } from '../protocol/names.js';
@@ -224,6 +225,15 @@ export class RoutingTable {
     this.forgetDiscovered(destination);
     if (this.parts.context.outbox.wants('route'))
       this.parts.context.outbox.emit({ kind: 'route', rumor, nextHop: from });
+  }
+
+  checkInvariants(): void {
+    const { name, origin } = this.parts.context;
+    const nextHop =
+      this.parts.rumors.find(origin)?.nextHop ??
+      this.returnRoutes?.nextHop(name) ??
+      this.discovered?.get(name)?.nextHop;
+    invariant(nextHop === undefined, 'a node has no route to itself', { nextHop });
   }
 }
 

@@ -19,7 +19,8 @@ export type Property =
   | 'after healing'
   | 'membership'
   | 'encryption'
-  | 'progress';
+  | 'progress'
+  | `invariant: ${string}`;
 
 export const EVENT_KINDS = [
   'configuration',

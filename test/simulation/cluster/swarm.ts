@@ -19,6 +19,7 @@ import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults
 import type { NodeState } from '../../../src/testbed/scenario/scenario-node.js';
 import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 import { encryptedKindOf } from '../../../src/wire/cluster-header.js';
+import { reportViolations } from '../../support/auditor.js';
 import { linksBetween } from '../../support/graphs.js';
 import { BestEffortWorkload } from './best-effort.js';
 import { shrinkCapacities } from './capacities.mjs';
@@ -128,6 +129,9 @@ class Swarm {
       storage: features.has('disks') ? RELIABLE_DISK : undefined,
       diskBehaviorOf: (node) => this.machineOf(node).disk,
       clockOffsetOf: (node) => this.machineOf(node).clockOffsetMs + this.agedMs,
+      auditor: reportViolations((node, { invariant, message }) =>
+        this.report.fail(`invariant: ${invariant}`, `${node}: ${message}`),
+      ),
     });
     this.reachability = new Reachability(this.network, features);
     this.linkFaults = new LinkFaults(this.network, this.faults, random, this.reachability, this.report);

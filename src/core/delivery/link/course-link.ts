@@ -5,6 +5,7 @@
 // flight is sent again. See "Terms" in docs/design/link.md.
 
 import { RttEstimator } from '../../peers/meters.js';
+import { invariant } from '../../protocol/invariant.js';
 import { type Rumor, routeRumor, type Status, type Want } from '../../protocol/packet.js';
 import { type Origin } from '../../rumors/origin.js';
 import {
@@ -347,6 +348,18 @@ export class CourseLink extends Link {
     if (!hasNewRumor && acknowledgedAt !== undefined && context.now - acknowledgedAt < minInterval) return false;
     this.acknowledgedAt = context.now;
     return true;
+  }
+
+  override checkInvariants(): void {
+    super.checkInvariants();
+    const { peer, queue, flights } = this;
+    let count = 0;
+    for (const { isQueued } of flights.values()) if (isQueued) count++;
+    invariant(
+      count === queue.length && queue.every((flight) => flight.isQueued && flights.get(flight.origin) === flight),
+      'the queue of a course link has exactly the queued flights',
+      { peer, count, length: queue.length },
+    );
   }
 }
 

@@ -11,6 +11,7 @@
 import { append, lowerBound } from '../../collections.js';
 import type { Pacer } from '../../peers/meters.js';
 import { type QueuedPacket, sendUnqueued } from '../../protocol/context.js';
+import { invariant } from '../../protocol/invariant.js';
 import type { BulkPacket, Checkpoint, MessageRange, Rumor, Status, Want } from '../../protocol/packet.js';
 import { type Peer } from '../../protocol/peer.js';
 import { lastOf, type RumorRun } from '../../protocol/rumor-run.js';
@@ -508,6 +509,21 @@ export abstract class Link {
 
   protected endIfDone(flight: Flight): void {
     if (!flight.isQueued && flight.inFlight.length === 0) this.flights.delete(flight.origin);
+  }
+
+  checkInvariants(): void {
+    const { peer, inFlightCount, flightBytes } = this;
+    let count = 0;
+    let bytes = 0;
+    for (const { origin, inFlight, isQueued } of this.flights.values()) {
+      const values = { peer, origin: origin.name };
+      invariant(inFlight.length > 0 || isQueued, 'a flight has rumors or is queued', values);
+      invariant(this.parts.rumors.find(origin.name) === origin, 'a flight belongs to a stored origin', values);
+      count += inFlight.length;
+      for (const sent of inFlight) bytes += sent.bytes;
+    }
+    const values = { peer, inFlightCount, count, flightBytes, bytes };
+    invariant(inFlightCount === count && flightBytes === bytes, 'a link counts exactly its rumors in flight', values);
   }
 }
 

@@ -5,6 +5,7 @@
 
 import { LoadMeter, Pacer } from '../../peers/meters.js';
 import { type QueuedPacket, sendUnqueued } from '../../protocol/context.js';
+import { invariant } from '../../protocol/invariant.js';
 import type { BulkPacket } from '../../protocol/packet.js';
 import { Capability } from '../../protocol/packet.js';
 import { type Peer } from '../../protocol/peer.js';
@@ -136,6 +137,23 @@ export class NeighborLinks implements LinkHost, Timer {
   get catchUp(): Pacer {
     this.catchUpPacer ??= new Pacer(this.parts.settings.catchUpRate, 20);
     return this.catchUpPacer;
+  }
+
+  checkInvariants(): void {
+    const timerAt = this.parts.context.timers.deadlineOf(this);
+    let queuedBytes = 0;
+    for (const link of this.links?.values() ?? []) {
+      const { peer, flightBytes } = link;
+      invariant(this.parts.peers.find(peer) !== undefined, 'a link leads to a neighbor', { peer });
+      invariant(flightBytes === 0 || Number.isFinite(timerAt), 'a rumor in flight has a timeout', {
+        peer,
+        flightBytes,
+      });
+      link.checkInvariants();
+      if (link instanceof PeersterLink) queuedBytes += link.queuedBytes;
+    }
+    const poolBytes = this.sequencePool?.queuedBytes ?? 0;
+    invariant(poolBytes === queuedBytes, 'the pool counts exactly the queued packets', { poolBytes, queuedBytes });
   }
 }
 

@@ -17,6 +17,7 @@
 import { bytesEqual } from '../../hashing/hash.js';
 import { ReceivedPackets, SEQUENCE_WINDOW } from '../../peers/received-packets.js';
 import type { Peer, QueuedPacket } from '../../protocol/context.js';
+import { invariant } from '../../protocol/invariant.js';
 import { LIMITS, type LimitName } from '../../protocol/limits.js';
 import {
   type BulkPacket,
@@ -308,6 +309,33 @@ export class PacketSequence {
     const change = sign * Math.max(bytes, MIN_QUEUED_BYTES);
     queue.bytes += change;
     this.pool.queuedBytes += change;
+  }
+
+  // Invariants.
+
+  get queuedBytes(): number {
+    let sum = 0;
+    for (const { bytes } of this.queues.values()) sum += bytes;
+    return sum;
+  }
+
+  get bytesInFlight(): number {
+    let sum = 0;
+    for (const { bytes, sentAt } of this.numbered) if (sentAt !== undefined) sum += bytes;
+    return sum;
+  }
+
+  checkInvariants(): void {
+    const { peer, queuedBytes, nextNumber } = this;
+    let bytes = 0;
+    for (const { number, sentAt, bytes: size } of this.numbered) {
+      const values = { peer, number, nextNumber };
+      invariant(nextNumber - number <= SEQUENCE_WINDOW, 'the numbers in flight fit in the sequence window', values);
+      if (sentAt !== undefined) bytes += Math.max(size, MIN_QUEUED_BYTES);
+    }
+    for (const { unsent } of this.queues.values())
+      for (const entry of unsent) bytes += Math.max(entry.bytes, MIN_QUEUED_BYTES);
+    invariant(queuedBytes === bytes, 'a queued packet is either unsent or in flight', { peer, queuedBytes, bytes });
   }
 }
 

@@ -17,6 +17,7 @@ import { type Neighbor, NeighborFlag } from '../../peers/neighbor.js';
 import type { SendSnapshot } from '../../peers/queue-limit.js';
 import { MAX_RESPONSE_DELAY_MS, RoundTripTime } from '../../peers/round-trip-time.js';
 import type { QueuedPacket } from '../../protocol/context.js';
+import { invariant } from '../../protocol/invariant.js';
 import { LIMITS, STANDARD_BUNDLE_BYTES } from '../../protocol/limits.js';
 import {
   type BulkPacket,
@@ -572,5 +573,40 @@ export class PeersterLink extends Link implements Timer {
     const wants = Array.from(origins, (origin) => origin.want).concat(unknown);
     for (let from = 0; from < wants.length; from += MAX_STATUS_ENTRIES)
       context.outbox.send(vector.withEntries(wants.slice(from, from + MAX_STATUS_ENTRIES)), this.peer);
+  }
+
+  // Invariants.
+
+  /** The link's share of `SequencePool.queuedBytes`. */
+  get queuedBytes(): number {
+    return this.traffic?.packets.queuedBytes ?? 0;
+  }
+
+  override checkInvariants(): void {
+    super.checkInvariants();
+    if (this.traffic === undefined) return;
+    const { peer } = this;
+    const { window, rumors, packets, unanswered, isBlocked } = this.traffic;
+    invariant(this.isValidated, 'nothing is queued for an unvalidated address', { peer });
+    packets.checkInvariants();
+    rumors.checkInvariants(unanswered.map(({ listing }) => listing));
+
+    const counted = window.congestion.bytesInFlight;
+    const actual = rumors.bytesInFlight + packets.bytesInFlight;
+    invariant(counted === actual, 'the window counts exactly the bytes in flight', { peer, counted, actual });
+
+    const timerAt = this.parts.context.timers.deadlineOf(this);
+    const dueAt = Math.max(Math.min(window.checkpointAt, rumors.queue.reportDueAt), this.parts.context.now + 1);
+    invariant(Number.isFinite(timerAt) && timerAt <= dueAt, 'a link with traffic wakes up in time', {
+      peer,
+      timerAt,
+      dueAt,
+    });
+    const ready = rumors.queue.fresh.size + rumors.queue.background.size;
+    const isWaiting = isBlocked || rumors.loading.size > 0;
+    invariant(ready === 0 || isWaiting, 'a ready cursor waits only for the window or the disk', { peer, ready });
+    const expectsReport =
+      unanswered.length > 0 || Number.isFinite(window.checkpointAt) || packets.recordsInFlight.length > 0;
+    invariant(counted === 0 || expectsReport, 'a report will free the bytes in flight', { peer, counted });
   }
 }

@@ -6,6 +6,7 @@
 // Invariant: each unresolved span is either in `unlisted` or in the `RumorListing` of an unanswered checkpoint.
 
 import { INITIAL_WINDOW_BYTES } from '../../peers/congestion.js';
+import { invariant } from '../../protocol/invariant.js';
 import {
   type CheckpointEntry,
   type IdRange,
@@ -352,6 +353,32 @@ export class RumorSequence {
     cursor.grantedUntil = Number.NEGATIVE_INFINITY;
     cursor.losses = 0;
     cursor.askAt = context.now + Math.min(settings.ackTimeout, MIN_PAUSE_MS * 2 ** cursor.pauses++);
+  }
+
+  // Invariants.
+
+  get bytesInFlight(): number {
+    let sum = 0;
+    for (const { spans } of this.queue.cursors.values()) for (const { bytes } of spans) sum += bytes;
+    return sum;
+  }
+
+  /** @param listings The listings of the unanswered checkpoints. */
+  checkInvariants(listings: readonly RumorListing[]): void {
+    const { peer } = this.link;
+    this.queue.checkInvariants();
+    for (const cursor of this.queue.cursors.values()) {
+      if (cursor.isDone) continue;
+      const origin = cursor.origin.name;
+      for (const span of cursor.spans) {
+        const isListed =
+          listings.some(({ spans }) => spans.includes(span)) ||
+          (this.unlisted.includes(span) && Number.isFinite(this.window.checkpointAt));
+        invariant(isListed, 'a checkpoint asks about each span', { peer, origin, from: span.from, to: span.to });
+      }
+      const isAsking = Number.isFinite(cursor.askAt) || listings.some(({ cursors }) => cursors.includes(cursor));
+      invariant(isAsking, 'a cursor waits only for a report that it has asked for', { peer, origin });
+    }
   }
 }
 

@@ -2,6 +2,7 @@
 // delivered. See ../tree.ts.
 
 import type { Context, Peer } from '../../protocol/context.js';
+import { invariant } from '../../protocol/invariant.js';
 import type { Timer } from '../../protocol/timers.js';
 import type { RumorStore } from '../../rumors/rumor-store.js';
 
@@ -101,6 +102,12 @@ export class MissingRumors implements Timer {
     missing.asked = missing.asked.includes(peer) ? [peer] : [...missing.asked, peer];
     missing.requests++;
     this.request(missing.origin, holder);
+  }
+
+  checkInvariants(): void {
+    const timerAt = this.context.timers.deadlineOf(this);
+    for (const { origin, dueAt } of this.byOrigin.values())
+      invariant(timerAt <= dueAt, 'a missing rumor is requested when it is due', { origin, dueAt, timerAt });
   }
 }
 

@@ -264,6 +264,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
       peers: createPeerList(index, this.links, this.nodes.peers),
       isSelf: this.isCurrent,
       outbox: this,
+      auditor: this.options.auditor,
       fileHost: this.openFileDisk,
       capabilitiesOf: strategy.isCustom === true ? this.capabilitiesOf : undefined,
       connections: strategy.isCustom === true || membership !== undefined ? this.connectionsOf(index) : undefined,

@@ -23,6 +23,7 @@ import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
 import { SAFE_PACKET_BYTES } from '../../../core/protocol/limits.js';
 import type { Packet } from '../../../core/protocol/packet.js';
 import { summarize } from '../../../core/rumors/log-entry.js';
+import type { Auditor } from '../../../core/runtime/runtime.js';
 import { checkClusterHeader } from '../../../wire/cluster-header.js';
 import { type Bundle, countRumors, encode, encodedSize, isPathPacket, type WirePacket } from '../../../wire/codec.js';
 import { DecodeCache } from '../../../wire/decode-cache.js';
@@ -79,6 +80,8 @@ export interface EmulatedOptions extends EngineOptions, Partial<StdioNodeSupport
   readonly diskBehaviorOf?: (node: number) => NodeDisk;
   /** Returns the time by which a node's wall clock is currently ahead, in milliseconds. */
   readonly clockOffsetOf?: (node: number) => number;
+  /** See `NodeOptions.auditor`. */
+  readonly auditor?: Auditor;
 }
 
 /**
