@@ -41,6 +41,7 @@ import { type SettingName, type SettingValue, settings } from '../../src/core/pr
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
 import type { OpenedLog } from '../../src/core/rumors/log.js';
 import { encodedSize } from '../../src/wire/codec.js';
+import { auditor } from '../support/auditor.js';
 import { entryAt } from '../support/messages.js';
 
 interface SentPacket<P extends Packet = Packet> {
@@ -171,6 +172,7 @@ export class NodeHarness {
       secureRandom: options.secureRandom ?? (epoch === undefined ? 'seeded' : startingWithEpoch(epoch)),
       fileHost: options.fileHost,
       outbox,
+      auditor,
       simple: options.simple ?? false,
       mode,
       strategy: options.strategy ?? BUILT_IN_STRATEGIES[defaultStrategy(mode)],

@@ -8,6 +8,7 @@ import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
 import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
 import type { LinkFault } from '../../src/testbed/scenario/faults/fault.js';
+import { auditor } from '../support/auditor.js';
 import { linksBetween } from '../support/graphs.js';
 
 type Link = readonly [number, number];
@@ -35,6 +36,7 @@ class TestNetwork {
       links: linksBetween(names.length, links.flat()),
       behavior: this.faults,
       ...(isCluster && { mode: clusterMode('default'), encrypted, membership: { seeds: [] } }),
+      auditor,
     });
     this.engine.observe({
       wants: (kind) => kind === 'private' || kind === 'dropped' || kind === 'route-repair',

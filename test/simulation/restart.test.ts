@@ -5,6 +5,7 @@ import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
 import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
+import { auditor } from '../support/auditor.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { datagramsOut, ring } from '../support/ring.js';
 import { replayHint, seeds } from '../support/seeds.js';
@@ -70,6 +71,7 @@ function openNetwork(strategy: 'tree' | 'mongering', topology: string, faults = 
     links: seededLinks(topology, NODE_COUNT, 1),
     behavior: faults,
     strategy: BUILT_IN_STRATEGIES[strategy],
+    auditor,
   });
 }
 

@@ -8,6 +8,7 @@ import { settings } from '../../src/core/protocol/settings.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../src/testbed/engines/convergence.js';
 import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
 import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
+import { auditor } from '../support/auditor.js';
 import { replayHint, seeds } from '../support/seeds.js';
 import { seededLinks } from '../support/spread.js';
 
@@ -53,6 +54,7 @@ class FaultyNetwork {
       behavior: this.faults,
       audit: { digest: undefined, invariants: true },
       strategy: BUILT_IN_STRATEGIES.tree,
+      auditor,
     });
     this.texts = new ConvergenceTarget(this.network);
     this.network.observe({

@@ -16,6 +16,7 @@ import { DROP } from '../../src/testbed/scenario/links/link-rule.js';
 import type { EncryptionOptions } from '../../src/wire/encryption/cipher-suite.js';
 import { Endpoint } from '../../src/wire/endpoint.js';
 import { PacketCounters } from '../../src/wire/packet-counters.js';
+import { auditor } from './auditor.js';
 import { LinkRules } from './link-rules.js';
 import { entryAt } from './messages.js';
 
@@ -241,6 +242,7 @@ export class MemoryNode {
       peers: (peers ?? []).map((peer) => network.peer(peer)),
       random: new Random(network.seed + 1_000 * (start ?? 0), index + 1),
       secureRandom: 'seeded',
+      auditor,
       address: `${address.host}:${address.port}`,
       now: network.now,
       counters: this.counters,

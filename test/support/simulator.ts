@@ -12,6 +12,7 @@ import type { DiskBehavior } from '../../src/testbed/scenario/disk-behavior.js';
 import { type LinkBehavior, type LinkRule, PASS } from '../../src/testbed/scenario/links/link-rule.js';
 import type { Links } from '../../src/testbed/scenario/topology/links.js';
 import { type CounterLabel, PacketCounters } from '../../src/wire/packet-counters.js';
+import { auditor } from './auditor.js';
 
 export interface SimulatorOptions {
   readonly links: Links;
@@ -68,6 +69,7 @@ export class Simulator {
       strategy: strategyFactory && { name: 'tested', ...strategyFactory },
       audit: { digest, invariants },
       createObservers: () => ({ datagramObservers: encoded === true ? [{}] : [] }),
+      auditor,
     });
     this.network.observe({
       onPacket: (_at, _from, _to, kind, bytes) => this.counters.countOut(kind as CounterLabel, bytes),

@@ -6,6 +6,7 @@ import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-st
 import { clusterMode, PLAIN_MODE } from '../../../src/core/protocol/node-mode.js';
 import { settings } from '../../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
+import { auditor } from '../../support/auditor.js';
 import { linksBetween } from '../../support/graphs.js';
 import { LinkRules } from '../../support/link-rules.js';
 import { SLOW_LINK_SETTINGS } from './paths.js';
@@ -26,7 +27,14 @@ async function delivers(name: keyof typeof NETWORKS, roundTripMs: number): Promi
   const options = NETWORKS[name];
   const nodes = Array.from({ length: options.links.nodes }, (_, index) => ({ name: `n${index}` }));
   const behavior = new LinkRules(() => roundTripMs / 2);
-  const network = EmulatedEngine.open({ ...options, seed: 1, nodes, behavior, strategy: BUILT_IN_STRATEGIES.tree });
+  const network = EmulatedEngine.open({
+    ...options,
+    auditor,
+    seed: 1,
+    nodes,
+    behavior,
+    strategy: BUILT_IN_STRATEGIES.tree,
+  });
   const broadcast = (): boolean => {
     const { origin } = network.node(2);
     network.act(2, (node) => node.publish('hello'));

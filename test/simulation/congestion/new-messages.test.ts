@@ -10,6 +10,7 @@ import { DEFAULT_SETTINGS } from '../../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import { DROP, PASS } from '../../../src/testbed/scenario/links/link-rule.js';
 import { bandwidth } from '../../../src/testbed/scenario/links/rate-limited-queue.js';
+import { auditor } from '../../support/auditor.js';
 import { linksBetween } from '../../support/graphs.js';
 import { LinkRules } from '../../support/link-rules.js';
 
@@ -45,6 +46,7 @@ function measureDelay(mode: NodeMode, strategy: 'mongering' | 'tree', scenario: 
     links: linksBetween(3, isCluster ? [] : [0, 1, 1, 2]),
     behavior: rules,
     strategy: BUILT_IN_STRATEGIES[strategy],
+    auditor,
   });
   const { origin } = network.node(publisher);
   const publish = (count: number): void =>

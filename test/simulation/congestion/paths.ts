@@ -11,6 +11,7 @@ import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-e
 import type { MemoryDisk } from '../../../src/testbed/engines/emulated/memory-disk.js';
 import { DROP, type LinkRule, roundToMicroseconds } from '../../../src/testbed/scenario/links/link-rule.js';
 import { bandwidth } from '../../../src/testbed/scenario/links/rate-limited-queue.js';
+import { auditor } from '../../support/auditor.js';
 import { seededBytes } from '../../support/bytes.js';
 import { linksBetween } from '../../support/graphs.js';
 import { LinkRules } from '../../support/link-rules.js';
@@ -228,6 +229,7 @@ function openLine({ seed, path, hops, mode }: PathScenario, behavior: LinkRules)
       membership: { seeds: [] },
       strategy: BUILT_IN_STRATEGIES.tree,
     }),
+    auditor,
   });
 }
 

@@ -8,6 +8,7 @@ import type { Peer } from '../../../src/core/protocol/peer.js';
 import { DEFAULT_SETTINGS } from '../../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import { bandwidth } from '../../../src/testbed/scenario/links/rate-limited-queue.js';
+import { auditor } from '../../support/auditor.js';
 import { linksBetween } from '../../support/graphs.js';
 import { LinkRules } from '../../support/link-rules.js';
 
@@ -26,6 +27,7 @@ test('a restarted node recovers its IDs although its peer streams many other ori
     links: linksBetween(2, [0, 1]),
     behavior: rules,
     strategy: BUILT_IN_STRATEGIES.tree,
+    auditor,
   });
   network.runUntil(() => false, 6_000);
   network.act(0, (node) => {

@@ -10,6 +10,7 @@ import { DEFAULT_SETTINGS } from '../../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import { DROP, type LinkRule } from '../../../src/testbed/scenario/links/link-rule.js';
 import { bandwidth } from '../../../src/testbed/scenario/links/rate-limited-queue.js';
+import { auditor } from '../../support/auditor.js';
 import { linksBetween } from '../../support/graphs.js';
 import { LinkRules } from '../../support/link-rules.js';
 
@@ -78,6 +79,7 @@ export async function measureTransfer(transfer: Transfer, idealMs = 2_000): Prom
     links: linksBetween(NODES, []),
     behavior: rules,
     strategy: BUILT_IN_STRATEGIES[strategy],
+    auditor,
   });
   const receivers = kind === 'burst' ? [0, 2, 3] : [3];
   if (kind === 'joiner') network.shutDown(3);

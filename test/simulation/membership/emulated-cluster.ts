@@ -9,6 +9,7 @@ import { Random } from '../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
+import { auditor } from '../../support/auditor.js';
 import { linksBetween } from '../../support/graphs.js';
 import { entryAt } from '../../support/messages.js';
 
@@ -68,6 +69,7 @@ export class EmulatedCluster {
       links: linksBetween(nodes, links?.flat() ?? []),
       behavior: this.faults,
       strategy: BUILT_IN_STRATEGIES.tree,
+      auditor,
     });
     this.network.observe({
       wants: (kind) => kind === 'member' || kind === 'join-refused',

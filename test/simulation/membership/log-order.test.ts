@@ -9,6 +9,7 @@ import type { Peer } from '../../../src/core/protocol/peer.js';
 import { DEFAULT_SETTINGS } from '../../../src/core/protocol/settings.js';
 import { summarize } from '../../../src/core/rumors/log-entry.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
+import { auditor } from '../../support/auditor.js';
 import { linksBetween } from '../../support/graphs.js';
 import { LinkRules } from '../../support/link-rules.js';
 
@@ -25,6 +26,7 @@ function openCluster(messages: readonly (readonly [number, number])[]) {
     links: linksBetween(4, []),
     behavior: new LinkRules(() => 2),
     strategy: BUILT_IN_STRATEGIES.tree,
+    auditor,
   });
   network.shutDown(JOINER);
   network.runUntil(() => false, 5_000);

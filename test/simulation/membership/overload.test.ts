@@ -10,6 +10,7 @@ import { settings } from '../../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
 import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
+import { auditor } from '../../support/auditor.js';
 import { linksBetween } from '../../support/graphs.js';
 import { EmulatedCluster } from './emulated-cluster.js';
 
@@ -29,6 +30,7 @@ test('a joiner names a member whose disk is stuck, and skips only when that memb
     behavior: faults,
     storage: RELIABLE_DISK,
     diskBehaviorOf: (node) => (node === 0 ? { ...RELIABLE_DISK, retentionSize: 8_000 } : disk),
+    auditor,
   });
   const wait = (ms: number) => network.time.until(() => false, ms);
   for (let id = 1; id <= 50; id++) await Promise.all([network.publish(0, 'x'.repeat(1_000)), wait(200)]);
