@@ -1,8 +1,17 @@
 // Tests both ends of a stream at a single node (L10 to L14 in docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
+import type { NodeComponents } from '../../src/core/delivery/components.js';
 import type { Peer } from '../../src/core/protocol/context.js';
-import { type Checkpoint, type CheckpointEntry, MAX_CHECKPOINT_IDS, rumor } from '../../src/core/protocol/packet.js';
+import {
+  type Checkpoint,
+  type CheckpointEntry,
+  DECLINED_ID,
+  LISTED_ORIGINS,
+  MAX_CHECKPOINT_IDS,
+  privateMessage,
+  rumor,
+} from '../../src/core/protocol/packet.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { FakeDurableLog } from './fake-durable-log.js';
 import { CourseHarness, NodeHarness, originOf, peer, rumorFrom, vector } from './node-harness.js';
@@ -164,6 +173,23 @@ describe('the sender of a stream', () => {
     for (let last = sent; !resent.includes(2); resent.push(...idsOf(last)))
       last = [...report(node, lastCheckpointOf(last).number, answer), ...node.wait(5).takeSent()];
     expect(resent.filter((id) => id === 2)).toEqual([2]);
+  });
+
+  test('frees the window of an origin that the neighbor declines while its rumors are in flight', () => {
+    const { node, number } = offerRumors();
+    report(node, number, entry(1));
+    node.receive(b, { ...vector('Ann', DECLINED_ID), scope: LISTED_ORIGINS }).wait(5);
+    expect(idsOf(node.clear().publish('x'.repeat(1_000), 'y'.repeat(1_000)).takeSent())).toEqual([1, 2]);
+  });
+
+  test('drops the queued packets of a removed neighbor, and releases their share of the pool', () => {
+    const node = new NodeHarness({ peers: [b] });
+    const parts = node.node.context as unknown as NodeComponents;
+    const queued = node.run(() => parts.queues.enqueue(privateMessage('Me', 1, 'x', 'Bob', 9), b));
+    expect(queued?.isPending).toBe(true);
+    // The harness checks the pool at the end of this step.
+    node.run((core) => core.removePeer(b));
+    expect(queued?.isPending).toBe(false);
   });
 
   /** Returns a node that has sent 10 rumors of 1 kB to `b` without a stream, and has received no acknowledgment. */

@@ -69,6 +69,22 @@ export const MUTANTS = [
     testFile: 'test/wire/endpoint.test.ts',
   },
 
+  // The accounting of a link. A leak eventually stops all traffic to a neighbor.
+  {
+    name: 'removed-cursor-keeps-bytes-in-flight',
+    file: 'src/core/delivery/link/rumor-sequence.ts',
+    find: 'for (const { bytes } of spans ?? []) this.window.congestion.onDiscarded(bytes);',
+    replace: '',
+    testFile: 'test/core/streams.test.ts',
+  },
+  {
+    name: 'closed-sequence-keeps-pool-bytes',
+    file: 'src/core/delivery/link/packet-sequence.ts',
+    find: '...unsent])) this.end(entry);',
+    replace: '...unsent])) entry.endedAt = this.reportedAt;',
+    testFile: 'test/core/streams.test.ts',
+  },
+
   // Order and no duplicates.
   {
     name: 'out-of-order-rumor-is-stored',
