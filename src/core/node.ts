@@ -189,15 +189,14 @@ export class Node {
 
   /** Records a packet's sequence number, and returns the drop reason if the node cannot process the packet now. */
   private admit(packet: PeerPacket, from: Peer): DropReason | undefined {
-    const { broadcast, parts } = this;
+    const { parts } = this;
     // Simple mode replaces the other protocols, so a node accepts either only simple messages or none.
     if ((packet.kind === 'simple') !== this.simple) return 'wrong-mode';
     // A retransmission must not take effect twice. A best-effort message is numbered only for congestion control.
     const isDuplicate = isBulkPacket(packet) && !acceptNumbered(parts, packet, from);
     if (isDuplicate && !isBestEffort(packet)) return 'duplicate';
-    // Dropping new messages while the log has no room applies backpressure to their sender.
-    const hasRoom = broadcast.hasRoomFor(isRumor(packet) ? packet.origin : undefined, from);
-    if (!hasRoom && this.wouldAppend(packet)) {
+    // Dropping new messages while the disk is behind applies backpressure to their sender.
+    if (this.log.isWriteBufferFull && this.wouldAppend(packet)) {
       if (isRumor(packet)) parts.stalls?.onDropped(packet, 'busy');
       if (packet.kind === 'private') this.services.router.acknowledge(packet, from, RouteOutcome.busy);
       return 'busy';

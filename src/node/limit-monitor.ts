@@ -36,8 +36,6 @@ export const LIMIT_EFFECTS: Readonly<Partial<Record<LimitName, string>>> = {
   pendingStrategyMessages: 'dropped a strategy message for a peer that has not announced its strategy yet',
   reorderWindow: 'dropped a rumor that is too far ahead, which a peer will send again',
   historyWaits: 'postponed catching up with an origin because too many origins are missing discarded messages',
-  pinnedLog:
-    'stopped accepting messages because the log is full, and no neighbor has taken its oldest message from this node',
   lostAddresses: 'stopped trying to reach a failed member because too many members have failed',
   configuredPeers: 'refused to add a peer (TOO_MANY_PEERS)',
   discoveredPeers: 'evicted the discovered peer that was silent the longest',

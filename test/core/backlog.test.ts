@@ -1,14 +1,17 @@
 // Tests the record of the neighbors' progress, and the backpressure and retention that depend on it.
 
 import { describe, expect, test } from 'vitest';
+import { historyRequest } from '../../src/core/delivery/statuses.js';
 import {
   ALL_ORIGINS,
   Capability,
+  historyPacket,
   type Packet,
   STANDARD_CAPABILITIES,
   status,
   want,
 } from '../../src/core/protocol/packet.js';
+import { MemorySegments } from '../../src/node/storage/log/memory-segments.js';
 import { rumorOrRoute } from '../support/messages.js';
 import {
   CourseHarness,
@@ -101,8 +104,9 @@ describe('a neighbor that has skipped rumors', () => {
   test('does not cause the eviction of the messages that it has skipped', () => {
     const harness = openWithGaps().receive(b, offer(7, 11));
     harness.receive(a, ...texts(50).map((text, at) => rumorOrRoute('Ann', at + 1, text))).wait(2_000);
-    expect(harness.log[0]).toBe('Me 3 message 3');
     expect(harness.node.backlogCount).toBe(8);
+    const query = historyPacket('query', [historyRequest('Me', 3)], STANDARD_CAPABILITIES);
+    expect(rumorsOf(harness.clear().receive(a, query))).toContain('Me 3 to 1');
   });
 
   test('still counts for offered messages that it has evicted since', () => {
@@ -136,81 +140,47 @@ describe('Backlog', () => {
   test('keeps an own message that the traffic of other origins would push out of the log', () => {
     const harness = open().publish('mine');
     harness.receive(a, ...texts(50).map((text, at) => rumorOrRoute('Ann', at + 1, text))).wait(2_000);
-    expect(harness.log[0]).toBe('Me 1 mine');
+    expect(harness.log).toHaveLength(20);
     const sent = harness.clear().receive(b, courseVector('Ann', 51)).takeRumors();
     expect(sent.filter(({ to }) => to === b)).toMatchObject([
       { rumor: { origin: 'Me', content: { payload: 'mine' } } },
     ]);
   });
 
-  test('bounds a pinned log, leaves room for the messages of a neighbor, and shrinks the log once it is released', () => {
-    const report = (nextId: number) => status([want('Me', nextId)], ALL_ORIGINS, STANDARD_CAPABILITIES);
-    const rumors = (origin: string) => texts(50).map((text, at) => rumorOrRoute(origin, at + 1, text));
-    const harness = new CourseHarness({ peers: [a], settings: { extensions: 1, maxLogEntries: 20 } })
-      .receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content: report(1) })
-      .publish('mine');
-    expect(harness.receive(a, ...rumors('Far')).log).toHaveLength(40);
-    expect(harness.receive(a, ...rumors('Ann')).log).toHaveLength(60);
-    expect(harness.node.hasFullBacklog).toBe(true);
-    expect(harness.receive(a, report(2)).node.hasFullBacklog).toBe(false);
-    expect(harness.wait(200).log).toHaveLength(20);
+  test('accepts any number of messages from its neighbors while it has unsent messages', () => {
+    const harness = open().publish('mine');
+    for (const origin of ['Ann', 'Far'])
+      harness.receive(a, ...texts(200).map((text, at) => rumorOrRoute(origin, at + 1, text)));
+    expect([harness.node.nextId('Ann'), harness.node.nextId('Far')]).toEqual([201, 201]);
+    expect(harness.log).toHaveLength(20);
+    expect(harness.node.backlogCount).toBe(1);
   });
 
-  test('does not raise the bound if a message is published between a partial release and the next eviction', () => {
-    const rumors = texts(200).map((text, at) => rumorOrRoute('Ann', at + 1, text));
-    const harness = open()
-      .publish('first', 'second')
-      .receive(a, ...rumors);
-    harness.run((node) => {
-      node.progress.record(a, 'Me', 2);
-      node.publish('third');
-    });
-    expect(harness.receive(a, ...rumors).log.length).toBeLessThan(70);
+  test('counts unsent messages toward the backlog, and discards each of them once a neighbor has it', () => {
+    const harness = open().publish(...texts(30));
+    expect([harness.log.length, harness.node.backlogCount, harness.node.hasFullBacklog]).toEqual([20, 30, true]);
+    harness.receive(a, courseVector('Me', 5)).wait(2_000);
+    expect(rumorsOf(harness.clear().receive(b, courseVector('Me', 4)))).not.toContain('Me 4 to 2');
+    expect(rumorsOf(harness.receive(b, courseVector('Me', 5)))).toContain('Me 5 to 2');
   });
 
-  describe('with a pinned log that refuses all rumors', () => {
-    const rumors = (origin: string) => texts(200).map((text, at) => rumorOrRoute(origin, at + 1, text));
-    const report = (isRefused: boolean, origin = 'Me', nextId = 1): Packet => ({
-      kind: 'checkpointReport',
-      number: 1,
-      entries: [{ origin, nextId, ranges: [], isRefused }],
-    });
-
-    /** Returns a node with a limit of 20 entries whose log has 60 entries. Its neighbors are Ann at `a` and Bob at `b`. */
-    function openFull(): NodeHarness {
-      const content = status([want('Me', 1)], ALL_ORIGINS, STANDARD_CAPABILITIES);
-      return new CourseHarness({ peers: [a, b], settings: { extensions: 1, maxLogEntries: 20 } })
-        .receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content })
-        .receive(b, { kind: 'introduction', name: 'Bob', wantsName: false, content })
-        .publish('mine')
-        .receive(b, ...rumors('Bob'));
+  test.each([
+    ['objects', undefined],
+    ['segments', new MemorySegments()],
+  ])('sends the route rumors between unsent messages, if the log consists of %s', (_, segments) => {
+    const harness = new CourseHarness({ peers: [a], settings: { maxLogEntries: 4 } });
+    if (segments !== undefined) harness.node.log.keepIn(segments);
+    harness.receive(a, courseVector());
+    for (const text of ['first', 'second']) {
+      harness.run((node) => node.issueRoute());
+      harness.publish(text);
     }
-
-    test('accepts a bounded number of messages from a neighbor that refuses the backlog', () => {
-      const harness = openFull();
-      expect(harness.receive(a, ...rumors('Ann')).log).toHaveLength(60);
-      expect(harness.receive(a, report(true), ...rumors('Ann')).log).toHaveLength(80);
-      expect(harness.receive(a, report(false), report(true), ...rumors('Ann')).log).toHaveLength(80);
-      expect(harness.receive(b, report(true), ...rumors('Bob')).log).toHaveLength(80);
-    });
-
-    test('keeps the reserve for the own messages of a neighbor that has refused the backlog', () => {
-      const harness = openFull().receive(a, report(true), ...rumors('Far'));
-      expect(harness.receive(b, report(false), report(true, 'Far'), ...rumors('Bob')).log).toHaveLength(60);
-    });
-
-    test('keeps the reserve open when the neighbor opens its own reserve and stops refusing', () => {
-      expect(openFull().receive(a, report(true), report(false), ...rumors('Ann')).log).toHaveLength(80);
-    });
-
-    test('closes the reserve once the log has shrunk', () => {
-      const harness = openFull().receive(a, report(true));
-      expect(harness.receive(b, report(false, 'Me', 2)).wait(200).log).toHaveLength(20);
-      expect(harness.publish('next').receive(a, ...rumors('Ann')).log).toHaveLength(60);
-    });
+    harness.receive(a, ...texts(8).map((text, at) => rumorOrRoute('Ann', at + 1, text))).wait(2_000);
+    const sent = harness.clear().receive(a, courseVector('Ann', 9)).takeRumors();
+    expect(sent.map(({ rumor }) => rumor.content?.payload)).toEqual([undefined, 'first', undefined, 'second']);
   });
 
-  test("accepts a neighbor's batch while its own batch of the same size pins the log", () => {
+  test("accepts a neighbor's batch while its own batch of the same size is unsent", () => {
     const harness = open().publish(...texts(100));
     harness.receive(a, ...texts(100).map((text, at) => rumorOrRoute('Ann', at + 1, text)));
     expect(harness.node.nextId('Ann')).toBe(101);
@@ -234,7 +204,6 @@ describe('Backlog', () => {
     const harness = open().publish(...texts(30));
     const watch = harness.run((node) => node.progress.watch('all'));
     expect(harness.wait(11_000).node.backlogCount).toBe(30);
-    expect(harness.node.backlogPosition).toBe(0);
     watch.cancel();
     expect(harness.wait(2_000).node.backlogCount).toBe(20);
   });

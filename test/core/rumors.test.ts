@@ -170,7 +170,7 @@ const LARGE = 'x'.repeat(65_000);
 describe('log eviction', () => {
   test('the log evicts and reports its oldest entries when it exceeds its byte limit', () => {
     const evicted: number[] = [];
-    const log = new MessageLog(1_000, 100, { onDeleted: (_, id) => evicted.push(id) });
+    const log = new MessageLog(1_000, 100, { onEvicting: (_kind, _origin, id) => evicted.push(id) });
     for (let id = 0; id < 10; id++) log.append(rumorEntry('Ann', id, 'x'.repeat(30)));
     expect(log.oldest).toBe(7);
     expect(evicted).toEqual([0, 1, 2, 3, 4, 5, 6]);

@@ -133,11 +133,6 @@ export class Broadcast {
 
   // Receiving.
 
-  /** Returns whether the log can take another entry from a peer. `origin` is undefined unless the entry is a rumor. */
-  hasRoomFor(origin: string | undefined, from: Peer): boolean {
-    return !this.parts.rumors.log.isWriteBufferFull && this.ownBacklog?.blocks(origin, from) !== true;
-  }
-
   /** Returns whether this joining node ignores an origin's rumors until it has decided which of them it wants. */
   isDeciding(origin: string, from: Peer): boolean {
     return this.join !== undefined && (this.join.holdsRumorsFrom(from) || this.history.isDeclining(origin));
@@ -145,12 +140,11 @@ export class Broadcast {
 
   /** Processes a stream's checkpoint or the report for one. Returns the reason if the packet is dropped. */
   receiveCheckpoint(packet: Checkpoint, from: Peer): DropReason | void {
-    const { peers, settings } = this.parts;
+    const { peers, rumors, settings } = this.parts;
     if (!settings.extensions) return 'unknown-kind';
     if (packet.kind === 'checkpointReport') {
       if (packet.progress) return this.progressTracker?.onReport(packet.number, packet.progress, from);
       for (const { origin, nextId } of packet.entries) this.progressTracker?.record(from, origin, nextId);
-      this.ownBacklog?.onCheckpointReport(packet.entries, from);
       return this.delivery.onCheckpointReport(packet, from);
     }
     peers.addCapability(from, STANDARD_CAPABILITIES);
@@ -165,7 +159,7 @@ export class Broadcast {
     return this.delivery.onCheckpoint(
       packet,
       from,
-      (origin) => this.hasRoomFor(origin, from) && !this.isDeciding(origin, from),
+      (origin) => !rumors.log.isWriteBufferFull && !this.isDeciding(origin, from),
     );
   }
 
@@ -309,9 +303,9 @@ export class Broadcast {
     (this.holeRepair ??= new HoleRepair(this.parts, this)).add(origin);
   }
 
-  /** Called before a log without a disk evicts a message of this node. Returns whether the message must stay. */
-  pinsOwnMessage(own: Origin, id: number): boolean {
-    return this.backlog.pins(own, id);
+  /** Called before a log without a disk evicts a message of this node. Returns whether to keep the message. */
+  keepsOwnMessage(own: Origin, id: number): boolean {
+    return this.backlog.keeps(own, id);
   }
 
   /** Called before an origin is evicted or expires, so that its slot can be reused. */

@@ -330,12 +330,6 @@ export const LIMITS = {
    * text), attributes and request IDs. The limit is lower if the process has less than 2 GiB of memory.
    */
   logBytes: 268_435_456,
-  /**
-   * Maximum size of a log without a disk, as a multiple of its limits, while its oldest entry is a message of the node
-   * that no neighbor has. At this size, the node stops accepting relayed messages. It accepts its neighbors' own
-   * messages up to the next multiple. One further multiple is reserved for neighbors that refuse the node's messages.
-   */
-  pinnedLog: 2,
 } as const;
 
 export type LimitName = keyof typeof LIMITS;

@@ -272,7 +272,7 @@ export const SETTING_DEFINITIONS = {
     description:
       'Maximum number of log entries that a node without a data directory retains. ' +
       'The oldest entry is evicted first. ' +
-      'The log exceeds this limit while that entry is a message of this node that is waiting for a reachable neighbor. ' +
+      'An evicted message of this node stays available to peers while it is waiting for a reachable neighbor. ' +
       'Lower values save memory, but watchers and peers that fall behind lose messages sooner. ' +
       'With a data directory, the setting limits only caches and buffers.',
     default: LIMITS.logEntries,
@@ -285,7 +285,7 @@ export const SETTING_DEFINITIONS = {
       'Maximum total size of the messages that a node without a data directory retains. ' +
       'The size of a message is the number of bytes in its payload (as UTF-8 for text), attributes and request ID. ' +
       'The oldest entry is evicted first. ' +
-      'The log exceeds this limit while that entry is a message of this node that is waiting for a reachable neighbor. ' +
+      'An evicted message of this node stays available to peers while it is waiting for a reachable neighbor. ' +
       'Lower values save memory, but watchers and peers that fall behind lose messages sooner. ' +
       'With a data directory, the setting limits only caches and buffers.',
     default: LIMITS.logBytes,

@@ -72,11 +72,10 @@ export class MessageLog {
     return this.firstPosition + this.tail.length;
   }
 
-  /** The size of a log without a disk, as a multiple of its limits. A single entry may exceed the limit on bytes. */
-  get usage(): number {
-    if (this.durable !== undefined) return 0;
+  /** Whether a log without a disk must evict an entry. A single entry may exceed the limit on bytes. */
+  private get exceedsCapacity(): boolean {
     const count = this.next - this.oldest;
-    return Math.max(count / this.capacity, count > 1 ? this.bytes / this.byteCapacity : 0);
+    return this.durable === undefined && (count > this.capacity || (count > 1 && this.bytes > this.byteCapacity));
   }
 
   /**
@@ -138,7 +137,7 @@ export class MessageLog {
 
   /** Evicts the entries that exceed the limits of a log without a disk, and shortens the tail. */
   trim(): void {
-    while (this.usage > 1 && this.evictOldest());
+    while (this.exceedsCapacity) this.evictOldest();
     if (this.segments !== undefined) this.shortenTail();
   }
 
@@ -231,18 +230,15 @@ export class MessageLog {
     return { kind: kind as LogEntryKind, origin, id, size, nodeKey: keyOfNode(origin), topicKey: keyOfTopic(topic) };
   }
 
-  /** Returns false if the oldest entry must be kept. */
-  private evictOldest(): boolean {
+  private evictOldest(): void {
     const { kind, origin, id, size, nodeKey, topicKey } = this.describe(this.oldest);
-    if (kind === 'rumor' && this.listener?.mustKeep?.(origin, id) === true) return false;
+    if (kind === 'rumor' || kind === 'gap') this.listener?.onEvicting(kind, origin, id);
     const start = this.oldest + 1;
     this.evicted?.push(this.at(this.oldest));
     (this.deleted ??= new DeletedKeys()).ends.set(keyOfKind(kind), start).set(nodeKey, start).set(topicKey, start);
     this.volatileBytes -= size;
     this.releaseBelow(start);
     this.volatile?.release(start);
-    if (kind === 'rumor' || kind === 'gap') this.listener?.onDeleted(origin, id);
-    return true;
   }
 
   private releaseBelow(start: number): void {
@@ -309,10 +305,8 @@ export interface AppendListener {
 }
 
 interface RetentionListener {
-  /** Returns whether a log without a disk must keep a message, and thereby all later entries, beyond its limits. */
-  mustKeep?(origin: string, id: number): boolean;
-  /** Called after a log without a disk has evicted an origin's message or gap that ends at `id`. */
-  onDeleted(origin: string, id: number): void;
+  /** Called before a log without a disk evicts its oldest entry, if that is a message or a gap that ends at `id`. */
+  onEvicting(kind: 'rumor' | 'gap', origin: string, id: number): void;
 }
 
 /**

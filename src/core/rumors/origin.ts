@@ -7,13 +7,14 @@
 //
 // Invariants:
 // 1. `nextId` never decreases.
-// 2. Every accepted message whose ID is at least `firstRetainedId` is in the log.
+// 2. Every accepted message whose ID is at least `firstRetainedId` is in the log or in `unsent`.
 
 import { lowerBound } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { invariant } from '../protocol/invariant.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
+  detachRumor,
   type IdRange,
   type MessageRumor,
   type RouteRumor,
@@ -30,6 +31,13 @@ import { MessageIndex } from './message-index.js';
 
 /** Maximum length of `Origin.earlierRoutes`. Older runs become holes, unless a message has recorded them. */
 const MAX_EARLIER_ROUTE_RUNS = 64;
+
+/** A message of this node that a log without a disk has evicted before any neighbor had it. */
+interface UnsentMessage {
+  readonly message: MessageRumor;
+  /** The first ID of the route rumors that directly precede the message, or else the ID of the message. */
+  readonly runStart: number;
+}
 
 /** The sequence of rumors from one origin, together with the route to that origin. */
 export class Origin {
@@ -60,6 +68,8 @@ export class Origin {
   /** The newest rumor, if it is a route rumor with fields that `routeRumor` could not recreate. */
   private lastRoute: RouteRumor | undefined;
   private cachedWant: Want | undefined;
+  /** The unsent messages in ID order, or undefined if there are none. They precede the origin's messages in the log. */
+  private unsent: UnsentMessage[] | undefined;
 
   constructor(
     readonly name: string,
@@ -90,9 +100,13 @@ export class Origin {
     return this.nextId > 1;
   }
 
-  /** Whether the log contains a message of this origin. */
+  /** Whether this node retains a message of this origin. */
   get hasMessages(): boolean {
     return this.nextMessageId > this.firstRetainedId;
+  }
+
+  get hasUnsent(): boolean {
+    return this.unsent !== undefined;
   }
 
   /** The lowest ID that this node offers to peers. While the disk is unreadable, only the log's tail is on offer. */
@@ -114,6 +128,8 @@ export class Origin {
    */
   get(id: number, mode: ReadMode = 'peer'): Rumor | undefined {
     if (id >= this.nextId || id < this.firstRetainedId || this.isMissing(id)) return undefined;
+    const unsent = this.findUnsentFrom(id)?.message;
+    if (unsent?.id === id) return unsent;
     const position = this.locate(id, mode);
     if (position === undefined) return undefined;
     if (position < this.log.oldest) return this.getRouteRumor(id, mode);
@@ -152,6 +168,8 @@ export class Origin {
 
   /** See `LogSegments.findRunStart`. */
   private findLoggedRunStart(id: number, mode: ReadMode): number | undefined {
+    const unsent = this.findUnsentFrom(id + 1);
+    if (unsent !== undefined) return unsent.runStart;
     if (this.log.segments !== undefined) return this.log.segments.findRunStart(this.name, id, mode);
     const position = this.messages?.findFrom(id + 1);
     if (position === undefined) return Number.POSITIVE_INFINITY;
@@ -243,9 +261,10 @@ export class Origin {
 
   /**
    * Returns the log position of the first retained message whose ID is at least `id`, or Infinity if there is none. If
-   * the index is not in memory, returns an earlier position in the same segment.
+   * the index is not in memory, returns an earlier position in the same segment. An unsent message counts as the oldest entry.
    */
   positionFrom(id: number): number {
+    if (this.findUnsentFrom(id) !== undefined) return this.log.oldest;
     const firstId = Math.max(id, this.firstRetainedId);
     return (
       this.log.segments?.positionFrom(this.name, firstId) ??
@@ -259,6 +278,30 @@ export class Origin {
     this.evictedEnd = Math.max(this.evictedEnd, id + 1);
     if (this.knownHoles !== undefined) this.setHole({ from: 1, to: this.evictedEnd }, undefined);
     this.messages?.evictThrough(id);
+    this.unsent?.splice(0, this.countUnsentBelow(id + 1));
+    if (this.unsent?.length === 0) this.unsent = undefined;
+  }
+
+  /** Keeps a message that the log is about to evict, until `releaseUnsent` or `evictThrough` covers its ID. */
+  keepUnsent(id: number): void {
+    const message = detachRumor(this.get(id) as MessageRumor);
+    const runStart = this.findLoggedRunStart(id - 1, 'cached') as number;
+    (this.unsent ??= []).splice(this.countUnsentBelow(id), 0, { message, runStart });
+  }
+
+  /** Discards the unsent messages whose IDs are below `endId`. */
+  releaseUnsent(endId: number): void {
+    const last = this.unsent?.[this.countUnsentBelow(endId) - 1];
+    if (last !== undefined) this.evictThrough(last.message.id);
+  }
+
+  private findUnsentFrom(id: number): UnsentMessage | undefined {
+    return this.unsent?.[this.countUnsentBelow(id)];
+  }
+
+  private countUnsentBelow(id: number): number {
+    const { unsent = [] } = this;
+    return lowerBound(0, unsent.length, (at) => (unsent[at] as UnsentMessage).message.id < id);
   }
 
   /**
@@ -266,8 +309,10 @@ export class Origin {
    * may count too.
    */
   countMessagesFrom(id: number): number {
-    const firstId = Math.max(id, this.firstRetainedId);
-    return this.log.segments?.countFrom(this.name, firstId) ?? this.messages?.countFrom(firstId) ?? 0;
+    const { unsent } = this;
+    const unsentCount = unsent === undefined ? 0 : unsent.length - this.countUnsentBelow(id);
+    const firstId = Math.max(id, this.firstRetainedId, (unsent?.at(-1)?.message.id ?? 0) + 1);
+    return unsentCount + (this.log.segments?.countFrom(this.name, firstId) ?? this.messages?.countFrom(firstId) ?? 0);
   }
 
   private locate(id: number, mode: ReadMode): number | undefined {

@@ -8,7 +8,7 @@
 // 1. The rumors of each origin are accepted once, in ID order. The only exception is a message that replaces a route
 //    rumor, because a reference node reused the ID or because the message had been lost.
 // 2. A message is appended to the log in the step that accepts it, and is evicted from its `Origin` when the log evicts
-//    it.
+//    it. The only exception is an unsent message of this node (see delivery/backlog.ts).
 // 3. Every ID below an origin's next ID was accepted, is covered by a gap in the log, or is a lost ID of this node.
 
 import { append } from '../collections.js';
@@ -447,15 +447,14 @@ export class RumorStore {
     return recent;
   }
 
-  mustKeep(name: string, id: number): boolean {
+  onEvicting(kind: 'rumor' | 'gap', name: string, id: number): void {
     const origin = this.find(name);
-    // An origin without an introducer belongs to this node.
-    const isOwn = origin !== undefined && (origin.introducedBy === undefined || name === this.context.origin);
-    return isOwn && id >= origin.firstRetainedId && this.listener.pinsOwnMessage(origin, id);
-  }
-
-  onDeleted(name: string, id: number): void {
-    this.find(name)?.evictThrough(id);
+    if (origin === undefined || id < origin.firstRetainedId) return;
+    // The unsent messages have lower IDs than the gap, and must not be given up with it.
+    if (kind === 'gap' && origin.hasUnsent) return;
+    const isOwnMessage = kind === 'rumor' && name === this.context.origin;
+    if (isOwnMessage && this.listener.keepsOwnMessage(origin, id)) origin.keepUnsent(id);
+    else origin.evictThrough(id);
   }
 
   /** Restores the tombstones and then all other origins, each with the peer that introduced it if that is known. */
@@ -636,8 +635,8 @@ export interface OriginListener {
   onRumorsMissing(origin: Origin): void;
   /** Called before an origin is removed. The listener must discard all state that is stored under the origin's slot. */
   onOriginRemoved(origin: Origin): void;
-  /** Returns whether the log must keep a message of this node that it is about to evict. */
-  pinsOwnMessage(own: Origin, id: number): boolean;
+  /** Returns whether a message of this node that the log is about to evict must stay available to peers. */
+  keepsOwnMessage(own: Origin, id: number): boolean;
 }
 
 /** The part of `Mode` that concerns stored origins. Times are Unix milliseconds. */

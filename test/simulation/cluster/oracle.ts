@@ -10,8 +10,8 @@
 // - `reading`: clients can read every entry that a node retains, unchanged. Only a damaged record may turn into a gap.
 //
 // The oracle keeps its own record of every copy of every message. It observes only the entries that a log appends and
-// deletes, what a client of each node reads, the bytes on the disks, and the announcements of stops. It does not read
-// version vectors, acknowledgments or backlogs.
+// deletes, which evicted messages a node can still send, what a client of each node reads, the bytes on the disks, and
+// the announcements of stops. It does not read version vectors, acknowledgments or backlogs.
 
 import type { Node } from '../../../src/core/node.js';
 import { epochOf, nodeNameOf } from '../../../src/core/protocol/epoch.js';
@@ -91,6 +91,8 @@ interface Log {
   live: MessageLog | undefined;
   /** Number of entries that retention has deleted. */
   evictedCount: number;
+  /** The own messages that a log in memory has evicted, and that the node still offers to its peers. */
+  unsent: Entry[];
   /** Number of entries that a watcher has been able to read. */
   visibleCount: number;
   /** The incarnation with which the node has last crashed, if it has a disk. */
@@ -151,6 +153,7 @@ export class Oracle {
         entries: entries.map((entry) => ({ ...entry })),
         live,
         evictedCount: live.oldest,
+        unsent: [],
         visibleCount: 0,
       };
       this.allLogs.push(this.logOf(node));
@@ -430,9 +433,22 @@ export class Oracle {
       log.visibleCount = Math.max(log.visibleCount, log.live.durable?.persistedEnd ?? log.live.next);
       if (log.evictedCount === 0 && log.live.oldest > 0)
         this.report.note('eviction', `n${node} begins to evict entries`);
-      while (log.evictedCount < log.live.oldest) this.onEvicted(node, log.entries[log.evictedCount++] as Entry);
+      while (log.evictedCount < log.live.oldest) {
+        const entry = log.entries[log.evictedCount++] as Entry;
+        if (this.isUnsent(node, entry)) log.unsent.push(entry);
+        else this.onEvicted(node, entry);
+      }
+      while (log.unsent[0] !== undefined && !this.isUnsent(node, log.unsent[0]))
+        this.onEvicted(node, log.unsent.shift() as Entry);
       if (this.network.state(node) === 'up') log.client?.poll();
     }
+  }
+
+  /** Returns whether a node can still send a message of its own that its log in memory has evicted. */
+  private isUnsent(node: number, { message, isOwn }: Entry): boolean {
+    if (message === undefined || !isOwn || this.logOf(node).live?.durable !== undefined) return false;
+    const { origin, rumors } = this.network.node(node)['parts'];
+    return rumors.find(origin)?.get(message.id, 'inspection')?.kind === 'rumor';
   }
 
   onCrashed(node: number): void {
@@ -615,13 +631,11 @@ export class Oracle {
 
   /** Returns the entries of the intact messages that a node retains, except for those with reused IDs. */
   private listRetained(node: number): readonly Copy[] {
-    const { entries, live } = this.logOf(node);
-    return entries
-      .slice(live?.oldest)
-      .filter(
-        (entry): entry is Copy =>
-          entry.message !== undefined && !entry.isDamaged && !this.idReuse.isReused(entry.message),
-      );
+    const { entries, live, unsent } = this.logOf(node);
+    return [...unsent, ...entries.slice(live?.oldest)].filter(
+      (entry): entry is Copy =>
+        entry.message !== undefined && !entry.isDamaged && !this.idReuse.isReused(entry.message),
+    );
   }
 
   /** Returns whether a node that has deleted a message may also have removed its origin, and then causes no gap. */
