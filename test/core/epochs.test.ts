@@ -325,18 +325,16 @@ describe('a node that is waiting for offered messages', () => {
     expect(node.takePackets('history').some(({ to }) => to === b)).toBe(isRequested);
     expect(delivered(node)).toEqual([]);
   });
+});
 
-  test('postpones a declined later epoch until the earlier epoch is no longer on offer', { tags: ['slow'] }, () => {
-    const page = status(
-      [want(ann(1), 9), want(ann(2), 9)],
-      { kind: 'range', after: '', upTo: undefined },
-      DEFAULT_CAPABILITIES,
-    );
-    const node = createNode({ settings: { joinHistory: 2 } }).receive(a, page);
-    receiveFromBob(node, () => node.receive(a, history('start', 1, 1), history('start', 2, 1)).wait(1_000));
-    expect(gapsOf(node)).toHaveLength(1);
-    for (let second = 0; second < 15; second++)
-      node.receive(a, history('start', 1, 9), history('start', 2, 1)).wait(1_000);
-    expect(gapsOf(node)).toEqual(['gap 1-6', 'gap 7-8', 'gap 1-6']);
-  });
+test('a joiner with joinHistory receives two epochs whose publication times contradict their order', () => {
+  const range = { kind: 'range', after: '', upTo: undefined } as const;
+  const node = createNode({ peers: [a], settings: { joinHistory: 1 } });
+  node.receive(a, status([want(ann(1), 3), want(ann(2), 2)], range, DEFAULT_CAPABILITIES));
+  // Ann's clock was set back during the restart.
+  const first = { origin: ann(1), firstId: 1, nextId: 3, publishedAt: VIRTUAL_EPOCH_MS };
+  const second = { origin: ann(2), firstId: 1, nextId: 2, publishedAt: VIRTUAL_EPOCH_MS - 60_000 };
+  node.receive(a, message(2, 1, after(1, 2)), historyPacket('offer', [second], DEFAULT_CAPABILITIES));
+  node.receive(a, historyPacket('start', [first], DEFAULT_CAPABILITIES), message(1, 2));
+  expect(delivered(node)).toEqual(['gap 1-1', '1.2', '2.1']);
 });

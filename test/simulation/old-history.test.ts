@@ -118,6 +118,11 @@ describe.each([true, false])('old history (membership: %s)', (hasMembership) => 
     const { start, awaitHistory } = createCluster(3);
     const joiner = start(2, 1, { joinHistory: 1 });
     awaitHistory(joiner);
-    expect(joiner.texts().filter((text) => /^\d\.\d$/.test(text))).toEqual(['0.2', '1.2', '2.2']);
+    expect(
+      joiner
+        .texts()
+        .filter((text) => /^\d\.\d$/.test(text))
+        .sort(),
+    ).toEqual(['0.2', '1.2', '2.2']);
   });
 });

@@ -240,7 +240,6 @@ export class Broadcast {
   /** Releases the rumors that were waiting, and sends the batched acknowledgments. */
   endIteration(): void {
     this.parts.mode.endIteration?.();
-    this.historyTracker?.release();
     this.strategy.endIteration?.();
     this.progressTracker?.endIteration();
     this.ownBacklog?.endIteration();

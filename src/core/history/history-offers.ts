@@ -17,7 +17,7 @@ export interface Offer extends HistoryRange {
 
 /**
  * The latest offer of each trusted neighbor, for every origin with an open wait and for `LIMITS.historyWaits` other
- * origins. An earlier epoch that a wait depends on counts among the other origins, because each round queries it again.
+ * origins, whose waits may open later.
  */
 export class HistoryOffers {
   private readonly byOrigin = new Map<string, readonly Offer[]>();

@@ -30,7 +30,6 @@ import {
 import type { Membership } from '../membership/membership.js';
 import { formatAddress } from '../protocol/address.js';
 import type { Peer } from '../protocol/context.js';
-import { nodeNameOf } from '../protocol/epoch.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
@@ -52,7 +51,6 @@ import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import { HistoryOffers, type Offer } from './history-offers.js';
 import { HistorySearch, type OriginSearch } from './history-search.js';
 import type { HoleRepair } from './hole-repair.js';
-import { JoinOrder } from './join-order.js';
 import type { TombstoneScanner } from './tombstone-scanner.js';
 
 /** The attempt to get past one missing ID of one origin. Times are monotonic milliseconds. */
@@ -85,12 +83,8 @@ export class History implements Timer {
   private readonly waits = new Map<string, Wait>();
   /** Index of the first neighbor to ask in the next round, if there are too many to ask at once. */
   private nextPeer = 0;
-  /** Exists only while a node in the default mode is joining with recent history. */
-  private joinOrder: JoinOrder | undefined;
   private readonly offers: HistoryOffers;
   private memberSearch: HistorySearch | undefined;
-  /** The value of `RumorStore.version` at the last call of `release`. */
-  private releasedVersion = -1;
 
   constructor(
     private readonly parts: NodeComponents,
@@ -154,32 +148,6 @@ export class History implements Timer {
     if (wait?.missingId !== id) return;
     const missingId = id + run.length;
     this.waits.set(origin, { ...wait, missingId, wantedId: Math.max(wait.wantedId, missingId) });
-  }
-
-  /** Makes the declined origins in a page of a version vector wait for the earlier epochs of their nodes. */
-  orderEpochs(page: readonly Want[]): void {
-    const declining = page.filter(({ identifier }) => this.isDeclining(identifier));
-    const names = new Set(declining.map(({ identifier }) => nodeNameOf(identifier)));
-    for (const entry of page)
-      if (names.has(nodeNameOf(entry.identifier))) (this.joinOrder ??= new JoinOrder(this.parts.rumors)).add(entry);
-  }
-
-  /** Continues the declined origins whose earlier epochs are now complete. */
-  release(): void {
-    const { context, rumors } = this.parts;
-    if (this.joinOrder === undefined || rumors.version === this.releasedVersion) return;
-    this.releasedVersion = rumors.version;
-    for (const origin of this.joinOrder.listOldest()) {
-      const wait = this.waits.get(origin);
-      if (wait === undefined || reasonOf(wait) !== 'declined' || this.findEarlierEpoch(wait)) continue;
-      // The rumors that followed the earlier replies were dropped, so fetch them again.
-      for (const answer of wait.answers.values()) {
-        if (!answer.isFetched) continue;
-        wait.answers.set(answer.peer, { ...answer, isFetched: false });
-        wait.dueAt = context.now;
-        context.timers.armBy(this, context.now);
-      }
-    }
   }
 
   /** Returns whether the node is about to skip an origin's older history, and must not accept its rumors until then. */
@@ -318,7 +286,6 @@ export class History implements Timer {
   private onAnswer(range: HistoryRange, from: Peer, isFetched: boolean): void {
     const { context, peers } = this.parts;
     const { origin } = range;
-    this.joinOrder?.onAnswer(range);
     const nextId = this.nextIdOf(origin);
     const earlier = this.waits.get(origin);
     // If the neighbor's history has holes, its answer for another ID does not show whether it has the wanted ID (H1).
@@ -408,7 +375,6 @@ export class History implements Timer {
       wait.dueAt = Math.max(this.findNextRound(wait, now), now + lag);
     }
     this.ask(due.filter(({ origin }) => this.waits.has(origin)));
-    if (this.waits.size === 0) this.joinOrder = undefined;
     let next = Number.POSITIVE_INFINITY;
     for (const { dueAt } of this.waits.values()) next = Math.min(next, dueAt);
     this.parts.context.timers.arm(this, next);
@@ -435,9 +401,8 @@ export class History implements Timer {
     else if (reasonOf(wait) === 'unavailable' && this.pursueOffer(wait, answers))
       wait.fetchingSince = wait.search = undefined;
     else if (wait.fetchingSince !== undefined) {
-      const earlier = this.findEarlierEpoch(wait);
-      if (this.findUnanswered(wait) || (earlier && this.offers.list(earlier.identifier).length > 0)) return;
-      const isReady = earlier === undefined && sources.every(({ isFetched }) => isFetched);
+      if (this.findUnanswered(wait)) return;
+      const isReady = sources.every(({ isFetched }) => isFetched);
       if (!isReady && now - wait.fetchingSince < historyTimeout) return;
       // The best source may have discarded more rumors, or closed its link, since the search.
       if (wait.search === undefined || this.searchMembers(wait, sources)) this.finish(wait, sources);
@@ -495,17 +460,8 @@ export class History implements Timer {
     return this.memberSearch.conclude(wait.search, lowestStartOf(sources), starts);
   }
 
-  private findEarlierEpoch(wait: Wait): Want | undefined {
-    return reasonOf(wait) === 'declined' ? this.joinOrder?.findAwaited(wait.origin) : undefined;
-  }
-
   private ask(waits: readonly Wait[]): void {
     if (waits.length === 0) return;
-    // The epochs that the node is not declining have no wait. The answers date them, and show if they are on offer.
-    const awaited = waits.flatMap((wait) => this.findEarlierEpoch(wait) ?? []);
-    const epochs = [...new Set([...(this.joinOrder?.listUndated() ?? []), ...awaited])]
-      .filter(({ identifier }) => !this.waits.has(identifier))
-      .map(({ identifier, nextId }) => this.requestFor({ origin: identifier, wantedId: nextId }));
     for (const peer of this.pickNeighbors(waits)) {
       const isFetched = (wait: Wait): boolean =>
         wait.fetchingSince !== undefined && isSource(wait.answers.get(peer), wait);
@@ -516,7 +472,7 @@ export class History implements Timer {
         continue;
       }
       sendHistory(this.parts, 'fetch', fetches.map(this.requestFor), peer);
-      sendHistory(this.parts, 'query', [...queries.map(this.requestFor), ...epochs], peer);
+      sendHistory(this.parts, 'query', queries.map(this.requestFor), peer);
     }
   }
 

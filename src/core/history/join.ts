@@ -6,6 +6,9 @@
 // declines all but the last `joinHistory` IDs of the history. Neighbors push history as soon as they hear from the node,
 // so it ignores their rumors until the vector is complete. Origins that appear later are fetched in full.
 //
+// Only the first message of an epoch names the previous epoch. If the node declines that message, it does not wait for
+// the previous epoch, so a publisher's runs can arrive in any order.
+//
 // An empty vector may come from another node that is joining. It therefore ends the join only for that neighbor.
 
 import type { NodeComponents } from '../delivery/components.js';
@@ -103,8 +106,6 @@ export class Join implements Timer {
     }
     const declined = want.filter((entry) => entry.identifier > this.after && this.decline(entry, from));
     this.history.announce(declined.map(({ identifier }) => identifier));
-    if (this.parts.settings.joinHistory >= 1)
-      this.history.orderEpochs(want.filter(({ identifier, nextId }) => this.isValidEntry(identifier, nextId)));
     if (upTo === undefined) return this.end();
     this.after = upTo;
     this.deadline = this.parts.context.now + this.parts.settings.historyTimeout;
@@ -116,13 +117,10 @@ export class Join implements Timer {
     const { rumors, settings } = this.parts;
     const wantedId = nextId - settings.joinHistory;
     if (wantedId <= rumors.nextIdOf(identifier)) return false;
-    const origin = this.isValidEntry(identifier, nextId) ? rumors.getOrAddOrigin(identifier, from) : undefined;
+    const isValid = nextId <= LIMITS.maxRumorId + 1 && rumors.isValidOrigin(identifier);
+    const origin = isValid ? rumors.getOrAddOrigin(identifier, from) : undefined;
     if (origin !== undefined) this.history.decline(origin, wantedId, from);
     return origin?.nextId === wantedId;
-  }
-
-  private isValidEntry(origin: string, nextId: number): boolean {
-    return nextId <= LIMITS.maxRumorId + 1 && this.parts.rumors.isValidOrigin(origin);
   }
 
   private request(peer: Peer): void {

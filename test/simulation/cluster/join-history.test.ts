@@ -12,7 +12,7 @@ const EPOCH_LENGTHS = [5, 1, 4, 6, 2, 5, 4, 3];
 const JOIN_HISTORY = 2;
 
 describe('a node that joins a cluster with recent history', () => {
-  test('delivers the epochs of a node in order', async () => {
+  test('receives the last messages of every run of a node', async () => {
     const network = EmulatedEngine.open({
       seed: 1,
       mode: clusterMode('test'),
@@ -34,12 +34,14 @@ describe('a node that joins a cluster with recent history', () => {
 
     const joiner = await network.add({ name: 'carol', settings: { joinHistory: JOIN_HISTORY } });
     await network.link(joiner, 1);
-    // Stop well before `historyTimeout`, after which the joiner would stop waiting anyway.
+    // Stop well before `historyTimeout`, so that a needless wait fails the test.
     await network.time.until(() => false, 2_000);
     const { log } = network.node(joiner);
     const entries = Array.from({ length: log.end }, (_, position) => entryAt(log, position));
     await network.close();
 
-    expect(entries.filter(({ kind }) => kind === 'rumor').map(({ text }) => text)).toEqual(expected);
+    // The runs can arrive in any order. The sort is stable, so it keeps the order within each run.
+    const received = entries.filter(({ kind }) => kind === 'rumor').map(({ text }) => text);
+    expect(received.sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10))).toEqual(expected);
   });
 });
