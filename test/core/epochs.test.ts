@@ -71,6 +71,15 @@ describe('the order of epochs', () => {
     expect(delivered(node.receive(b, message(1, 2)))).toEqual(['1.1', '1.2', '2.1', '3.1', '3.2']);
   });
 
+  test.each([
+    ['a validated peer', a],
+    ['an unvalidated address', peer(9)],
+  ])('a node does not acknowledge a first message from %s while it waits for the previous epoch', (_, sender) => {
+    const node = createNode({ settings: { amplificationLimit: 3 } }).receive(sender, message(2, 1, after(1, 1)));
+    const entries = node.takeStatuses().flatMap((sent) => sent.status.want);
+    expect(entries.filter(({ identifier }) => identifier === ann(2))).toEqual([want(ann(2), 1)]);
+  });
+
   test('a node reports a gap if no neighbor has the previous epoch, and still delivers messages beyond its last ID', () => {
     const node = createNode().receive(a, message(1, 1), message(2, 1, after(1, 3)));
     answerPolls(node, ann(1), 1, 6);

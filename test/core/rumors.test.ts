@@ -232,7 +232,7 @@ describe('origin limits', () => {
     expect(countAccepted(new NodeHarness(), b, 'b', LIMITS.discoveredPeerOrigins)).toBe(LIMITS.discoveredPeerOrigins);
   });
 
-  test('a node at its origin limit acknowledges but never requests rumors from new origins', {
+  test('a node at its origin limit neither claims nor requests rumors from new origins', {
     tags: ['slow'],
   }, () => {
     const node = new NodeHarness({ peers: [a], settings: { ackDelay: 0 } });
@@ -240,7 +240,7 @@ describe('origin limits', () => {
     node.receive(b, vector()).takeSent();
     node.receive(b, rumorFrom('refused', 1, 'x'));
     expect(node.takeStatuses().map((one) => one.status.want)).toEqual([
-      [{ identifier: originOf('refused'), nextId: 2 }],
+      [{ identifier: originOf('refused'), nextId: 1 }],
     ]);
     expect(node.receive(b, { ...vector('another', 9), scope: { kind: 'listed' } }).takeStatuses()).toEqual([]);
     expect(node.takeEvents('dropped').at(-1)).toMatchObject({ reason: 'origins-full', from: b });
