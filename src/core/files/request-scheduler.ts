@@ -138,7 +138,7 @@ export class RequestScheduler {
     const lastRequested = this.sources.find(({ name }) => name === request.source);
     // A late reply may come from a source that was asked before the current one.
     (source ?? lastRequested)?.markResponsive();
-    if (lastRequested !== undefined) this.queue.push(...lastRequested.onReply(request, context.now));
+    if (lastRequested !== undefined) this.queue.push(...lastRequested.onReply(request, context));
     if (source !== undefined) source.blocksReceived++;
     for (const target of request.targets) target.receiver.onBlock(target, bytes);
   }
@@ -391,13 +391,13 @@ class Source {
    * Records the reply to a request. Returns the earlier requests that now count as lost because too many later replies
    * have overtaken them. The returned requests are no longer in flight.
    */
-  onReply(request: BlockRequest, now: number): readonly BlockRequest[] {
+  onReply(request: BlockRequest, { now, timers: { pausedUntil } }: Context): readonly BlockRequest[] {
     const index = this.inflight.indexOf(request);
-    this.longestWait = Math.max(this.longestWait, now - (this.awaitedSince ?? now));
+    this.longestWait = Math.max(this.longestWait, now - Math.max(this.awaitedSince ?? now, pausedUntil));
     if (index >= 0) this.inflight.splice(index, 1);
     this.awaitedSince = this.inflight.length > 0 ? now : undefined;
     if (index < 0) return NO_REQUESTS;
-    if (request.attempts === 1) this.addRttSample(now - request.sentAt, now);
+    if (request.attempts === 1 && request.sentAt >= pausedUntil) this.addRttSample(now - request.sentAt, now);
     // The later replies are queued behind this one, so their timeouts start again (RFC 6298, section 5.3).
     const dueAt = now + this.timeout(1);
     for (const later of this.inflight.slice(index)) later.dueAt = Math.max(later.dueAt, dueAt);

@@ -7,6 +7,12 @@ export interface Timer {
   fire(now: number): void;
 }
 
+/**
+ * Delay of a timer that counts as a pause of the node, in milliseconds. Shorter delays are typical of overload, and
+ * should slow the node's links down like any other delay.
+ */
+const MIN_PAUSE_MS = 1_000;
+
 interface ArmedTimer {
   readonly timer: Timer;
   readonly deadline: number;
@@ -18,7 +24,13 @@ interface ArmedTimer {
  * with equal deadlines fire in the order in which they were armed.
  */
 export class Timers {
+  /**
+   * Time at which the node last resumed after a pause, for example of its process or its virtual machine. A reply to an
+   * earlier request may have waited in the receive buffer, so its delay says nothing about the path.
+   */
+  pausedUntil = Number.NEGATIVE_INFINITY;
   private first: ArmedTimer | undefined;
+  private firedAt = 0;
 
   /** Schedules `timer` for `deadline`, replacing any previous deadline. A deadline of Infinity disarms the timer. */
   arm(timer: Timer, deadline: number): void {
@@ -54,6 +66,8 @@ export class Timers {
 
   /** Fires all expired timers in order, including timers that the callbacks arm for `now` or earlier. */
   fire(now: number): void {
+    if (now - Math.max(this.next(), this.firedAt) >= MIN_PAUSE_MS) this.pausedUntil = now;
+    this.firedAt = now;
     for (let due = this.first; due !== undefined && due.deadline <= now; due = this.first) {
       this.first = due.next;
       due.timer.fire(now);

@@ -194,6 +194,18 @@ describe('downloads', () => {
     expect(harness.takeRequests()[0]?.hashValue).toEqual(lost.hashValue);
   });
 
+  test('a download does not take a pause of its node for a slow source', () => {
+    const { harness, bob } = startDownload(seededBytes(CHUNK_BYTES));
+    const [metafile] = harness.takeRequests() as [DataRequest];
+    harness.now += 20_000;
+    harness.wait(0);
+    harness.takeRequests(); // Discard the retry that follows the pause.
+    harness.replyFrom(bob, metafile.hashValue);
+    const [lost] = harness.takeRequests() as [DataRequest];
+    harness.wait(5_000);
+    expect(harness.takeRequests()[0]?.hashValue).toEqual(lost.hashValue);
+  });
+
   test('a download that cannot be written fails with the disk error and discards the partial file', () => {
     const { harness, bob, download } = startDownload(seededBytes(2 * CHUNK_BYTES));
     const abandon = vi.spyOn(harness.disk, 'abandon');

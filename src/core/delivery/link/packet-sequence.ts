@@ -169,10 +169,11 @@ export class PacketSequence {
 
   /** Applies the report with which the neighbor has answered a packet of member records. */
   onRecordReport(received: readonly IdRange[]): void {
+    const { now, timers } = this.parts.context;
     const last = (received.at(-1)?.to ?? 0) - 1;
     for (const { number, sentAt, isRepeated } of this.numbered)
-      if (number === last && sentAt !== undefined && !isRepeated)
-        this.window.rtt.addSample(this.parts.context.now - sentAt);
+      if (number === last && sentAt !== undefined && sentAt >= timers.pausedUntil && !isRepeated)
+        this.window.rtt.addSample(now - sentAt);
     this.onReport(received, Number.NEGATIVE_INFINITY, 0);
   }
 

@@ -509,7 +509,7 @@ export class PeersterLink extends Link implements Timer {
 
   /** Applies a report to the data that its checkpoint listed. Returns false if it matches no unanswered checkpoint. */
   private resolveCheckpoint(report: Checkpoint, traffic: Traffic): boolean {
-    const { now } = this.parts.context;
+    const { now, timers } = this.parts.context;
     const { window, rumors, packets, unanswered } = traffic;
     const index = unanswered.findIndex(({ number }) => number === report.number);
     const checkpoint = unanswered[index];
@@ -520,8 +520,10 @@ export class PeersterLink extends Link implements Timer {
       window.rtt.restart();
       traffic.resumedAt = Number.POSITIVE_INFINITY;
     }
-    window.rtt.addSample(now - checkpoint.sentAt);
-    if (checkpoint.snapshot !== undefined) window.congestion.onSnapshotReported(checkpoint.snapshot, now);
+    if (checkpoint.sentAt >= timers.pausedUntil) {
+      window.rtt.addSample(now - checkpoint.sentAt);
+      if (checkpoint.snapshot !== undefined) window.congestion.onSnapshotReported(checkpoint.snapshot, now);
+    }
     this.isSilent = false;
     this.onHeard(now);
     for (const overtaken of unanswered.splice(0, index + 1).slice(0, -1)) rumors.onUnanswered(overtaken.listing);
