@@ -38,6 +38,8 @@ export interface Mode extends OriginPolicy {
   intercept(rumor: Rumor, from: Peer): boolean;
   /** Returns whether an origin's next rumor has arrived and is waiting for the previous epoch. */
   isHoldingNext?(origin: string): boolean;
+  /** Returns the first `count` epochs of the same node that were stored after `origin`, and probably follow it. */
+  listLaterEpochs?(origin: Origin, count: number): readonly Origin[];
   /** Called for a run that this node has accepted, or for one rumor that collides with a stored rumor. */
   onReceived(run: RumorRun, from: Peer, isCollision: boolean): void;
   /** Called for each packet that a course node would read as a Status. */

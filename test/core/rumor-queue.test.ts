@@ -1,30 +1,43 @@
-// Tests which rumors of a link's queue may overtake history (L14 in docs/reference/protocol.md).
+// Tests which origins of a link's queue get a cursor, and which rumors may overtake history (L14 in
+// docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
-import type { NodeComponents } from '../../src/core/delivery/components.js';
 import type { SendCause } from '../../src/core/delivery/link/cursor.js';
 import { RumorQueue } from '../../src/core/delivery/link/rumor-queue.js';
 import { INITIAL_WINDOW_BYTES } from '../../src/core/peers/congestion.js';
+import { joinOrigin } from '../../src/core/protocol/epoch.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import type { Origin } from '../../src/core/rumors/origin.js';
-import type { RumorStore } from '../../src/core/rumors/rumor-store.js';
 import { NodeHarness, originOf, peer, rumorFrom } from './node-harness.js';
 
 const a = peer(1);
 
+/** More origins than a queue has cursors. */
+const MANY_ORIGINS = 1_100;
+
+function createQueue({ node }: NodeHarness): RumorQueue {
+  const queue: RumorQueue = new RumorQueue(node['parts'], DEFAULT_SETTINGS, (origin) => queue.remove(origin));
+  return queue;
+}
+
+/** Returns an empty queue, and the origins of a log that has one message from each epoch that `nameOf` assigns. */
+function openEpochs(nameOf: (index: number) => string) {
+  const harness = new NodeHarness({ peers: [a] });
+  const names = Array.from({ length: MANY_ORIGINS }, (_, at) => joinOrigin(nameOf(at), `${at}`.padStart(16, '0')));
+  harness.receive(a, ...names.map((origin) => ({ ...rumorFrom('Ann', 1, 'x'), origin })));
+  return { queue: createQueue(harness), origins: harness.node['parts'].rumors.origins };
+}
+
 /** Returns a queue for a neighbor that is missing the given number of interleaved rumors from each origin. */
 function openQueue(counts: Record<string, number>) {
   const harness = new NodeHarness({ peers: [a] });
-  const { context } = harness.node;
-  const rumors = harness.node.rumors as RumorStore;
+  const { rumors } = harness.node['parts'];
   const append = (name: string) => harness.receive(a, rumorFrom(name, harness.nextId(name), 'x'.repeat(200)));
   const find = (name: string) => rumors.find(originOf(name)) as Origin;
   for (let id = 1; id <= Math.max(...Object.values(counts)); id++)
     for (const [name, count] of Object.entries(counts)) if (id <= count) append(name);
-  const queue = new RumorQueue(
-    { rumors, context, settings: DEFAULT_SETTINGS } as unknown as NodeComponents,
-    DEFAULT_SETTINGS,
-  );
+  const queue = createQueue(harness);
   for (const [name, count] of Object.entries(counts)) queue.add(find(name), 1, count + 1, 'repair');
   /** Queues a new message, and returns whether its origin has a cursor with the priority of new rumors. */
   const addMessage = (name: string, cause: SendCause): boolean => {
@@ -56,5 +69,36 @@ describe('RumorQueue', () => {
     const counts = { A: 1_000, B: 500, C: 270, D: 135, E: 70, F: 36, G: 100, H: 30 };
     const { addMessage } = openQueue(counts);
     expect(Object.keys(counts).filter((name) => !addMessage(name, 'push'))).toEqual(['G']);
+  });
+
+  test('admits a waiting origin after the origins that took all cursors have arrived', () => {
+    const { queue, origins } = openEpochs((at) => `n${at}`);
+    const last = origins.at(-1) as Origin;
+    for (const origin of origins.slice(0, -1)) queue.add(origin, 1, 2, 'push');
+    queue.add(last, 1, 2, 'repair');
+    queue.plan(INITIAL_WINDOW_BYTES);
+    for (const cursor of queue.cursors.values()) queue.refresh(Object.assign(cursor, { next: 2, peerNextId: 2 }));
+    queue.plan(INITIAL_WINDOW_BYTES);
+    expect([...queue.cursors.keys()]).toEqual([last]);
+  });
+
+  test.each([
+    ['one node', () => 'Ann'],
+    ['many nodes', (at: number) => `n${at % 10}`],
+  ])('gives an epoch the cursor of a later epoch if the later epochs of %s have taken all cursors', (_, nameOf) => {
+    const { queue, origins } = openEpochs(nameOf);
+    const [first, ...later] = origins as [Origin, ...Origin[]];
+    for (const origin of later) queue.add(origin, 1, 2, 'relay');
+    const { size } = queue.cursors;
+    queue.add(first, 1, 2, 'repair');
+    expect([queue.cursors.has(first), queue.cursors.size]).toEqual([true, size]);
+    expect(origins.every((origin) => queue.hasUnsent(origin))).toBe(true);
+  });
+
+  test('sends no more epochs of a node at a time than the neighbor can hold', () => {
+    const { queue, origins } = openEpochs(() => 'Ann');
+    for (const origin of origins) queue.add(origin, 1, 2, 'relay');
+    queue.plan(INITIAL_WINDOW_BYTES);
+    expect([...queue.cursors.keys()]).toEqual(origins.slice(0, LIMITS.heldEpochs));
   });
 });

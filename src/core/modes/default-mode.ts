@@ -158,6 +158,10 @@ export class DefaultMode implements Mode {
     return isClusterOrigin(name);
   }
 
+  listLaterEpochs(origin: Origin, count: number): readonly Origin[] {
+    return this.epochs.listLater(origin, count);
+  }
+
   findLatest(name: string): Origin | undefined {
     const latest = this.epochs.findLatest(name);
     if (latest === undefined || !this.epochs.hasSeveral(name)) return latest;

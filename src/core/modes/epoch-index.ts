@@ -10,7 +10,8 @@ import type { PreviousEpoch } from '../protocol/packet.js';
 import type { Origin } from '../rumors/origin.js';
 
 interface NodeEpochs {
-  readonly origins: Set<Origin>;
+  /** The epochs in order of first appearance. */
+  readonly origins: Origin[];
   latest: Origin;
   /** Publication time of the newest rumor of `latest` in Unix milliseconds, or 0 if it is unknown. */
   publishedAt: number;
@@ -39,23 +40,30 @@ export class EpochIndex {
     return this.byName.get(name)?.latest;
   }
 
+  /** See `Mode.listLaterEpochs`. */
+  listLater(origin: Origin, count: number): readonly Origin[] {
+    const { origins } = this.byName.get(nodeNameOf(origin.name)) as NodeEpochs;
+    const start = origins.indexOf(origin) + 1;
+    return origins.slice(start, start + count);
+  }
+
   hasSeveral(name: string): boolean {
-    return (this.byName.get(name)?.origins.size ?? 0) > 1;
+    return (this.byName.get(name)?.origins.length ?? 0) > 1;
   }
 
   add(origin: Origin): void {
     const name = nodeNameOf(origin.name);
     const epochs = this.byName.get(name);
-    if (epochs === undefined) this.byName.set(name, { origins: new Set([origin]), latest: origin, publishedAt: 0 });
-    else epochs.origins.add(origin);
+    if (epochs === undefined) this.byName.set(name, { origins: [origin], latest: origin, publishedAt: 0 });
+    else epochs.origins.push(origin);
   }
 
   remove(origin: Origin): void {
     const name = nodeNameOf(origin.name);
-    const epochs = this.byName.get(name);
-    if (epochs?.origins.delete(origin) !== true) return;
-    if (epochs.origins.size === 0) this.byName.delete(name);
-    else if (epochs.latest === origin) Object.assign(epochs, { latest: [...epochs.origins].at(-1), publishedAt: 0 });
+    const epochs = this.byName.get(name) as NodeEpochs;
+    epochs.origins.splice(epochs.origins.indexOf(origin), 1);
+    if (epochs.origins.length === 0) this.byName.delete(name);
+    else if (epochs.latest === origin) Object.assign(epochs, { latest: epochs.origins.at(-1), publishedAt: 0 });
   }
 
   /** Updates the latest epoch after a rumor was accepted or restored. `time` is its publication time, if known. */

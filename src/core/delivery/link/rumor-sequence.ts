@@ -88,7 +88,7 @@ export class RumorSequence {
     private readonly link: RumorLink,
     private readonly window: SendWindow,
   ) {
-    this.queue = new RumorQueue(parts, link);
+    this.queue = new RumorQueue(parts, link, (origin) => this.removeCursor(origin));
   }
 
   /** Queues an origin's rumors from `id` on, whatever the neighbor's next ID is. */
