@@ -205,7 +205,7 @@ class Swarm {
       [(node) => this.takeDown(node), 2, 'long downtime'],
       [() => this.stepClock(), 2, 'clock steps'],
       [(node) => this.stepDelay(node), 3, 'delay steps'],
-      [(node) => this.crashRepeatedly(node), 1, 'crash loops'],
+      [(node) => this.crashRepeatedly(node), 2, 'crash loops'],
       [(node) => this.moveLink(node), 4, 'link moves'],
       [() => this.linkFaults.toggleDegradation(), 2, 'degraded networks'],
       [(node) => this.suspend(node), 1, 'suspensions'],
