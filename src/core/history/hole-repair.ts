@@ -191,9 +191,8 @@ export class HoleRepair implements Timer {
     const hasPassed = (factor: number, since = openedAt): boolean =>
       context.now - since >= factor * settings.historyTimeout;
     if (hasPassed(MAX_TIMEOUT_FACTOR)) return true;
-    // A node that has just restarted has no links yet.
-    if (neighbors.length === 0)
-      return membership?.isJoining !== true || hasPassed(SILENCE_TIMEOUT_FACTOR, this.aloneSince);
+    // A member that has just restarted has no links yet. This includes a seed, which waits for the others to dial it.
+    if (neighbors.length === 0) return membership === undefined || hasPassed(SILENCE_TIMEOUT_FACTOR, this.aloneSince);
     const isAwaited = (peer: Peer): boolean =>
       !starts.has(peer) && (isUrgent || peers.hasCapability(peer, Capability.history));
     if (neighbors.some((peer) => starts.get(peer) === id)) return false;
