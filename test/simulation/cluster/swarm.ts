@@ -203,7 +203,7 @@ class Swarm {
       [(node) => this.damage(node), 3, 'damaged records'],
       [(node) => this.fillDisk(node), 1, 'full disks'],
       [(node) => this.takeDown(node), 2, 'long downtime'],
-      [() => this.stepClock(), 2, 'clock steps'],
+      [() => this.stepClock(this.random.below(this.machines.length)), 2, 'clock steps'],
       [(node) => this.stepDelay(node), 3, 'delay steps'],
       [(node) => this.crashRepeatedly(node), 2, 'crash loops'],
       [(node) => this.moveLink(node), 4, 'link moves'],
@@ -352,6 +352,8 @@ class Swarm {
       await this.wait(random.below(random.chance(0.5) ? 20 : 400));
       await this.kill(node);
       await this.wait(1 + random.below(20));
+      // The publication times of the runs then disagree with their order.
+      if (this.features.has('clock steps') && random.chance(0.3)) this.stepClock(node);
       await this.restart(node, 'restart');
     }
   }
@@ -529,8 +531,7 @@ class Swarm {
   }
 
   /** Sets the wall clock of one machine forward or back. Its node may be down. */
-  private stepClock(): void {
-    const node = this.random.below(this.machines.length);
+  private stepClock(node: number): void {
     const ms = this.features.drawClockOffset() - this.machineOf(node).clockOffsetMs;
     this.report.note('clock step', `the clock of n${node} steps by ${formatTime(ms)}`);
     this.machineOf(node).clockOffsetMs += ms;
