@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import type { NodeComponents } from '../../src/core/delivery/components.js';
+import { RumorQueue } from '../../src/core/delivery/link/rumor-queue.js';
 import {
   type Checkpoint,
   historyPacket,
@@ -9,9 +10,10 @@ import {
   type ProgressEntry,
   treeStatus,
 } from '../../src/core/protocol/packet.js';
+import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import type { Origin } from '../../src/core/rumors/origin.js';
 import { FakeDurableLog } from './fake-durable-log.js';
-import { NodeHarness, type NodeHarnessOptions, originOf, peer, rumorFrom } from './node-harness.js';
+import { NodeHarness, type NodeHarnessOptions, originOf, peer, rumorFrom, vector } from './node-harness.js';
 
 const a = peer(1);
 const origin = originOf('Ann');
@@ -36,6 +38,8 @@ function confirmation(nextId: number): Checkpoint {
 
 /** Packets that claim Ann's rumors below `nextId`. */
 const CLAIMS: Record<string, (nextId: number) => Packet> = {
+  Status: (nextId) => vector('Ann', nextId),
+  'poll reply': (nextId) => ({ kind: 'pollReply', status: vector('Ann', nextId) }),
   rumor: (nextId) => rumorFrom('Ann', nextId - 1, 'y'),
   'tree entry': (nextId) => treeStatus([{ origin, nextId, age: 0, isWanted: true, hops: 0 }]),
   'checkpoint report': (nextId) => ({
@@ -71,5 +75,14 @@ describe('the invariants of the state', () => {
     node.node.vector();
     (partsOf(node).rumors.find(origin) as Origin).nextId--;
     expect(() => node.wait(0)).toThrow(/never decreases.*"nextId":2,"advertisedId":3/);
+  });
+
+  test('reject a queue whose origin waits although no cursor will make room for it', () => {
+    const parts = partsOf(createNode());
+    const queue = new RumorQueue(parts, DEFAULT_SETTINGS, () => {});
+    queue.add(parts.rumors.find(origin) as Origin, 1, 3, 'repair');
+    expect(() => queue.checkInvariants()).toThrow('a queued origin waits only for an active cursor');
+    queue.plan(10_000);
+    expect(() => queue.checkInvariants()).not.toThrow();
   });
 });

@@ -4,25 +4,29 @@
 import type { NodeComponents } from '../delivery/components.js';
 import { invariant } from '../protocol/invariant.js';
 import {
+  Capability,
   type Checkpoint,
   type HistoryMessage,
   isRumor,
+  isStatusPacket,
   type Packet,
   type ProgressEntry,
   type Rumor,
+  type StatusContent,
+  statusOf,
+  withoutIntroduction,
 } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import { validatePacket } from '../protocol/validation.js';
 import type { RumorStore } from '../rumors/rumor-store.js';
 
 /** Throws InvariantError if a node must not send the packet in its current state. */
-export function checkPacketInvariants({ rumors }: NodeComponents, packet: Packet, _to: Peer): void {
+export function checkPacketInvariants({ peers, rumors }: NodeComponents, packet: Packet, to: Peer): void {
   const reason = validatePacket(packet);
   invariant(reason === undefined, 'a node sends only valid packets', { kind: packet.kind, reason });
   if (isRumor(packet)) checkRumor(packet, rumors);
-  else if (packet.kind === 'introduction' && packet.content.kind === 'history')
-    checkHistory(packet.content.history, rumors);
-  else if (packet.kind === 'history') checkHistory(packet.history, rumors);
+  else if (isStatusPacket(packet))
+    checkStatus(withoutIntroduction(packet), rumors, !peers.hasCapability(to, Capability.bundles));
   else if (packet.kind === 'checkpoint' || packet.kind === 'checkpointReport') checkCheckpoint(packet, rumors);
   else if (packet.kind === 'tree')
     for (const { origin, nextId } of packet.entries)
@@ -38,6 +42,15 @@ function checkClaim(statement: string, origin: string, claimedNextId: number, ru
 function checkRumor({ origin, id }: Rumor, rumors: RumorStore): void {
   if (rumors.findEarly(origin, id) === undefined)
     checkClaim('a node sends only rumors that it has stored', origin, id + 1, rumors);
+}
+
+function checkStatus(packet: StatusContent, rumors: RumorStore, isForCourseNode: boolean): void {
+  if (packet.kind === 'history') return checkHistory(packet.history, rumors);
+  for (const { identifier, nextId } of statusOf(packet).want) {
+    // The first rumor of a rejected origin is reported to a course node as received (see `Acknowledgments.nextIdFor`).
+    if (isForCourseNode && nextId === 2) continue;
+    checkClaim('a Status never claims an ID that its sender lacks', identifier, nextId, rumors);
+  }
 }
 
 /** An answer may have waited for the window, so retention may have deleted its first IDs, or even its origin. */
