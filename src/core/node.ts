@@ -64,7 +64,7 @@ import { UnicastServices } from './unicast-services.js';
 export type { PeerInfo } from './peers/peers.js';
 export type { NodeOptions } from './runtime/runtime.js';
 
-/** Number of origins and peers from which an audited node no longer checks its state in every iteration. */
+/** Number of origins, peers and links between members from which an audited node no longer checks its state in every iteration. */
 const AUDITED_ENTRIES_PER_ITERATION = 128;
 
 /** A packet that can make its sender a peer, unlike the packets of membership. */
@@ -315,10 +315,12 @@ export class Node {
     if (this.parts.auditor !== undefined) this.audit(this.parts.auditor);
   }
 
-  /** A check visits every origin and peer, so a node with very large tables checks only some of its iterations. */
+  /** A check visits every table entry, so a node with very large tables checks only some of its iterations. */
   private audit(auditor: Auditor): void {
-    const { peers, rumors } = this.parts;
-    const interval = 1 + Math.floor((peers.count + rumors.origins.length) / AUDITED_ENTRIES_PER_ITERATION);
+    const { peers, rumors, settings } = this.parts;
+    const memberLinkCount = (this.membership?.count('alive') ?? 0) * settings.maxNeighbors;
+    const interval =
+      1 + Math.floor((peers.count + rumors.origins.length + memberLinkCount) / AUDITED_ENTRIES_PER_ITERATION);
     if (this.broadcast.delivery.links.iteration % interval === 0) auditor(this.name, () => this.checkInvariants());
   }
 

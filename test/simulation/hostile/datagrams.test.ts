@@ -12,6 +12,7 @@ import { validatePacket } from '../../../src/core/protocol/validation.js';
 import { decode, encode, isPathPacket, type WirePacket } from '../../../src/wire/codec.js';
 import { Endpoint } from '../../../src/wire/endpoint.js';
 import { PacketCounters } from '../../../src/wire/packet-counters.js';
+import { auditor } from '../../support/auditor.js';
 import { entryAt } from '../../support/messages.js';
 import { replayHint, seeds } from '../../support/seeds.js';
 import { mutate } from '../../wire/support/mutate.js';
@@ -49,6 +50,7 @@ class Target {
       settings: settings({ antiEntropy: 0, idRecoveryTimeout: 0 }),
       random: new Random(SEED),
       secureRandom: 'seeded',
+      auditor,
       simple: false,
       address: '10.0.0.1:5000',
       peers: [],
