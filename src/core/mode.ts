@@ -45,6 +45,7 @@ export interface Mode extends OriginPolicy {
   /** Called for each packet that a course node would read as a Status. */
   onStatus(packet: StatusContent, from: Peer): void;
   endIteration?(): void;
+  checkInvariants?(): void;
 
   // Gaps.
 

@@ -328,6 +328,7 @@ export class Node {
   checkInvariants(): void {
     this.parts.peers.checkInvariants();
     this.parts.rumors.checkInvariants();
+    this.parts.mode.checkInvariants?.();
     this.broadcast.checkInvariants();
     this.membership?.checkInvariants();
     this.unicastServices?.checkInvariants();

@@ -349,5 +349,6 @@ export class Broadcast {
     this.delivery.links.checkInvariants();
     this.receiver.routes.checkInvariants();
     this.progressTracker?.checkInvariants();
+    this.ownBacklog?.checkInvariants();
   }
 }

@@ -15,6 +15,7 @@
 // A draining node publishes nothing, so it keeps its backlog even without such a neighbor. The drain counts only stored
 // messages, and would mistake an eviction for a handover.
 
+import { invariant } from '../protocol/invariant.js';
 import { messageSize } from '../protocol/packet.js';
 import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
 import { MessageIndex } from '../rumors/message-index.js';
@@ -103,6 +104,12 @@ export class Backlog {
 
   private get own(): Origin | undefined {
     return this.parts.rumors.find(this.parts.context.origin);
+  }
+
+  checkInvariants(): void {
+    const hasUnsent = this.own?.hasUnsent === true;
+    const isWatched = this.watch !== undefined;
+    invariant(hasUnsent === isWatched, 'a watch is open exactly while messages are unsent', { hasUnsent, isWatched });
   }
 }
 

@@ -238,4 +238,8 @@ export class DefaultMode implements Mode {
   statusFor(_peer: Peer, first: readonly Origin[], bytes: number): Status {
     return this.parts.vector.toSingleStatus(first, bytes);
   }
+
+  checkInvariants(): void {
+    this.order?.checkInvariants();
+  }
 }

@@ -12,6 +12,7 @@ import type { NodeComponents } from '../delivery/components.js';
 import type { Peer } from '../protocol/context.js';
 import { joinOrigin, nodeNameOf } from '../protocol/epoch.js';
 import type { GapReason } from '../protocol/events.js';
+import { invariant } from '../protocol/invariant.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type PreviousEpoch, type Rumor, type Want, want } from '../protocol/packet.js';
 import type { RumorRun } from '../protocol/rumor-run.js';
@@ -187,6 +188,26 @@ export class EpochOrder implements Timer {
 
   private nextIdOf(origin: string): number {
     return this.parts.rumors.nextIdOf(origin);
+  }
+
+  checkInvariants(): void {
+    const { context, rumors } = this.parts;
+    const { size } = this.held;
+    invariant(size === 0 || Number.isFinite(context.timers.deadlineOf(this)), 'a held message has a timeout', { size });
+    // Earlier iterations have checked the older entries.
+    const { log } = rumors;
+    for (let position = log.next - 1; position >= log.tailStart; position--) {
+      const entry = log.at(position);
+      if (entry.at < context.now) break;
+      if (entry.kind === 'gap' || entry.message.kind !== 'rumor' || entry.receivedFrom === undefined) continue;
+      const { origin, cluster } = entry.message;
+      if (cluster?.previous === undefined) continue;
+      const { epoch, lastId, publishedAt } = cluster.previous;
+      const previous = joinOrigin(nodeNameOf(origin), epoch);
+      const nextId = this.nextIdOf(previous);
+      const isInOrder = nextId > lastId || rumors.mayHaveForgotten(previous, publishedAt);
+      invariant(isInOrder, 'an epoch follows the end of its previous epoch', { origin, previous, lastId, nextId });
+    }
   }
 }
 

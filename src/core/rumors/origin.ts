@@ -334,5 +334,11 @@ export class Origin {
       'the records of an origin end at its next ID',
       { origin, nextId, nextMessageId, firstRetainedId, routeCount },
     );
+    // A lookup on a disk could change its cache.
+    if (this.log.durable !== undefined || !this.hasMessages) return;
+    const id = nextMessageId - 1;
+    invariant(Number.isFinite(this.positionFrom(id)), 'a retained message is in the log or unsent', { origin, id });
+    const unsentId = this.unsent?.[0]?.message.id ?? firstRetainedId;
+    invariant(unsentId >= firstRetainedId, 'an unsent message is retained', { origin, unsentId, firstRetainedId });
   }
 }
