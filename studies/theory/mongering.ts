@@ -1,5 +1,6 @@
 // Simulates rumor mongering in a complete graph, for comparison with published results.
 
+import { COURSE_MODE } from '../../src/core/protocol/node-mode.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { uniformDelay } from '../../src/testbed/scenario/faults/fault.js';
@@ -21,6 +22,7 @@ interface MongeringResult {
 export function simulateMongering(nodes: number, coin: number, seed: number): MongeringResult {
   const random = new Random(seed);
   const simulator = openSimulator({
+    mode: COURSE_MODE,
     links: new CompleteGraph(nodes),
     seed,
     settings: settings({ coin, antiEntropy: 0, earlyStatusDelay: 0, idRecoveryTimeout: 0 }),

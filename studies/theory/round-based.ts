@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import type { DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
+import { COURSE_MODE } from '../../src/core/protocol/node-mode.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { CompleteGraph } from '../../src/testbed/scenario/topology/links.js';
@@ -39,6 +40,7 @@ export function simulateRounds(
   quietRounds: number,
 ): RoundBasedResult {
   const simulator = openSimulator({
+    mode: COURSE_MODE,
     links: new CompleteGraph(nodes),
     seed,
     settings: settings({ antiEntropy: 0, idRecoveryTimeout: 0 }),

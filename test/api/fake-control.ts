@@ -1,12 +1,13 @@
 // A fake NodeControl for testing the API without a network.
 
 import { setImmediate } from 'node:timers/promises';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { Node, type PeerInfo } from '../../src/core/node.js';
 import { toPublicContent } from '../../src/core/protocol/content.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../src/core/protocol/events.js';
-import { COURSE_MODE } from '../../src/core/protocol/node-mode.js';
+import { PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
@@ -221,7 +222,8 @@ function idleNode(): Node {
   const outbox = { send: () => {}, sizeOf: () => 0, wants: () => false, emit: () => {} };
   const addressing = { address: '127.0.0.1:5000', peers: [], isSelf: () => false };
   return new Node({
-    mode: COURSE_MODE,
+    mode: PLAIN_MODE,
+    strategy: BUILT_IN_STRATEGIES.tree,
     name: 'ann',
     settings: DEFAULT_SETTINGS,
     random: new Random(1),

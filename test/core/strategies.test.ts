@@ -25,8 +25,8 @@ import {
 } from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { datagramKind } from '../../src/testbed/scenario/external/courses/peerster.js';
-import { encode, encodedSize } from '../../src/wire/codec.js';
-import { withEnvelope, withoutEnvelope } from '../../src/wire/envelope.js';
+import { encodedSize } from '../../src/wire/codec.js';
+import { withoutEnvelope } from '../../src/wire/envelope.js';
 import { MemoryNetwork, type MemoryNode, type MemoryPeer } from '../support/memory-network.js';
 import { CourseHarness, courseVector, dropsOf, NodeHarness, originOf, peers, rumorFrom } from './node-harness.js';
 
@@ -398,8 +398,7 @@ describe('messages exchanged between custom strategies', () => {
     const { network, nodes } = openRing([create, undefined]);
     const drops: NodeEvent[] = [];
     for (const node of nodes) node.onEvent = (event) => event.kind === 'dropped' && drops.push(event);
-    for (const { address } of nodes)
-      network.send(withEnvelope(encode(message, 'course'), network.mode), network.peer(9), address);
+    for (const { address } of nodes) network.sendPacket(message, network.peer(9), address);
     network.run(10);
     expect([calls, drops]).toMatchObject([[], [{ reason }, { reason }]]);
   });
@@ -417,12 +416,9 @@ describe('messages exchanged between custom strategies', () => {
     const victim = network.peer(9);
     const received: string[] = [];
     network.attach(victim, (bytes) => received.push(datagramKind(withoutEnvelope(bytes))));
-    const message = withEnvelope(
-      encode(strategyMessage(strategyHash(answer.toString()), BYTES), 'course'),
-      network.mode,
-    );
+    const message = strategyMessage(strategyHash(answer.toString()), BYTES);
     for (let time = 0; time < 100; time++) {
-      network.send(message, victim, nodes[0]?.address as MemoryPeer);
+      network.sendPacket(message, victim, nodes[0]?.address as MemoryPeer);
       network.run(10);
     }
     expect(received.length).toBeGreaterThan(0);

@@ -1,8 +1,9 @@
 // Simulates best-effort messages in whole networks (M9 to M11 in docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
+import { BUILT_IN_STRATEGIES, defaultStrategy } from '../../src/core/dissemination/built-in-strategies.js';
 import type { DropReason } from '../../src/core/protocol/events.js';
-import { COURSE_MODE, clusterMode } from '../../src/core/protocol/node-mode.js';
+import { COURSE_MODE, clusterMode, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
@@ -23,20 +24,21 @@ class TestNetwork {
   readonly drops: DropReason[] = [];
   discoveryCount = 0;
 
-  constructor(links: readonly Link[], { isCluster = false, encrypted = false } = {}) {
+  constructor(links: readonly Link[], { mode = PLAIN_MODE, encrypted = false } = {}) {
     const names = Array.from({ length: Math.max(...links.flat()) + 1 }, (_, index) => `n${index}`);
     this.faults = new ActiveFaults(new Random(1), names, [
       { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'uniform', min: 5, max: 5 } },
     ]);
     this.engine = EmulatedEngine.open({
-      mode: COURSE_MODE,
+      mode,
+      strategy: BUILT_IN_STRATEGIES[defaultStrategy(mode)],
       seed: 1,
       settings: DEFAULT_SETTINGS,
       nodes: names.map((name) => ({ name })),
       links: linksBetween(names.length, links.flat()),
       behavior: this.faults,
-      ...(isCluster && { mode: clusterMode('default'), encrypted, membership: { seeds: [] } }),
       auditor,
+      ...(mode.kind === 'cluster' && { encrypted, membership: { seeds: [] } }),
     });
     this.engine.observe({
       wants: (kind) => kind === 'private' || kind === 'dropped' || kind === 'route-repair',
@@ -75,11 +77,12 @@ class TestNetwork {
 }
 
 describe.each([
-  { mode: 'in the course mode', isCluster: false },
-  { mode: 'in a cluster', isCluster: true },
-])('best-effort messages $mode', { tags: ['slow'] }, ({ isCluster }) => {
+  ['between plain nodes', PLAIN_MODE],
+  ['in the course mode', COURSE_MODE],
+  ['in a cluster', clusterMode('default')],
+])('best-effort messages %s', { tags: ['slow'] }, (_, mode) => {
   test('cross a relay in a burst, and enter no log', () => {
-    const network = new TestNetwork(line(3), { isCluster }).warmUp('n2');
+    const network = new TestNetwork(line(3), { mode }).warmUp('n2');
     network.run(10_000);
     network.send('n2', 50, 0);
     network.run(200);
@@ -88,7 +91,7 @@ describe.each([
   });
 
   test('are not retransmitted after packet loss', () => {
-    const network = new TestNetwork(line(3), { isCluster }).warmUp('n2');
+    const network = new TestNetwork(line(3), { mode }).warmUp('n2');
     network.addFault({ kind: 'loss', probability: 0.1 });
     network.send('n2', 300, 10);
     network.run(3_000);
@@ -98,14 +101,14 @@ describe.each([
   });
 
   test('are deduplicated neither by a relay nor by the destination', () => {
-    const network = new TestNetwork(line(3), { isCluster }).warmUp('n2');
+    const network = new TestNetwork(line(3), { mode }).warmUp('n2');
     network.addFault({ kind: 'duplication', probability: 1 });
     network.send('n2', 20, 100);
     expect(network.received).toHaveLength(4 * 20);
   });
 
   test('pass promptly after an outage that has filled the window, and are not held across the outage', () => {
-    const network = new TestNetwork(line(2), { isCluster }).warmUp('n1');
+    const network = new TestNetwork(line(2), { mode }).warmUp('n1');
     network.addFault({ kind: 'loss', probability: 1 });
     network.send('n1', 150, 10, 1_000);
     network.faults.remove('fault');
@@ -117,7 +120,7 @@ describe.each([
   });
 
   test('do not starve an ordinary private message, and each is either delivered or counted', () => {
-    const network = new TestNetwork(line(2), { isCluster }).warmUp('n1');
+    const network = new TestNetwork(line(2), { mode }).warmUp('n1');
     network.send('n1', 1_000, 0, 1_000);
     network.engine.act(0, ({ services }) => services.sendPrivate('reliable', 'n1'));
     network.run(50);
@@ -128,7 +131,7 @@ describe.each([
   });
 
   test('to an unknown node are counted, and share one discovery', () => {
-    const network = new TestNetwork(line(2), { isCluster });
+    const network = new TestNetwork(line(2), { mode });
     network.send('absent', 100, 10);
     network.run(1_000);
     expect(network.drops).toEqual(Array(100).fill('no-route'));
@@ -136,7 +139,7 @@ describe.each([
   });
 
   test.each(['n1', 'n4'])('reach %s in order from a node that has just restarted', async (to) => {
-    const network = new TestNetwork(line(5), { isCluster });
+    const network = new TestNetwork(line(5), { mode });
     await network.engine.crash(0);
     await network.engine.restart(0, 'lost');
     network.send(to, 100, 4);
@@ -145,7 +148,7 @@ describe.each([
   });
 
   test('wait for a route in a bounded queue that an unknown node cannot block', async () => {
-    const network = new TestNetwork(line(3), { isCluster });
+    const network = new TestNetwork(line(3), { mode });
     await network.engine.crash(0);
     await network.engine.restart(0, 'lost');
     network.send('absent', 300, 0);
@@ -156,7 +159,7 @@ describe.each([
   });
 
   test('find another route after their relay has crashed', async () => {
-    const network = new TestNetwork([...line(5), [0, 4]], { isCluster }).warmUp('n2');
+    const network = new TestNetwork([...line(5), [0, 4]], { mode }).warmUp('n2');
     await network.engine.crash(1);
     network.send('n2', 40, 100);
     network.received.length = 0;
@@ -165,7 +168,7 @@ describe.each([
   });
 
   test('reach a restarted node although their sender has restarted while that node was down', async () => {
-    const network = new TestNetwork(line(2), { isCluster }).warmUp('n1');
+    const network = new TestNetwork(line(2), { mode }).warmUp('n1');
     await network.engine.crash(1);
     await network.engine.crash(0);
     await network.engine.restart(0, 'lost');
@@ -178,7 +181,7 @@ describe.each([
 });
 
 test('encryption rejects the duplicates of a best-effort message as replays', () => {
-  const network = new TestNetwork(line(2), { isCluster: true, encrypted: true }).warmUp('n1');
+  const network = new TestNetwork(line(2), { mode: clusterMode('default'), encrypted: true }).warmUp('n1');
   network.addFault({ kind: 'duplication', probability: 1 });
   network.send('n1', 20, 100);
   expect(network.received).toHaveLength(20);

@@ -2,8 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import type { DrainReport } from '../../src/core/broadcast/drain.js';
-import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
-import { COURSE_MODE, clusterMode } from '../../src/core/protocol/node-mode.js';
+import { COURSE_MODE, clusterMode, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import { status } from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
@@ -13,7 +12,9 @@ import { EmulatedCluster } from './membership/emulated-cluster.js';
 const COMPLETE: DrainReport = { remainingMessages: 0, messagesOnDisk: 0, isFailure: false };
 const BURST = 1_000;
 
-type Setup = 'course' | 'cluster' | 'membership';
+const MODES = { plain: PLAIN_MODE, course: COURSE_MODE, cluster: clusterMode('test'), membership: clusterMode('test') };
+type Setup = keyof typeof MODES;
+const SETUPS = Object.keys(MODES) as Setup[];
 
 interface Options {
   readonly seed?: number;
@@ -24,14 +25,13 @@ interface Options {
 /** Starts nodes whose datagrams take 20 to 30 ms. Without membership, all nodes are peers of each other. */
 function start(setup: Setup, count: number, { seed = 1, loss = 0, settings = {} }: Options = {}) {
   const conditions = { loss, duplication: 0, delay: { min: 20, max: 30 } };
-  const network = new MemoryNetwork(seed, conditions, setup === 'course' ? COURSE_MODE : clusterMode('test'));
+  const network = new MemoryNetwork(seed, conditions, MODES[setup]);
   const indexes = Array.from({ length: count }, (_, index) => index);
   const spawn = (index: number, changes: Partial<Settings> = {}): MemoryNode =>
     network.spawn({
       name: `n${index}`,
       index,
       settings: { ...settings, ...changes },
-      strategy: BUILT_IN_STRATEGIES[setup === 'course' ? 'mongering' : 'tree'],
       ...(setup === 'membership'
         ? { membership: { seeds: index === 0 ? [] : ['0'], tags: {}, isSeed: index === 0 } }
         : { peers: indexes.filter((other) => other !== index) }),
@@ -61,7 +61,7 @@ function stop(network: MemoryNetwork, ...nodes: MemoryNode[]) {
   return { reports: nodes.map(({ node }) => node.drainReport), duration };
 }
 
-describe.each(['course', 'cluster', 'membership'] as const)('a graceful stop (%s)', (setup) => {
+describe.each(SETUPS)('a graceful stop (%s)', (setup) => {
   test('hands over a burst despite packet loss', { tags: ['slow'] }, () => {
     for (const seed of seeds(2)) {
       const { network, nodes } = start(setup, 3, { seed, loss: 0.02 });
@@ -129,7 +129,7 @@ describe.each(['course', 'cluster', 'membership'] as const)('a graceful stop (%s
     const { network, nodes } = start(setup, 2, { settings: { drainTimeout: 100 } });
     publish(nodes[1], 5 * BURST);
     const { reports, duration } = stop(network, nodes[1]);
-    expect(reports[0]?.isFailure).toBe(setup !== 'course');
+    expect(reports[0]?.isFailure).toBe(MODES[setup].kind === 'cluster');
     expect(reports[0]?.remainingMessages).toBeGreaterThanOrEqual(5 * BURST - nodes[0].texts().length);
     expect(nodes[0].texts().length).toBeLessThan(5 * BURST);
     expect(duration).toBeLessThan(700);
@@ -158,39 +158,35 @@ describe.each(['course', 'cluster', 'membership'] as const)('a graceful stop (%s
   });
 });
 
-describe.each(['course', 'cluster', 'membership'] as const)(
-  'a neighbor that has declined the history (%s)',
-  (setup) => {
-    test('does not complete the handover while another neighbor is missing the messages', { tags: ['slow'] }, () => {
-      const { network, nodes, spawn } = start(setup, 3, { settings: { linkTimeout: 60_000 } });
-      nodes[2].stop();
-      const send = network.send.bind(network);
-      network.send = (bytes, from, to) =>
-        void ((to !== network.peer(1) || bytes.length < 500) && send(bytes, from, to));
-      for (let id = 1; id <= 20; id++) nodes[0].publish(`${id} ${'x'.repeat(600)}`);
-      network.run(1_000);
-      const joiner = spawn(2, { joinHistory: 0 });
-      network.run(2_000);
-      expect([joiner.node.nextId(nodes[0].node.origin), joiner.node.log.at(0).kind]).toEqual([21, 'gap']);
-      expect(nodes[1].texts()).toEqual([]);
-      network.queue.put(network.now + 500, () => void (network.send = send));
-      expect(stop(network, nodes[0]).reports).toEqual([COMPLETE]);
-      expect(nodes[1].texts()).toHaveLength(20);
-    });
+describe.each(SETUPS)('a neighbor that has declined the history (%s)', (setup) => {
+  test('does not complete the handover while another neighbor is missing the messages', { tags: ['slow'] }, () => {
+    const { network, nodes, spawn } = start(setup, 3, { settings: { linkTimeout: 60_000 } });
+    nodes[2].stop();
+    const send = network.send.bind(network);
+    network.send = (bytes, from, to) => void ((to !== network.peer(1) || bytes.length < 500) && send(bytes, from, to));
+    for (let id = 1; id <= 20; id++) nodes[0].publish(`${id} ${'x'.repeat(600)}`);
+    network.run(1_000);
+    const joiner = spawn(2, { joinHistory: 0 });
+    network.run(2_000);
+    expect([joiner.node.nextId(nodes[0].node.origin), joiner.node.log.at(0).kind]).toEqual([21, 'gap']);
+    expect(nodes[1].texts()).toEqual([]);
+    network.queue.put(network.now + 500, () => void (network.send = send));
+    expect(stop(network, nodes[0]).reports).toEqual([COMPLETE]);
+    expect(nodes[1].texts()).toHaveLength(20);
+  });
 
-    test('causes a prompt warning if it is the only neighbor', () => {
-      const { network, nodes, spawn } = start(setup, 2);
-      nodes[1].stop();
-      publish(nodes[0], 20);
-      network.run(10_000);
-      spawn(1, { joinHistory: 5 });
-      network.run(5_000);
-      const { reports, duration } = stop(network, nodes[0]);
-      expect(reports).toEqual([{ remainingMessages: 15, messagesOnDisk: 0, isFailure: false }]);
-      expect(duration).toBeLessThan(400);
-    });
-  },
-);
+  test('causes a prompt warning if it is the only neighbor', () => {
+    const { network, nodes, spawn } = start(setup, 2);
+    nodes[1].stop();
+    publish(nodes[0], 20);
+    network.run(10_000);
+    spawn(1, { joinHistory: 5 });
+    network.run(5_000);
+    const { reports, duration } = stop(network, nodes[0]);
+    expect(reports).toEqual([{ remainingMessages: 15, messagesOnDisk: 0, isFailure: false }]);
+    expect(duration).toBeLessThan(400);
+  });
+});
 
 test('a relay whose source is silent reports unconfirmed messages without a failure', () => {
   const { network, nodes } = start('membership', 2, { settings: { drainTimeout: 500 } });

@@ -1,8 +1,7 @@
-// Checks a cluster in which one node restarts many times and publishes in every run.
+// Checks a network in which one node restarts many times and publishes in every run.
 
 import { expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
-import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { linksBetween } from '../support/graphs.js';
 import { entryAt } from '../support/messages.js';
@@ -24,7 +23,6 @@ function openLine(strategy: 'tree' | 'mongering', disks?: typeof DISKS): Simulat
     links,
     seed: 1,
     settings: settings({}),
-    mode: clusterMode('red'),
     strategyFactory: BUILT_IN_STRATEGIES[strategy],
     disks,
   });

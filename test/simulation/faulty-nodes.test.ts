@@ -2,6 +2,7 @@
 // ring. The checker must report the expected requirement and must not report any other node.
 
 import { describe, expect, test } from 'vitest';
+import { COURSE_MODE } from '../../src/core/protocol/node-mode.js';
 import { isRumor, type Packet, type Rumor, rumor, status, want } from '../../src/core/protocol/packet.js';
 import { encode } from '../../src/wire/codec.js';
 import { GoNode } from '../support/go-node.js';
@@ -161,7 +162,7 @@ const BUGS: readonly (readonly [requirement: string, bug: string, make: (context
 const ROUNDS: Readonly<Record<string, number>> = { G1: 5, G3: 40, G5: 40 };
 
 function runWithBug(make: ((context: BugContext) => InjectedBug) | undefined, rounds: number) {
-  const network = new MemoryNetwork(1, { loss: 0.1 });
+  const network = new MemoryNetwork(1, { loss: 0.1 }, COURSE_MODE);
   const checker = attachChecker(network);
   const lastRumor = new Map<number, number>();
   const recordRumor: InjectedBug['ignores'] = (packet, from) => {

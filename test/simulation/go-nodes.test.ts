@@ -1,6 +1,7 @@
 // Checks interoperability under load with `GoNode`, a model of the Go nodes written for the EPFL course (CS-438).
 
 import { describe, expect, test } from 'vitest';
+import { COURSE_MODE } from '../../src/core/protocol/node-mode.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { GoNode } from '../support/go-node.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
@@ -24,7 +25,7 @@ describe('the largest version vector that a Go node can send', () => {
   test('an emulated Go node delivers rumors from 400 origins to a Peerster node, and the network then becomes idle', {
     tags: ['slow'],
   }, () => {
-    const network = new MemoryNetwork(1);
+    const network = new MemoryNetwork(1, {}, COURSE_MODE);
     const ours = network.spawn({ name: 'ours', index: 0, peers: [1], settings: { extensions: true } });
     const go = new GoNode(network, { name: 'go', index: 1, peers: [] });
     go.preload(...preloadedRumors);
@@ -42,7 +43,7 @@ describe('the largest version vector that a Go node can send', () => {
     test(`a Peerster node delivers rumors from 400 origins to an emulated Go node, and the network then becomes idle (extensions: ${extensions})`, {
       tags,
     }, () => {
-      const network = new MemoryNetwork(1);
+      const network = new MemoryNetwork(1, {}, COURSE_MODE);
       const ours = network.spawn({ name: 'ours', index: 0, settings: { extensions } });
       const go = new GoNode(network, { name: 'go', index: 1, peers: [0] });
       const sender = network.peer(9);
@@ -67,7 +68,7 @@ function expectQuiet(network: MemoryNetwork, ours: MemoryNode, go: GoNode): void
 for (const { extensions, tags } of VARIANTS)
   describe(`a burst of 5,000 messages (extensions ${extensions})`, { tags }, () => {
     test('a ring that includes an emulated Go node delivers a burst of 5,000 messages with fewer than 1.5 datagrams per delivery', () => {
-      const network = new MemoryNetwork(1);
+      const network = new MemoryNetwork(1, {}, COURSE_MODE);
       const size = 6;
       const peersOf = (index: number) => [(index + 1) % size, (index + size - 1) % size];
       const ours: MemoryNode[] = [];

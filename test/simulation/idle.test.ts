@@ -1,10 +1,9 @@
 // Checks the cost of anti-entropy in a network whose version vector does not fit in one datagram.
 
 import { beforeAll, describe, expect, test } from 'vitest';
-import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { IP_UDP_HEADER_BYTES } from '../../src/core/protocol/limits.js';
-import { rumor } from '../../src/core/protocol/packet.js';
-import { bundle, encode } from '../../src/wire/codec.js';
+import { bundle } from '../../src/wire/codec.js';
+import { DEFAULT, MODES, type TestMode } from '../core/node-harness.js';
 import { cut } from '../support/cut.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { ring } from '../support/ring.js';
@@ -17,13 +16,20 @@ const NODES = 4;
  * Delivers one rumor with ID `id` to a node for each origin index in `[from, to)`. The rumors come from a temporary
  * peer, which is then removed.
  */
-function injectRumors(network: MemoryNetwork, node: MemoryNode, id: number, from: number, to: number): void {
+function injectRumors(
+  { rumorFrom }: TestMode,
+  network: MemoryNetwork,
+  node: MemoryNode,
+  id: number,
+  from: number,
+  to: number,
+): void {
   const sender = network.peer(99 + from);
   for (let first = from; first < to; first += 50) {
     const rumors = Array.from({ length: Math.min(50, to - first) }, (_, at) =>
-      rumor(`origin-${first + at}`, id, `${id}`),
+      rumorFrom(`origin-${first + at}`, id, `${id}`),
     );
-    network.send(encode(bundle(rumors, undefined), 'course'), sender, node.address);
+    network.sendPacket(bundle(rumors, undefined), sender, node.address);
     network.run(1);
   }
   network.run(10);
@@ -42,17 +48,17 @@ function areInSync(nodes: readonly MemoryNode[]): boolean {
   );
 }
 
-for (const strategy of ['mongering', 'tree'] as const)
-  describe(`four nodes with 5,000 origins and the ${strategy} strategy`, {
-    tags: [strategy === 'tree' ? 'slow' : 'extended'],
+for (const mode of MODES)
+  describe(`four nodes with 5,000 origins in the ${mode.name} mode`, {
+    tags: [mode === DEFAULT ? 'slow' : 'extended'],
   }, () => {
     let network: MemoryNetwork;
     let nodes: readonly MemoryNode[];
     beforeAll(() => {
-      network = new MemoryNetwork(1);
-      nodes = ring(network, NODES, {}, BUILT_IN_STRATEGIES[strategy]);
+      network = new MemoryNetwork(1, {}, mode.mode);
+      nodes = ring(network, NODES);
       network.run(2_000);
-      injectRumors(network, nodes[0] as MemoryNode, 1, 0, ORIGINS);
+      injectRumors(mode, network, nodes[0] as MemoryNode, 1, 0, ORIGINS);
       network.run(20_000);
     }, 600_000); // The setup is slow on a busy machine.
 
@@ -72,8 +78,8 @@ for (const strategy of ['mongering', 'tree'] as const)
 
     test('nodes converge within 20 s after a partition during which 2,000 origins published rumors', () => {
       const heal = network.rules.add(cut(new Set([0, 1]), new Set([2, 3])));
-      injectRumors(network, nodes[0] as MemoryNode, 2, 0, 1_000);
-      injectRumors(network, nodes[2] as MemoryNode, 2, 2_500, 3_500);
+      injectRumors(mode, network, nodes[0] as MemoryNode, 2, 0, 1_000);
+      injectRumors(mode, network, nodes[2] as MemoryNode, 2, 2_500, 3_500);
       network.run(20_000);
       heal();
       // For comparison, exchanging partial version vectors without fingerprints took 29 s and 1.8 to 2 MB.

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
+import { COURSE_MODE } from '../../src/core/protocol/node-mode.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { cut } from '../support/cut.js';
 import { GoNode } from '../support/go-node.js';
@@ -74,7 +75,7 @@ function simulate(
   seed: number,
   kinds: readonly Kind[],
 ): { readonly members: readonly MixedNode[]; readonly hasConverged: boolean } {
-  const network = new MemoryNetwork(seed, BAD_CONDITIONS);
+  const network = new MemoryNetwork(seed, BAD_CONDITIONS, COURSE_MODE);
   const routes = kinds.includes('reference') && !kinds.includes('course');
   const members = Array.from({ length: NODES }, (_, index) =>
     addNode(network, kinds[index % kinds.length] as Kind, index, routes),

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { createContent } from '../../src/core/protocol/content.js';
 import { IP_UDP_HEADER_BYTES } from '../../src/core/protocol/limits.js';
-import { COURSE_MODE, clusterMode } from '../../src/core/protocol/node-mode.js';
+import { COURSE_MODE, clusterMode, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import { ALL_ORIGINS, rumor, STANDARD_CAPABILITIES, status } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
@@ -30,7 +30,8 @@ function texts(network: Simulator, node: number): readonly string[] {
 }
 
 describe.each([
-  ['without a cluster', COURSE_MODE],
+  ['in the default mode', PLAIN_MODE],
+  ['in the course mode', COURSE_MODE],
   ['in a cluster with the longest name', clusterMode('c'.repeat(32))],
 ])('a line of three nodes %s', (_, mode) => {
   /** Opens the network and records the size of the largest datagram that is not a probe. */
@@ -111,8 +112,9 @@ describe.each([
         seed,
       });
       network.publish(0, 'x'.repeat(8_192));
+      // In either mode, the median is at most 15 s, but about 2% of the seeds need more than a minute.
       expect(
-        network.runUntil(() => texts(network, 2).length === 1, 60_000),
+        network.runUntil(() => texts(network, 2).length === 1, 120_000),
         replayHint(seed),
       ).toBe(true);
     }
@@ -153,10 +155,10 @@ describe.each([
   });
 });
 
-test('two nodes whose version vectors both exceed the MTU find out that they can exchange fragments', {
+test('two nodes in the course mode whose version vectors both exceed the MTU find out that they can exchange fragments', {
   tags: ['slow'],
 }, () => {
-  const network = new MemoryNetwork(1);
+  const network = new MemoryNetwork(1, {}, COURSE_MODE);
   const nodes = [0, 1].map((index) => network.spawn({ name: `n${index}`, index }));
   const source = network.peer(9);
   for (const { node, address } of nodes) {

@@ -1,9 +1,8 @@
 // Tests that history survives the replacement of members whatever its age, and that it causes no idle traffic.
 
 import { describe, expect, test } from 'vitest';
-import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { joinOrigin } from '../../src/core/protocol/epoch.js';
-import { clusterMode } from '../../src/core/protocol/node-mode.js';
+import { clusterMode, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
@@ -33,7 +32,11 @@ function addHistory(member: MemoryNode, from: MemoryNode, runs: number): void {
 describe.each([true, false])('old history (membership: %s)', (hasMembership) => {
   /** Creates two members that have received the history. The options apply to the second member, except the clock. */
   function createCluster(runs: number, { loss = 0, settings = {}, firstClockOffsetMs = 0 } = {}) {
-    const network = new MemoryNetwork(runs, { loss, delay: { min: 2, max: 5 } }, clusterMode('test'));
+    const network = new MemoryNetwork(
+      runs,
+      { loss, delay: { min: 2, max: 5 } },
+      hasMembership ? clusterMode('test') : PLAIN_MODE,
+    );
     let starts = 0;
     const start = (index: number, seed: number, changes: Partial<Settings> = {}): MemoryNode => {
       const member = network.spawn({
@@ -42,9 +45,7 @@ describe.each([true, false])('old history (membership: %s)', (hasMembership) => 
         start: starts++,
         settings: changes,
         toWall: (at) => VIRTUAL_EPOCH_MS + at + (index === 0 ? firstClockOffsetMs : 0),
-        ...(hasMembership
-          ? { strategy: BUILT_IN_STRATEGIES.tree, membership: { seeds: [String(seed)], tags: {}, isSeed: index < 2 } }
-          : { peers: [seed] }),
+        ...(hasMembership ? { membership: { seeds: [String(seed)], tags: {}, isSeed: index < 2 } } : { peers: [seed] }),
       });
       member.command((node) => node.checkStartup(() => true));
       return member;

@@ -1,6 +1,7 @@
 // Simulates networks that are affected by the known bugs of the reference node.
 
 import { describe, expect, test } from 'vitest';
+import { COURSE_MODE } from '../../src/core/protocol/node-mode.js';
 import { status, want } from '../../src/core/protocol/packet.js';
 import { encode } from '../../src/wire/codec.js';
 import { GoNode } from '../support/go-node.js';
@@ -23,7 +24,7 @@ const WIRES = [
 /** Regression tests for bugs that crash or slow down networks of reference nodes. See docs/reference/protocol.md, B. */
 describe.each(WIRES)('known bugs of the reference implementation, with $wire', ({ extensions }) => {
   test('three nodes that each send one route rumor per second stay below 60 datagrams per second', () => {
-    const network = new MemoryNetwork(1);
+    const network = new MemoryNetwork(1, {}, COURSE_MODE);
     const nodes = ring(network, 3, { extensions, routeRumorInterval: 1_000 });
     network.run(10_000);
     // Each of the 3 rumors per second crosses about 4 links before a coin flip stops it, and each transmission is
@@ -32,7 +33,7 @@ describe.each(WIRES)('known bugs of the reference implementation, with $wire', (
   });
 
   test('route rumors from the reference implementation, which all reuse one ID, do not cause a packet storm', () => {
-    const network = new MemoryNetwork(1);
+    const network = new MemoryNetwork(1, {}, COURSE_MODE);
     const reference = new GoNode(network, { name: 'ref', index: 2, peers: [0, 1], reference: true, routeEvery: 1_000 });
     const nodes = [0, 1].map((index) =>
       network.spawn({
@@ -50,7 +51,7 @@ describe.each(WIRES)('known bugs of the reference implementation, with $wire', (
   });
 
   test('two nodes with different version vectors of equal length do not exchange Status packets indefinitely', () => {
-    const network = new MemoryNetwork(1);
+    const network = new MemoryNetwork(1, {}, COURSE_MODE);
     const node = network.spawn({ name: 'n0', index: 0, settings: { extensions, antiEntropy: 0 } });
     const other = network.peer(1);
     let answers = 0;

@@ -141,7 +141,7 @@ describe('two nodes with the same name', () => {
     tags: ['slow'],
   }, () => {
     for (const seed of seeds(3)) {
-      const network = new MemoryNetwork(seed);
+      const network = new MemoryNetwork(seed, {}, COURSE_MODE);
       const nodes = ring(network, NODE_COUNT);
       const [first] = nodes as [MemoryNode];
       const twin = network.spawn({ name: 'n0', index: NODE_COUNT, peers: [2, 3] });

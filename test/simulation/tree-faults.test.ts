@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
-import { COURSE_MODE } from '../../src/core/protocol/node-mode.js';
+import { PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../src/testbed/engines/convergence.js';
@@ -46,7 +46,7 @@ class FaultyNetwork {
       { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: LINK_DELAY_MS } },
     ]);
     this.network = EmulatedEngine.open({
-      mode: COURSE_MODE,
+      mode: PLAIN_MODE,
       seed,
       settings: settings({}),
       nodes: names.map((name) => ({ name })),

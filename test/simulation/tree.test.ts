@@ -1,7 +1,6 @@
 // Checks the latency and redundancy of the `tree` dissemination strategy.
 
 import { describe, expect, test } from 'vitest';
-import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { MemoryNetwork } from '../support/memory-network.js';
 import { replayHint, seeds } from '../support/seeds.js';
 import {
@@ -78,9 +77,7 @@ test.each([
     const network = new MemoryNetwork(1, { delay: { min: 10, max: 30 } });
     const neighbors = Array.from({ length: 20 }, (_, at) => at + 1);
     const peersOf = (index: number) => (index === 0 ? neighbors : index === 1 ? [0] : []);
-    const nodes = [0, ...neighbors].map((index) =>
-      network.spawn({ name: `n${index}`, index, peers: peersOf(index), strategy: BUILT_IN_STRATEGIES.tree }),
-    );
+    const nodes = [0, ...neighbors].map((index) => network.spawn({ name: `n${index}`, index, peers: peersOf(index) }));
     network.run(300);
     nodes[publisher]?.publish('x');
     expect(network.runUntil(() => nodes.every((node) => node.texts().length === 1), 3_000)).toBe(true);

@@ -7,14 +7,16 @@ import type { Node, NodeOptions } from '../../src/core/node.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
-import { COURSE_MODE } from '../../src/core/protocol/node-mode.js';
+import { PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../src/core/protocol/settings.js';
 import { MemoryDisk } from '../../src/testbed/engines/emulated/memory-disk.js';
 import { TimeQueue } from '../../src/testbed/engines/time-queue.js';
 import { DROP } from '../../src/testbed/scenario/links/link-rule.js';
+import { encode, type WirePacket } from '../../src/wire/codec.js';
 import type { EncryptionOptions } from '../../src/wire/encryption/cipher-suite.js';
 import { Endpoint } from '../../src/wire/endpoint.js';
+import { withEnvelope } from '../../src/wire/envelope.js';
 import { PacketCounters } from '../../src/wire/packet-counters.js';
 import { auditor } from './auditor.js';
 import { LinkRules } from './link-rules.js';
@@ -56,7 +58,7 @@ export class MemoryNetwork {
     readonly seed: number,
     conditions: Partial<LinkConditions> = {},
     /** The mode of all nodes. */
-    readonly mode = COURSE_MODE,
+    readonly mode = PLAIN_MODE,
   ) {
     this.conditions = { ...IDEAL_CONDITIONS, ...conditions };
     this.random = new Random(seed).fork('weather');
@@ -92,6 +94,13 @@ export class MemoryNetwork {
     if (isLost) return;
     this.deliver(bytes, from, to, ruleDelay);
     if (this.random.chance(duplication)) this.deliver(bytes, from, to, ruleDelay);
+  }
+
+  /** Sends a packet as a node of this network would, for example on behalf of an attacker. Returns its size in bytes. */
+  sendPacket(packet: WirePacket, from: MemoryPeer, to: MemoryPeer): number {
+    const datagram = withEnvelope(encode(packet, 'course'), this.mode);
+    this.send(datagram, from, to);
+    return datagram.length;
   }
 
   /**
@@ -135,6 +144,7 @@ interface MemoryNodeOptions {
   readonly start?: number;
   /** Converts virtual time to the node's wall-clock time. */
   readonly toWall?: NodeOptions['toWall'];
+  /** Defaults to the strategy that the network's mode gives a real node. */
   readonly strategy?: NodeOptions['strategy'];
   readonly encryption?: EncryptionOptions;
   /** Membership options. A member's address is its index. */

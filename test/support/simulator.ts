@@ -1,6 +1,10 @@
 // A synchronous wrapper around `EmulatedEngine` for protocol simulations.
 
-import { BUILT_IN_STRATEGIES, type DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
+import {
+  BUILT_IN_STRATEGIES,
+  type DisseminationFactory,
+  defaultStrategy,
+} from '../../src/core/dissemination/built-in-strategies.js';
 import type { Node } from '../../src/core/node.js';
 import { COURSE_MODE, type NodeMode, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
@@ -18,8 +22,10 @@ export interface SimulatorOptions {
   readonly links: Links;
   readonly seed: number;
   readonly settings: Settings;
+  /** Defaults to a plain node. */
   readonly mode?: NodeMode | undefined;
   readonly disks?: DiskBehavior | undefined;
+  /** Defaults to the strategy that the mode gives a real node. */
   readonly strategyFactory?: DisseminationFactory;
   /** Determines each datagram's delay or loss. By default, every datagram arrives instantly. */
   readonly linkRule?: LinkRule;
@@ -34,7 +40,7 @@ export interface SimulatorOptions {
 
 /** The options that select each mode with its default strategy. */
 export const MODE_OPTIONS = {
-  default: { mode: PLAIN_MODE, strategyFactory: BUILT_IN_STRATEGIES.tree },
+  default: { mode: PLAIN_MODE },
   course: { mode: COURSE_MODE },
 } as const;
 export type ModeName = keyof typeof MODE_OPTIONS;
@@ -51,7 +57,8 @@ export class Simulator {
       links,
       seed,
       settings,
-      strategyFactory,
+      mode = PLAIN_MODE,
+      strategyFactory = BUILT_IN_STRATEGIES[defaultStrategy(mode)],
       linkRule = () => PASS,
       copies = () => 0,
       encoded,
@@ -62,11 +69,11 @@ export class Simulator {
       links,
       seed,
       settings,
-      mode: options.mode ?? COURSE_MODE,
+      mode,
       storage: options.disks,
       nodes: Array.from({ length: links.nodes }, (_, node) => ({ name: `n${node + 1}` })),
       behavior: { transitTime: linkRule, extraCopies: copies, changeOf: () => undefined },
-      strategy: strategyFactory && { name: 'tested', ...strategyFactory },
+      strategy: { name: 'tested', ...strategyFactory },
       audit: { digest, invariants },
       createObservers: () => ({ datagramObservers: encoded === true ? [{}] : [] }),
       auditor,

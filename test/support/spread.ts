@@ -1,6 +1,5 @@
 // Simulates broadcasts with the tree strategy and measures their latency and redundancy.
 
-import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
@@ -83,7 +82,6 @@ function openNodes({ links, seed, delay, loss = 0 }: SpreadOptions, tracked: Rea
     links,
     seed,
     settings: settings({}),
-    strategyFactory: BUILT_IN_STRATEGIES.tree,
     linkRule: () => (losses.chance(loss) ? DROP : delay),
     observer: {
       wants: (kind) => kind === 'rumor' || kind === 'released',
@@ -99,10 +97,10 @@ function publish(
   node: number,
   tracked: Map<string, Tracked>,
 ): void {
-  const { name } = simulator.node(node);
-  const id = simulator.node(node).nextId(name);
+  const { origin } = simulator.node(node);
+  const id = simulator.node(node).nextId(origin);
   const optimalMs = delay * Math.max(...distances(links, node));
-  tracked.set(`${name} ${id}`, {
+  tracked.set(`${origin} ${id}`, {
     at: simulator.now,
     number: id,
     optimalMs,

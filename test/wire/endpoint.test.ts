@@ -6,9 +6,9 @@ import type { Node } from '../../src/core/node.js';
 import { CongestionController } from '../../src/core/peers/congestion.js';
 import type { Peers } from '../../src/core/peers/peers.js';
 import type { RoundTripTime } from '../../src/core/peers/round-trip-time.js';
+import { COURSE_MODE, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import {
   ALL_ORIGINS,
-  Capability,
   type Dialect,
   dataReply,
   type Packet,
@@ -26,8 +26,9 @@ import {
 } from '../../src/core/protocol/packet.js';
 import { type Bundle, decode, encode, encodedSize, unbundle } from '../../src/wire/codec.js';
 import { BundlingQueue, SendQueue, sendBatch } from '../../src/wire/endpoint.js';
+import { withEnvelope } from '../../src/wire/envelope.js';
 import type { PathLayer } from '../../src/wire/path-layer.js';
-import { CourseHarness, peer } from '../core/node-harness.js';
+import { DEFAULT_CAPABILITIES, NodeHarness, peer } from '../core/node-harness.js';
 import { MemoryNetwork } from '../support/memory-network.js';
 import { fromHex } from './support/hex.js';
 
@@ -35,15 +36,19 @@ import { fromHex } from './support/hex.js';
 const QUIET = { antiEntropy: 0, amplificationLimit: 0 };
 
 /** Starts node "A" at address 0. `openPeer` creates a scripted peer that sends packets to A and records the replies. */
-function openNode(settings: object = QUIET) {
-  const network = new MemoryNetwork(1);
-  const node = network.spawn({ name: 'A', index: 0, settings });
+function openNode(mode = PLAIN_MODE) {
+  const network = new MemoryNetwork(1, {}, mode);
+  const node = network.spawn({ name: 'A', index: 0, settings: QUIET });
   const openPeer = (index: number, dialect: Dialect = 'course') => {
     const received: (Packet | Bundle)[] = [];
     network.attach(network.peer(index), (bytes) => received.push(decode(bytes, dialect) as Packet | Bundle));
     const send = (...all: readonly (Packet | Uint8Array)[]): void => {
       for (const each of all)
-        network.send(each instanceof Uint8Array ? each : encode(each, dialect), network.peer(index), network.peer(0));
+        network.send(
+          withEnvelope(each instanceof Uint8Array ? each : encode(each, dialect), mode),
+          network.peer(index),
+          network.peer(0),
+        );
       network.run(5);
     };
     return { received, send };
@@ -63,8 +68,8 @@ test('every node in a line topology receives each message once and in order', ()
   for (const node of line) expect(node.texts()).toEqual(texts);
 });
 
-test('a node immediately acknowledges both copies of a duplicate rumor but accepts only one', () => {
-  const { node, openPeer } = openNode();
+test('a node in the course mode immediately acknowledges both copies of a duplicate rumor but accepts only one', () => {
+  const { node, openPeer } = openNode(COURSE_MODE);
   const peer = openPeer(1);
   for (const count of [1, 2]) {
     peer.send(rumor('S', 1, 'hello'));
@@ -76,14 +81,15 @@ test('a node immediately acknowledges both copies of a duplicate rumor but accep
 });
 
 test.each([
-  ['individually to a peer without capabilities', 0, [1]],
-  ['in one datagram to a peer that supports bundles', Capability.bundles, [1, 2, 3, 4, 5]],
-])('a node sends rumors %s', (_, capabilities, ids) => {
-  const { node, openPeer } = openNode();
+  ['individually to a peer without capabilities', COURSE_MODE, 0, [1]],
+  ['in one datagram to a peer that supports bundles', PLAIN_MODE, DEFAULT_CAPABILITIES, [1, 2, 3, 4, 5]],
+])('a node sends rumors %s', (_, mode, capabilities, ids) => {
+  const { network, node, openPeer } = openNode(mode);
   for (let id = 1; id <= 5; id++) node.publish(`text ${id}`);
+  network.run(1_000);
   const peer = openPeer(1);
   peer.send(status([], ALL_ORIGINS, capabilities));
-  const first = peer.received.find((packet) => packet.kind !== 'status');
+  const first = peer.received.find((packet) => packet.kind === 'rumor' || packet.kind === 'bundle');
   expect(unbundle(first as Packet)).toMatchObject(ids.map((id) => ({ kind: 'rumor', id })));
 });
 
@@ -108,25 +114,28 @@ test.each([
   },
 );
 
-test('a node counts invalid and self-addressed datagrams by drop reason and does not add their senders as peers', () => {
-  const { network, node, openPeer } = openNode();
-  openPeer(1).send(
-    ...[[], [0xff], [0x12, 0x05, 0x01], [0x4a, 0x00], [0x0a, 0x00, 0x12, 0x00]].map((bytes) => new Uint8Array(bytes)),
-  );
-  network.send(encode(rumor('S', 1, 'from this node'), 'course'), network.peer(0), network.peer(0));
-  openPeer(2).send(rumor('S', 1, 'hello'));
-  const counted = Object.entries(node.counters.drops).filter(([, count]) => count > 0);
-  expect(Object.fromEntries(counted)).toEqual({
-    malformed: 2,
-    'bad-message-count': 2,
-    'unknown-kind': 1,
-    'own-address': 1,
-  });
-  expect([node.texts(), node.node.listPeers().map(({ peer }) => peer)]).toEqual([['hello'], [network.peer(2)]]);
-});
+test.each([PLAIN_MODE, COURSE_MODE])(
+  'a node in the $kind mode counts invalid and self-addressed datagrams by drop reason and does not add their senders as peers',
+  (mode) => {
+    const { network, node, openPeer } = openNode(mode);
+    openPeer(1).send(
+      ...[[], [0xff], [0x12, 0x05, 0x01], [0x4a, 0x00], [0x0a, 0x00, 0x12, 0x00]].map((bytes) => new Uint8Array(bytes)),
+    );
+    network.sendPacket(rumor('S', 1, 'from this node'), network.peer(0), network.peer(0));
+    openPeer(2).send(rumor('S', 1, 'hello'));
+    const counted = Object.entries(node.counters.drops).filter(([, count]) => count > 0);
+    expect(Object.fromEntries(counted)).toEqual({
+      malformed: 2,
+      'bad-message-count': 2,
+      'unknown-kind': 1,
+      'own-address': 1,
+    });
+    expect([node.texts(), node.node.listPeers().map(({ peer }) => peer)]).toEqual([['hello'], [network.peer(2)]]);
+  },
+);
 
 test('a node translates private messages between the wire formats of the EPFL course and the reference implementation', () => {
-  const { openPeer } = openNode();
+  const { openPeer } = openNode(COURSE_MODE);
   const [course, reference] = [openPeer(1, 'course'), openPeer(2, 'reference')];
   reference.send(status([], ALL_ORIGINS, 0, 'reference'), routeRumor('R', 1));
   course.send(rumor('C', 1, 'x'));
@@ -144,7 +153,7 @@ test('a node replies to a search with its matching files and one-based chunk num
   const peer = openPeer(1);
   peer.send(rumor('S', 1, 'this way'), searchRequest('S', 3, ['nothing', 'the *']));
   const found = searchResult('the file', fromHex(metahash), [1, 2, 3], 3);
-  expect(peer.received).toContainEqual(searchReply('A', 'S', 9, [found]));
+  expect(peer.received).toContainEqual(expect.objectContaining(searchReply('A', 'S', 9, [found])));
 });
 
 test('SendQueue sends file blocks immediately, and sends other packets in order when it is flushed', () => {
@@ -186,7 +195,7 @@ test.each([
   'a burst fills whole bundles only on a short path without recent losses (%o)',
   ({ roundTripMs, lossAgeMs, datagrams }) => {
     const member = peer(1);
-    const { node } = new CourseHarness({ peers: [member], settings: { extensions: true } });
+    const { node } = new NodeHarness({ peers: [member] });
     (node.peers as Peers).link(member, 'Bob', STANDARD_CAPABILITIES);
     const rtt = node.peers.find(member)?.rtt as RoundTripTime;
     rtt.addSample(roundTripMs);

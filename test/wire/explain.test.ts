@@ -11,7 +11,7 @@ import { decode, encode } from '../../src/wire/codec.js';
 import { withEnvelope } from '../../src/wire/envelope.js';
 import { explain } from '../../src/wire/explain.js';
 import { formatExplanation } from '../../src/wire/explain-text.js';
-import { CourseHarness, dropsOf, peer } from '../core/node-harness.js';
+import { dropsOf, NodeHarness, peer } from '../core/node-harness.js';
 import { field, fromHex } from './support/hex.js';
 import { mutate } from './support/mutate.js';
 import { datagrams } from './support/vectors.js';
@@ -137,7 +137,7 @@ describe('consistency of explain with the node and the codec', () => {
       privateMessage('A', 0, 'x', 'n', 3),
       privateMessage('', 0, 'x', 'n', 3),
     ]) {
-      const node = new CourseHarness({ name: 'n', settings: { extensions: 1 } }).receive(peer(1), packet);
+      const node = new NodeHarness({ name: 'n' }).receive(peer(1), packet);
       const disposition = explain(encode(packet, 'course'), 'course').disposition;
       expect(disposition.dropped ? [disposition.reason] : []).toEqual(dropsOf(node));
     }

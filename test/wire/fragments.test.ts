@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { FRAGMENT_DATA_BYTES, IP_UDP_HEADER_BYTES, LIMITS, SAFE_PACKET_BYTES } from '../../src/core/protocol/limits.js';
-import { clusterMode } from '../../src/core/protocol/node-mode.js';
+import { COURSE_MODE, clusterMode, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import { ALL_ORIGINS, rumor, STANDARD_CAPABILITIES, status, want } from '../../src/core/protocol/packet.js';
 import { TrafficDecoder } from '../../src/testbed/engines/external/traffic-inference.js';
 import { MAX_CLUSTER_NAME_BYTES } from '../../src/wire/cluster-name.js';
@@ -11,7 +11,7 @@ import { sizeWithEnvelope } from '../../src/wire/envelope.js';
 import { type Fragment, Reassembler, splitPacket } from '../../src/wire/fragments.js';
 import { pathProbe } from '../../src/wire/message-format.js';
 import { PathLayer } from '../../src/wire/path-layer.js';
-import { CourseHarness, peer } from '../core/node-harness.js';
+import { NodeHarness, peer } from '../core/node-harness.js';
 import { seededBytes } from '../support/bytes.js';
 import { MemoryNetwork } from '../support/memory-network.js';
 import { textOf } from '../support/messages.js';
@@ -21,13 +21,13 @@ const FRAGMENTS = splitPacket(encode(LONG_RUMOR, 'course'));
 const [FIRST, SECOND, LAST] = FRAGMENTS as [Fragment, Fragment, Fragment];
 
 /** Starts a node and a scripted peer that records the datagrams that it receives. */
-function openNode(settings: object = {}) {
-  const network = new MemoryNetwork(1);
+function openNode(settings: object = {}, mode = PLAIN_MODE) {
+  const network = new MemoryNetwork(1, {}, mode);
   const node = network.spawn({ name: 'A', index: 0, settings: { antiEntropy: 0, ...settings } });
   const received: Uint8Array[] = [];
   network.attach(network.peer(1), (bytes) => received.push(bytes));
   const send = (...packets: readonly WirePacket[]): void => {
-    for (const packet of packets) network.send(encode(packet, 'course'), network.peer(1), network.peer(0));
+    for (const packet of packets) network.sendPacket(packet, network.peer(1), network.peer(0));
     network.run(5);
   };
   const drops = () => Object.fromEntries(Object.entries(node.counters.drops).filter(([, count]) => count > 0));
@@ -93,8 +93,7 @@ describe('fragments and probes at an endpoint', () => {
     const { network, node, send } = openNode();
     node.command((core) => core.addPeer(network.peer(1)));
     send(FIRST, SECOND);
-    for (let index = 2; index < 5_000; index++)
-      network.send(encode(FIRST, 'course'), network.peer(index), network.peer(0));
+    for (let index = 2; index < 5_000; index++) network.sendPacket(FIRST, network.peer(index), network.peer(0));
     send(LAST);
     expect(node.texts()).toEqual([textOf(LONG_RUMOR)]);
   });
@@ -109,8 +108,7 @@ describe('fragments and probes at an endpoint', () => {
     { interval: 100, probeCount: 1 },
     { interval: 500, probeCount: 0 },
   ])('a large packet every $interval ms causes $probeCount probes', ({ interval, probeCount }) => {
-    const harness = new CourseHarness({ peers: [peer(1)], settings: { extensions: true } });
-    harness.receive(peer(1), status([], ALL_ORIGINS, STANDARD_CAPABILITIES));
+    const harness = new NodeHarness({ peers: [peer(1)] });
     const sent: unknown[] = [];
     const paths = new PathLayer(harness.node, (packet) => sent.push(packet));
     for (let count = 0; count < 8; count++) {
@@ -121,31 +119,36 @@ describe('fragments and probes at an endpoint', () => {
   });
 
   test('a node without extensions drops fragments and probes', () => {
-    const { received, send, drops } = openNode({ extensions: 0 });
+    const { received, send, drops } = openNode({ extensions: 0 }, COURSE_MODE);
     send(...FRAGMENTS, pathProbe(7, new Uint8Array(2_000)));
     expect([received, drops()]).toEqual([[], { 'unknown-kind': 4 }]);
   });
 
-  test('the headers of fragments count toward the amplification limit', () => {
-    const cost = (sizes: readonly number[]) => sizes.reduce((sum, size) => sum + size + IP_UDP_HEADER_BYTES, 0);
-    let fragments = 0;
-    for (let origins = 195; origins < 235; origins++) {
-      const { node, received, send } = openNode();
-      node.publish('x'.repeat(8_000));
-      const request = status(
-        Array.from({ length: origins }, (_, at) => want(`node${100 + at}`, 1)),
-        ALL_ORIGINS,
-        STANDARD_CAPABILITIES,
-      );
-      send(request);
-      expect(cost(received.map(({ length }) => length))).toBeLessThanOrEqual(3 * cost([encodedSize(request)]));
-      fragments += node.counters.byKind.fragment.packetsOut;
-    }
-    expect(fragments).toBeGreaterThan(0);
-  });
+  test.each([PLAIN_MODE, COURSE_MODE])(
+    'the headers of fragments count toward the amplification limit ($kind mode)',
+    (mode) => {
+      const cost = (sizes: readonly number[]) => sizes.reduce((sum, size) => sum + size + IP_UDP_HEADER_BYTES, 0);
+      let fragments = 0;
+      for (let origins = 195; origins < 235; origins++) {
+        const { node, received, send } = openNode({}, mode);
+        node.publish('x'.repeat(8_000));
+        const request = status(
+          Array.from({ length: origins }, (_, at) => want(`node${100 + at}`, 1)),
+          ALL_ORIGINS,
+          STANDARD_CAPABILITIES,
+        );
+        send(request);
+        expect(cost(received.map(({ length }) => length))).toBeLessThanOrEqual(
+          3 * cost([sizeWithEnvelope(encodedSize(request), mode)]),
+        );
+        fragments += node.counters.byKind.fragment.packetsOut;
+      }
+      expect(fragments).toBeGreaterThan(0);
+    },
+  );
 
   test('a peer without the capability receives a large rumor in one datagram', () => {
-    const { node, received, send } = openNode({ amplificationLimit: 0 });
+    const { node, received, send } = openNode({ amplificationLimit: 0 }, COURSE_MODE);
     node.publish(textOf(LONG_RUMOR));
     send(status([]));
     expect(received.map((bytes) => decode(bytes, 'course'))).toEqual([rumor('A', 1, textOf(LONG_RUMOR))]);

@@ -6,6 +6,7 @@ import { formatAddress } from '../../../src/core/protocol/address.js';
 import { createContent } from '../../../src/core/protocol/content.js';
 import type { Peer } from '../../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
+import { COURSE_MODE } from '../../../src/core/protocol/node-mode.js';
 import { privateMessage, routeRumor, rumor, simple, status, want } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
@@ -151,6 +152,7 @@ function printedByThird(): string {
   let lines = '';
   const printers = new Map<number, LineFormatter>();
   const simulator = openSimulator({
+    mode: COURSE_MODE,
     links: makeLinks('ring', 5, new Random(1)),
     seed: 1,
     settings: settings({ extensions: 0, earlyStatusDelay: 0 }),

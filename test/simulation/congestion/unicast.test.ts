@@ -1,6 +1,7 @@
 // Sends bursts of private messages and files across relays and slow links.
 
 import { describe, expect, test } from 'vitest';
+import { COURSE_MODE, PLAIN_MODE } from '../../../src/core/protocol/node-mode.js';
 import { DROP, type LinkRule, PASS } from '../../../src/testbed/scenario/links/link-rule.js';
 import { bandwidth } from '../../../src/testbed/scenario/links/rate-limited-queue.js';
 import { isEqual, seededBytes } from '../../support/bytes.js';
@@ -19,7 +20,7 @@ class Network extends MemoryNetwork {
     private readonly links: readonly string[],
     private readonly courseNode?: number,
   ) {
-    super(1, { delay: { min: 5, max: 5 } });
+    super(1, { delay: { min: 5, max: 5 } }, courseNode === undefined ? PLAIN_MODE : COURSE_MODE);
     for (const digit of new Set(links.join(''))) this.start(Number(digit));
     this.run(3_000);
     for (const node of this.nodes) node.command((core) => core.issueRoute());

@@ -7,7 +7,7 @@ import { CHUNK_BYTES } from '../../../src/core/files/blocks.js';
 import { fromHex } from '../../../src/core/hashing/hash.js';
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
-import { clusterMode } from '../../../src/core/protocol/node-mode.js';
+import { COURSE_MODE, clusterMode } from '../../../src/core/protocol/node-mode.js';
 import {
   ALL_ORIGINS,
   Capability,
@@ -22,13 +22,15 @@ import {
   searchRequest,
   simple,
   status,
+  treeStatus,
   want,
 } from '../../../src/core/protocol/packet.js';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { MAX_CLUSTER_NAME_BYTES } from '../../../src/wire/cluster-name.js';
-import { type Bundle, bundle, encode } from '../../../src/wire/codec.js';
+import { type Bundle, bundle } from '../../../src/wire/codec.js';
+import { DEFAULT_CAPABILITIES, MODES, type TestMode } from '../../core/node-harness.js';
 import { GoNode } from '../../support/go-node.js';
-import { MemoryNetwork, type MemoryNode } from '../../support/memory-network.js';
+import { MemoryNetwork, type MemoryNode, type MemoryPeer } from '../../support/memory-network.js';
 import { datagramsOut, ring } from '../../support/ring.js';
 
 const DATAGRAMS = 50;
@@ -38,9 +40,9 @@ interface Attack {
   readonly what: string;
   /**
    * Returns the packet to send. `time` is the packet's sequence number in the attack, and `file` is the metahash of a
-   * file that the target shares.
+   * file that the target shares. The target publishes under `origin`.
    */
-  readonly packet: (time: number, file: Uint8Array) => Packet | Bundle;
+  readonly packet: (time: number, file: Uint8Array, origin: string) => Packet | Bundle;
   /** Whether each packet requests a block. The requested block is exempt from the amplification limit. */
   readonly asksForBlock?: boolean;
   /**
@@ -50,17 +52,23 @@ interface Attack {
   readonly toOthers: number;
 }
 
-/** Every kind of packet that an attacker can send, each constructed to cause as much traffic as possible. */
-const ATTACKS: readonly Attack[] = [
+/** Returns every kind of packet that an attacker can send, each constructed to cause as much traffic as possible. */
+const listAttacks = ({ originOf, rumorFrom }: TestMode): readonly Attack[] => [
   { what: 'an empty Status', packet: () => status([]), toOthers: 1 },
   {
     what: 'an empty Status that announces bundle support',
     packet: () => status([], ALL_ORIGINS, Capability.bundles),
     toOthers: 1,
   },
+  { what: "a default node's empty Status", packet: () => status([], ALL_ORIGINS, DEFAULT_CAPABILITIES), toOthers: 1 },
+  {
+    what: "a tree entry that requests the target's rumors",
+    packet: (_time, _file, origin) => treeStatus([{ origin, nextId: 1, age: 0, isWanted: true, hops: 0 }]),
+    toOthers: 0,
+  },
   {
     what: 'a Status that is ahead',
-    packet: (time) => status([want('claimed', time + 2)], LISTED_ORIGINS),
+    packet: (time) => status([want(originOf('claimed'), time + 2)], LISTED_ORIGINS),
     toOthers: 0,
   },
   {
@@ -69,12 +77,12 @@ const ATTACKS: readonly Attack[] = [
       fingerprintPacket({ salt: time, ranges: [{ after: '', upTo: undefined, fingerprint: 1 }] }, Capability.bundles),
     toOthers: 0,
   },
-  { what: 'a new rumor', packet: (time) => rumor('outsider', time + 2, 'x'), toOthers: 2 },
-  { what: 'an old rumor', packet: () => rumor('outsider', 1, 'x'), toOthers: 0 },
-  { what: 'an out-of-order rumor', packet: (time) => rumor('gap', time + 2, 'x'), toOthers: 0 },
+  { what: 'a new rumor', packet: (time) => rumorFrom('outsider', time + 2, 'x'), toOthers: 2 },
+  { what: 'an old rumor', packet: () => rumorFrom('outsider', 1, 'x'), toOthers: 0 },
+  { what: 'an out-of-order rumor', packet: (time) => rumorFrom('gap', time + 2, 'x'), toOthers: 0 },
   {
     what: 'a bundle of fifty old rumors',
-    packet: () => bundle(Array.from({ length: 50 }, () => rumor('outsider', 1, 'x'))),
+    packet: () => bundle(Array.from({ length: 50 }, () => rumorFrom('outsider', 1, 'x'))),
     toOthers: 0,
   },
   { what: 'a simple message', packet: () => simple('outsider', '10.0.0.9:1', 'x'), toOthers: 0 },
@@ -128,7 +136,7 @@ const HEADER_BYTES = 28;
 
 /** The node under attack. It has one honest peer and many rumors and files. The attacker's address never replies. */
 class Target {
-  readonly network = new MemoryNetwork(1);
+  readonly network: MemoryNetwork;
   readonly node: MemoryNode;
   readonly file: Uint8Array;
   /** Number of bytes that the attacker has sent, including headers. */
@@ -136,9 +144,11 @@ class Target {
   /** Number of bytes that the attacker has received, including headers. */
   received = 0;
   private receivedDatagrams = 0;
-  private readonly attacker = this.network.peer(9);
+  private readonly attacker: MemoryPeer;
 
-  constructor() {
+  constructor({ mode, rumorFrom }: TestMode) {
+    this.network = new MemoryNetwork(1, {}, mode);
+    this.attacker = this.network.peer(9);
     const settings = { antiEntropy: 0, idRecoveryTimeout: 0 };
     this.node = this.network.spawn({ name: 'target', index: 0, peers: [1], settings });
     const honestPeer = this.network.spawn({ name: 'friend', index: 1, peers: [0], settings });
@@ -151,21 +161,19 @@ class Target {
       this.receivedDatagrams++;
       this.received += length + HEADER_BYTES;
     });
-    this.send(rumor('outsider', 1, 'x')); // This gives the target a route to the attacker.
+    this.send(rumorFrom('outsider', 1, 'x')); // This gives the target a route to the attacker.
     this.network.run(10_000);
   }
 
   send(packet: Packet | Bundle): void {
-    const datagram = encode(packet, 'course');
-    this.sent += datagram.length + HEADER_BYTES;
-    this.network.send(datagram, this.attacker, this.node.address);
+    this.sent += this.network.sendPacket(packet, this.attacker, this.node.address) + HEADER_BYTES;
   }
 
   /** Sends the attack's datagrams and returns the number of datagrams that the target sent to other peers. */
   runAttack({ packet }: Attack): number {
     const before = datagramsOut(this.node) - this.receivedDatagrams;
     for (let time = 0; time < DATAGRAMS; time++) {
-      this.send(packet(time, this.file));
+      this.send(packet(time, this.file, this.node.node.origin));
       this.network.run(20);
     }
     this.network.run(60_000);
@@ -173,11 +181,11 @@ class Target {
   }
 }
 
-describe('amplification limit for an address that never replies', () => {
-  test.each(ATTACKS)(
+describe.each(MODES)('amplification limit for an address that never replies in the $name mode', (mode) => {
+  test.each(listAttacks(mode))(
     'an attack from a spoofed address ($what) causes at most 3x traffic amplification and few datagrams to other peers',
     (attack) => {
-      const target = new Target();
+      const target = new Target(mode);
       const toOthers = target.runAttack(attack);
       const blocks = attack.asksForBlock ? DATAGRAMS * (CHUNK_BYTES + 100) : 0;
       expect(target.received).toBeLessThanOrEqual(3 * target.sent + blocks);
@@ -241,7 +249,7 @@ test("a custom strategy's greeting fits in its budget with a cluster name of any
 describe('a Go node that joins as an unvalidated peer', () => {
   /** Returns the time that a new Go node needs to receive all messages, in milliseconds. A round trip takes 100 ms. */
   function timeToJoin(length: number, amplificationLimit: number): number {
-    const network = new MemoryNetwork(1, { delay: { min: 50, max: 50 } });
+    const network = new MemoryNetwork(1, { delay: { min: 50, max: 50 } }, COURSE_MODE);
     const nodes = ring(network, 3, { amplificationLimit });
     for (let at = 0; at < 10; at++) for (const node of nodes) node.publish('x'.repeat(length) + at);
     network.run(5_000);

@@ -4,7 +4,6 @@ import { expect } from 'vitest';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import type { NodeMode } from '../../../src/core/protocol/node-mode.js';
 import type { Packet } from '../../../src/core/protocol/packet.js';
-import { encode } from '../../../src/wire/codec.js';
 import { MemoryNetwork, type MemoryNode } from '../../support/memory-network.js';
 import { datagramsOut, ring } from '../../support/ring.js';
 
@@ -34,6 +33,11 @@ export class AttackScenario {
     this.nextPublishAt = this.network.now;
   }
 
+  /** The origins under which the honest nodes publish. */
+  get origins(): readonly string[] {
+    return this.nodes.map(({ node }) => node.origin);
+  }
+
   /** Returns the network index of one of the attacker's addresses. No node uses these addresses. */
   attackerIndex(attacker = 0): number {
     return this.nodes.length + attacker;
@@ -45,8 +49,7 @@ export class AttackScenario {
   }
 
   attackAll(packet: Packet, nodes = this.nodes): void {
-    const bytes = encode(packet, 'course');
-    for (const { address } of nodes) this.network.send(bytes, this.network.peer(this.attackerIndex()), address);
+    for (const { address } of nodes) this.network.sendPacket(packet, this.network.peer(this.attackerIndex()), address);
   }
 
   /** Advances virtual time by `ms` while the honest nodes keep publishing. */

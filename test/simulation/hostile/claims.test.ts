@@ -10,26 +10,28 @@ import {
   status,
   want,
 } from '../../../src/core/protocol/packet.js';
+import { COURSE, DEFAULT, DEFAULT_CAPABILITIES } from '../../core/node-harness.js';
 import { AttackScenario } from './attack-scenario.js';
 
-const WIRES = [
-  { wire: 'plain', extensions: false, capabilities: 0 },
-  { wire: 'extended', extensions: true, capabilities: Capability.bundles },
+const SETUPS = [
+  { setup: 'the default mode', ...DEFAULT, extensions: true, capabilities: DEFAULT_CAPABILITIES },
+  { setup: 'the course mode', ...COURSE, extensions: true, capabilities: Capability.bundles },
+  { setup: 'the course mode without extensions', ...COURSE, extensions: false, capabilities: 0 },
 ];
 const MAX_UINT32 = 2 ** 32 - 1;
 
-for (const { wire, extensions, capabilities } of WIRES)
-  describe(`forged IDs and origins with the ${wire} wire format`, { tags: [extensions ? 'slow' : 'extended'] }, () => {
+for (const { setup, mode, originOf, extensions, capabilities } of SETUPS)
+  describe(`forged IDs and origins in ${setup}`, { tags: [extensions ? 'slow' : 'extended'] }, () => {
     test('honest messages are delivered despite forged rumors with IDs near 2³² from known and unknown origins', () => {
-      const scenario = new AttackScenario({ extensions });
+      const scenario = new AttackScenario({ mode, extensions });
       scenario.run(1_000);
       scenario.runWhile(100, 5_000, (time) => {
         const id = MAX_UINT32 - (time % 5);
-        for (const name of ['absent', 'n0', 'n1', 'n2', 'n3', 'n4', 'n5']) scenario.attackAll(rumor(name, id, 'high'));
+        for (const origin of [originOf('absent'), ...scenario.origins]) scenario.attackAll(rumor(origin, id, 'high'));
       });
       scenario.run(2_000);
       scenario.expectAllDelivered();
-      for (const { node } of scenario.nodes) expect(node.nextId('absent')).toBe(1);
+      for (const { node } of scenario.nodes) expect(node.nextId(originOf('absent'))).toBe(1);
     });
 
     test.each<{ what: string; scope: StatusScope }>([
@@ -39,11 +41,10 @@ for (const { wire, extensions, capabilities } of WIRES)
     ])(
       'honest messages are delivered despite a forged Status packet that advertises IDs near 2³² (scope: $what)',
       ({ scope }) => {
-        const scenario = new AttackScenario({ extensions });
+        const scenario = new AttackScenario({ mode, extensions });
         scenario.run(1_000);
-        const names = ['n0', 'n1', 'n2', 'n3', 'n4', 'n5', 'absent'];
         const claim = status(
-          names.map((name) => want(name, MAX_UINT32)),
+          [...scenario.origins, originOf('absent')].map((origin) => want(origin, MAX_UINT32)),
           scope,
           capabilities,
         );
@@ -54,9 +55,11 @@ for (const { wire, extensions, capabilities } of WIRES)
     );
 
     test('honest messages are delivered despite forged Status packets that advertise 20,000 nonexistent origins', () => {
-      const scenario = new AttackScenario({ extensions });
+      const scenario = new AttackScenario({ mode, extensions });
       scenario.runWhile(20, 1_000, (time) => {
-        const claims = Array.from({ length: 1_000 }, (_, index) => want(`claimed ${time * 1_000 + index}`, 2 + index));
+        const claims = Array.from({ length: 1_000 }, (_, index) =>
+          want(originOf(`claimed ${time * 1_000 + index}`), 2 + index),
+        );
         scenario.attackAll(status(claims, ALL_ORIGINS, capabilities));
       });
       scenario.run(2_000);
@@ -65,19 +68,19 @@ for (const { wire, extensions, capabilities } of WIRES)
     });
 
     test('nodes skip IDs that an attacker has forged in their name and deliver each of their own messages once', () => {
-      const scenario = new AttackScenario({ extensions });
+      const scenario = new AttackScenario({ mode, extensions });
       scenario.run(1_000);
       for (const node of scenario.nodes) {
-        const next = node.node.nextId(node.node.name);
+        const next = node.node.nextId(node.node.origin);
         for (let ahead = 0; ahead < 5; ahead++)
-          scenario.attackAll(rumor(node.node.name, next + ahead, `forged ${node.node.name} ${ahead}`));
+          scenario.attackAll(rumor(node.node.origin, next + ahead, `forged ${node.node.name} ${ahead}`));
       }
       scenario.run(5_000);
       scenario.expectAllDelivered();
     });
 
     test('nodes drop rumors with invalid origin names, and accept unusual names and datagram-sized messages', () => {
-      const scenario = new AttackScenario({ extensions });
+      const scenario = new AttackScenario({ mode, extensions });
       const long = 'x'.repeat(60_000);
       const names = [
         '\0',

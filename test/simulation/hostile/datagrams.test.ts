@@ -2,15 +2,17 @@
 // packet of its kind is allowed to change.
 
 import { describe, expect, test } from 'vitest';
+import { BUILT_IN_STRATEGIES, defaultStrategy } from '../../../src/core/dissemination/built-in-strategies.js';
 import { toHex } from '../../../src/core/hashing/hash.js';
 import type { Peer } from '../../../src/core/protocol/context.js';
-import { COURSE_MODE } from '../../../src/core/protocol/node-mode.js';
+import { COURSE_MODE, type NodeMode, PLAIN_MODE } from '../../../src/core/protocol/node-mode.js';
 import { isRumor, privateMessage } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
 import { validatePacket } from '../../../src/core/protocol/validation.js';
 import { decode, encode, isPathPacket, type WirePacket } from '../../../src/wire/codec.js';
 import { Endpoint } from '../../../src/wire/endpoint.js';
+import { withEnvelope } from '../../../src/wire/envelope.js';
 import { PacketCounters } from '../../../src/wire/packet-counters.js';
 import { auditor } from '../../support/auditor.js';
 import { entryAt } from '../../support/messages.js';
@@ -43,9 +45,10 @@ class Target {
   private sources = 0;
   private readonly endpoint: Endpoint;
 
-  constructor() {
+  constructor(private readonly mode: NodeMode) {
     this.endpoint = new Endpoint({
-      mode: COURSE_MODE,
+      mode,
+      strategy: BUILT_IN_STRATEGIES[defaultStrategy(mode)],
       name: NAME,
       settings: settings({ antiEntropy: 0, idRecoveryTimeout: 0 }),
       random: new Random(SEED),
@@ -65,10 +68,11 @@ class Target {
   }
 
   /**
-   * Delivers a datagram to the node. If the datagram changes more state than allowed, throws an error that shows the
+   * Delivers a datagram to the node, in the envelope of its mode. If the datagram changes more state than allowed, throws an error that shows the
    * datagram's bytes.
    */
-  deliver(bytes: Uint8Array): void {
+  deliver(payload: Uint8Array): void {
+    const bytes = withEnvelope(payload, this.mode);
     const packet = decode(bytes, 'course');
     const allowed = allowedChangeOf(packet);
     const isEmpty = typeof packet !== 'string' && packet.kind === 'bundle' && packet.rumors.length === 0;
@@ -123,27 +127,30 @@ interface State {
   readonly dropped: number;
 }
 
-describe(`an endpoint that receives ${COUNT.toLocaleString('en')} malformed datagrams`, () => {
-  test("random bytes do not change a node's state unless they form a valid packet", { tags: ['slow'] }, () => {
-    const random = new Random(SEED);
-    const target = new Target();
-    for (let i = 0; i < COUNT; i++)
-      target.deliver(Uint8Array.from({ length: random.below(80) }, () => random.below(256)));
-    expect(target.tally.nothing).toBeGreaterThan(COUNT * 0.9);
-    expect(target.ownTexts).toEqual(['one', 'two', 'three']);
-  });
+describe.each([PLAIN_MODE, COURSE_MODE])(
+  `an endpoint in the $kind mode that receives ${COUNT.toLocaleString('en')} malformed datagrams`,
+  (mode) => {
+    test("random bytes do not change a node's state unless they form a valid packet", { tags: ['slow'] }, () => {
+      const random = new Random(SEED);
+      const target = new Target(mode);
+      for (let i = 0; i < COUNT; i++)
+        target.deliver(Uint8Array.from({ length: random.below(80) }, () => random.below(256)));
+      expect(target.tally.nothing).toBeGreaterThan(COUNT * 0.9);
+      expect(target.ownTexts).toEqual(['one', 'two', 'three']);
+    });
 
-  test('a randomly mutated packet changes only the node state that a valid packet of the same kind may change', {
-    tags: ['slow'],
-  }, () => {
-    const random = new Random(SEED).fork('mutations');
-    const target = new Target();
-    // The test vectors include a private message, but it is addressed to another node.
-    const valid = [...datagrams, encode(privateMessage('Ann', 0, 'for you', NAME, 10), 'course')];
-    for (let i = 0; i < COUNT; i++) target.deliver(mutate(valid[random.below(valid.length)] as Uint8Array, random));
-    const { 'peers and log': addressed, ...often } = target.tally;
-    expect(addressed).toBeGreaterThan(10);
-    for (const count of Object.values(often)) expect(count).toBeGreaterThan(COUNT / 100);
-    expect(target.ownTexts).toEqual(['one', 'two', 'three']);
-  });
-});
+    test('a randomly mutated packet changes only the node state that a valid packet of the same kind may change', {
+      tags: ['slow'],
+    }, () => {
+      const random = new Random(SEED).fork('mutations');
+      const target = new Target(mode);
+      // The test vectors include a private message, but it is addressed to another node.
+      const valid = [...datagrams, encode(privateMessage('Ann', 0, 'for you', NAME, 10), 'course')];
+      for (let i = 0; i < COUNT; i++) target.deliver(mutate(valid[random.below(valid.length)] as Uint8Array, random));
+      const { 'peers and log': addressed, ...often } = target.tally;
+      expect(addressed).toBeGreaterThan(10);
+      for (const count of Object.values(often)) expect(count).toBeGreaterThan(COUNT / 100);
+      expect(target.ownTexts).toEqual(['one', 'two', 'three']);
+    });
+  },
+);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
 import { IP_UDP_HEADER_BYTES } from '../../../src/core/protocol/limits.js';
-import { COURSE_MODE, clusterMode } from '../../../src/core/protocol/node-mode.js';
+import { COURSE_MODE, clusterMode, PLAIN_MODE } from '../../../src/core/protocol/node-mode.js';
 import { withEnvelope } from '../../../src/wire/envelope.js';
 import type { MemoryNode } from '../../support/memory-network.js';
 import { replayHint, seeds } from '../../support/seeds.js';
@@ -15,13 +15,14 @@ import { PACKET_KINDS, PacketFuzzer, respondToChallenge, UNVALIDATED_PEER_KINDS 
  */
 const [SENDERS, VALIDATED_SENDERS, DATAGRAMS] = [600, 4, 1_200];
 
-const MODES = ['no cluster', 'cluster', 'membership'] as const;
+const MODES = { plain: PLAIN_MODE, course: COURSE_MODE, cluster: clusterMode('red'), membership: clusterMode('red') };
+const SETUPS = Object.keys(MODES) as (keyof typeof MODES)[];
 
-test.each(seeds(1).flatMap((seed) => MODES.map((mode) => [seed, mode] as const)))(
+test.each(seeds(1).flatMap((seed) => SETUPS.map((setup) => [seed, setup] as const)))(
   'fuzzed packets of every kind do not corrupt honest messages or make nodes exceed the anti-amplification limit (seed %d, %s)',
   { tags: ['slow'] },
   (seed, setup) => {
-    const mode = setup === 'no cluster' ? COURSE_MODE : clusterMode('red');
+    const mode = MODES[setup];
     const hasMembership = setup === 'membership';
     const scenario = new AttackScenario({ seed, size: 3, mode, hasMembership });
     const { network, nodes } = scenario;
@@ -30,7 +31,7 @@ test.each(seeds(1).flatMap((seed) => MODES.map((mode) => [seed, mode] as const))
     scenario.run(1_000);
     const block = fromHex((nodes[0] as MemoryNode).share('shared', new Uint8Array(9_000))) as Uint8Array;
     const names = nodes.map(({ node }) => node.name);
-    const fuzzer = new PacketFuzzer(seed, names, block);
+    const fuzzer = new PacketFuzzer(seed, [...new Set([...names, ...scenario.origins])], block);
     const senders = Array.from({ length: SENDERS }, (_, at) => {
       const sender = {
         address: network.peer(scenario.attackerIndex(at)),

@@ -1,6 +1,7 @@
 // Tests that extreme values in packets, such as hop limits and search budgets, cause only bounded work.
 
 import { expect, test } from 'vitest';
+import { nodeNameOf } from '../../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import {
   dataReply,
@@ -8,13 +9,22 @@ import {
   privateMessage,
   routeRumor,
   rumor,
-  STANDARD_CAPABILITIES,
   searchRequest,
   simple,
   treeStatus,
 } from '../../../src/core/protocol/packet.js';
-import { encode } from '../../../src/wire/codec.js';
-import { CourseHarness, courseVector, peer } from '../../core/node-harness.js';
+import {
+  COURSE,
+  CourseHarness,
+  courseVector,
+  DEFAULT,
+  MODES,
+  NodeHarness,
+  originOf,
+  peer,
+  rumorFrom,
+  vector,
+} from '../../core/node-harness.js';
 import { MemoryNetwork } from '../../support/memory-network.js';
 import { datagramsOut } from '../../support/ring.js';
 
@@ -24,40 +34,49 @@ import { datagramsOut } from '../../support/ring.js';
 const MAX_UINT32 = 2 ** 32 - 1;
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 
-test('a packet with a hop limit of 2³² - 1 is forwarded a bounded number of times in a forged routing loop', () => {
-  const network = new MemoryNetwork(1);
-  const settings = { antiEntropy: 0, idRecoveryTimeout: 0 };
-  const nodes = [0, 1].map((index) => network.spawn({ name: `n${index}`, index, peers: [1 - index], settings }));
-  const send = (packet: Packet, from: number, to: number) =>
-    network.send(encode(packet, 'course'), network.peer(from), network.peer(to));
-  for (const to of [0, 1]) send(rumor('absent', 1, 'x'), 1 - to, to);
-  network.run(5_000);
-  const before = nodes.map(datagramsOut);
-  send(privateMessage('x', 1, 'x', 'absent', MAX_UINT32), 9, 0);
-  network.run(5_000);
-  const sentCount = nodes.reduce((sum, node, at) => sum + datagramsOut(node) - (before[at] as number), 0);
-  expect(sentCount).toBeLessThanOrEqual(LIMITS.hops);
-});
+test.each(MODES)(
+  'a packet with a hop limit of 2³² - 1 is forwarded a bounded number of times in a forged routing loop ($name mode)',
+  ({ mode, rumorFrom }) => {
+    const network = new MemoryNetwork(1, {}, mode);
+    const settings = { antiEntropy: 0, idRecoveryTimeout: 0 };
+    const nodes = [0, 1].map((index) => network.spawn({ name: `n${index}`, index, peers: [1 - index], settings }));
+    const send = (packet: Packet, from: number, to: number) =>
+      network.sendPacket(packet, network.peer(from), network.peer(to));
+    for (const to of [0, 1]) send(rumorFrom('absent', 1, 'x'), 1 - to, to);
+    network.run(5_000);
+    const before = nodes.map(datagramsOut);
+    send(privateMessage('x', 1, 'x', 'absent', MAX_UINT32), 9, 0);
+    network.run(5_000);
+    const sentCount = nodes.reduce((sum, node, at) => sum + datagramsOut(node) - (before[at] as number), 0);
+    expect(sentCount).toBeLessThanOrEqual(LIMITS.hops);
+  },
+);
 
-test('a node forwards only a limited number of blocks from a reply that contains 10,000 empty blocks', () => {
-  const empty = { hashValue: new Uint8Array(0), data: new Uint8Array(0) };
-  const node = new CourseHarness({ peers: [a, b] }).receive(a, rumor('Ann', 1, 'x')).clear();
-  node.receive(
-    b,
-    dataReply(
-      'Bob',
-      'Ann',
-      9,
-      empty.hashValue,
-      empty.data,
-      Array.from({ length: 10_000 }, () => empty),
-    ),
-  );
-  expect(node.takeSent()).toHaveLength(LIMITS.blocksPerReply);
-});
+test.each([
+  { ...DEFAULT, packetCount: 1 },
+  { ...COURSE, packetCount: LIMITS.blocksPerReply },
+])(
+  'a node in the $name mode forwards a reply with 10,000 empty blocks in $packetCount packets',
+  ({ Harness, rumorFrom, packetCount }) => {
+    const empty = { hashValue: new Uint8Array(0), data: new Uint8Array(0) };
+    const node = new Harness({ peers: [a, b] }).receive(a, rumorFrom('Ann', 1, 'x')).clear();
+    node.receive(
+      b,
+      dataReply(
+        'Bob',
+        'Ann',
+        9,
+        empty.hashValue,
+        empty.data,
+        Array.from({ length: 10_000 }, () => empty),
+      ),
+    );
+    expect(node.takeSent()).toHaveLength(packetCount);
+  },
+);
 
 test('a node caps the budget of a search request before forwarding it', () => {
-  const node = new CourseHarness({ peers: [a, b] }).receive(a, searchRequest('Ann', Number.MAX_SAFE_INTEGER, ['*']));
+  const node = new NodeHarness({ peers: [a, b] }).receive(a, searchRequest('Ann', Number.MAX_SAFE_INTEGER, ['*']));
   expect(node.takeSent()).toMatchObject([{ packet: { budget: LIMITS.searchBudget - 1 }, to: b }]);
 });
 
@@ -66,16 +85,18 @@ test('a node drops simple messages and tree packets that contain a 60,000-byte n
   const entry = { origin: name, nextId: 9, age: 0, isWanted: true, hops: 0 };
   const nodes = [
     new CourseHarness({ simple: true }).receive(a, simple(name, '', 'x')),
-    new CourseHarness().receive(a, treeStatus([entry])),
+    new NodeHarness().receive(a, treeStatus([entry])),
   ];
   for (const node of nodes) expect(node.takeEvents('dropped')).toMatchObject([{ reason: 'bad-name' }]);
 });
 
 test('a node forwards large unknown fields of a route rumor but does not store them', () => {
-  const received = routeRumor('A', 1, new Uint8Array(60_000));
-  const node = new CourseHarness({ peers: [a, b] }).receive(a, received);
+  const received = routeRumor(originOf('A'), 1, new Uint8Array(60_000));
+  const node = new NodeHarness({ peers: [a, b] }).receive(a, received);
   expect(node.takeRumors()).toEqual([{ rumor: received, to: b }]);
-  expect(node.receive(c, courseVector()).takeRumors()).toEqual([{ rumor: routeRumor('A', 1), to: c }]);
+  expect(node.wait(1_000).meet(c).clear().receive(c, vector()).takeRumors()).toEqual([
+    { rumor: routeRumor(originOf('A'), 1), to: c },
+  ]);
 });
 
 test('an origin with 5,000 rumors does not starve another origin while a course node catches up', () => {
@@ -100,23 +121,21 @@ test('an origin with 5,000 rumors does not starve another origin while a course 
  * all of Ann's rumors. Returns the elapsed time and the number of rumors that the peer has received from the long origin.
  */
 function catchUpWithAnn(hasNewMessage: boolean): { elapsedMs: number; received: number } {
-  const node = new CourseHarness({ peers: [a, c], settings: { extensions: true } });
-  for (let id = 1; id <= 5_000; id++) node.receive(a, rumor('many', id, 'x'.repeat(1_000)));
+  const node = new NodeHarness({ peers: [a, c] });
+  for (let id = 1; id <= 5_000; id++) node.receive(a, rumorFrom('many', id, 'x'.repeat(1_000)));
   node
-    .receive(a, rumor('Ann', 1, 'x'))
+    .receive(a, rumorFrom('Ann', 1, 'x'))
     .wait(10_000)
     .clear();
   const start = node.now;
   const nextIds = new Map<string, number>();
-  const nextIdOf = (origin: string): number => nextIds.get(origin) ?? 1;
+  const nextIdOf = (origin: string): number => nextIds.get(nodeNameOf(origin)) ?? 1;
   for (; node.now < start + 10_000 && nextIdOf('Ann') <= (hasNewMessage ? 2 : 1); node.wait(10)) {
-    if (hasNewMessage && nextIdOf('many') > 100) node.receive(a, rumor('Ann', 2, 'x'));
-    node.receive(c, {
-      ...courseVector('many', nextIdOf('many'), 'Ann', nextIdOf('Ann')),
-      capabilities: STANDARD_CAPABILITIES,
-    });
+    if (hasNewMessage && nextIdOf('many') > 100) node.receive(a, rumorFrom('Ann', 2, 'x'));
+    node.receive(c, vector('many', nextIdOf('many'), 'Ann', nextIdOf('Ann')));
     for (const { packet } of node.takeSent().filter(({ to }) => to === c))
-      if (packet.kind === 'rumor' && packet.id === nextIdOf(packet.origin)) nextIds.set(packet.origin, packet.id + 1);
+      if (packet.kind === 'rumor' && packet.id === nextIdOf(packet.origin))
+        nextIds.set(nodeNameOf(packet.origin), packet.id + 1);
       else if (packet.kind === 'checkpoint') {
         const entries = packet.entries.map(({ origin, ranges }) => {
           const nextId = nextIdOf(origin);

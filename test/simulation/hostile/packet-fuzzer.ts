@@ -113,7 +113,7 @@ export class PacketFuzzer {
   private fragments: Fragment[] = [];
 
   /**
-   * @param honestNames The names of the honest nodes.
+   * @param honestNames The names and the origins of the honest nodes.
    * @param block The hash of a block that an honest node stores.
    */
   constructor(

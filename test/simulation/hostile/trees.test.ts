@@ -2,10 +2,8 @@
 // anti-entropy needs to repair the gap.
 
 import { describe, expect, test } from 'vitest';
-import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
 import {
   ALL_ORIGINS,
-  Capability,
   isRumor,
   LISTED_ORIGINS,
   status,
@@ -14,7 +12,8 @@ import {
   want,
 } from '../../../src/core/protocol/packet.js';
 import type { Links } from '../../../src/testbed/scenario/topology/links.js';
-import { decode, encode, unbundle } from '../../../src/wire/codec.js';
+import { decode, unbundle } from '../../../src/wire/codec.js';
+import { DEFAULT_CAPABILITIES } from '../../core/node-harness.js';
 import { linksBetween } from '../../support/graphs.js';
 import { MemoryNetwork, type MemoryNode, type MemoryPeer } from '../../support/memory-network.js';
 import { textOf } from '../../support/messages.js';
@@ -60,14 +59,9 @@ class HostileNeighbor {
   sendLies(): void {
     const entries = Array.from(this.nextIds, ([origin, nextId]) => ({ origin, ...this.lie(origin, nextId) }));
     const claims = entries.map(({ origin, nextId }) => want(origin, nextId));
-    const vector = status(
-      claims,
-      entries.length === 0 ? ALL_ORIGINS : LISTED_ORIGINS,
-      Capability.bundles | Capability.trees,
-    );
+    const vector = status(claims, entries.length === 0 ? ALL_ORIGINS : LISTED_ORIGINS, DEFAULT_CAPABILITIES);
     for (const packet of [vector, treeStatus(entries)])
-      for (const victim of this.victims)
-        this.network.send(encode(packet, 'course'), this.address, this.network.peer(victim));
+      for (const victim of this.victims) this.network.sendPacket(packet, this.address, this.network.peer(victim));
     this.network.queue.put(this.network.now + 50, () => this.sendLies());
   }
 
@@ -114,7 +108,6 @@ function maxLatency(links: Links, lie: Lie, seed: number): number {
       name: `n${index}`,
       index,
       peers: neighbors(index),
-      strategy: BUILT_IN_STRATEGIES.tree,
     });
     node.onEvent = (event) => {
       if (event.kind !== 'released' && !(event.kind === 'rumor' && event.isNew)) return;
@@ -127,7 +120,6 @@ function maxLatency(links: Links, lie: Lie, seed: number): number {
     name: 'hostile',
     index: hostile,
     peers: victims,
-    strategy: BUILT_IN_STRATEGIES.tree,
   });
   network.run(1_000);
   const texts = 20 * nodes.length;

@@ -1,5 +1,6 @@
 // A randomized network of correct nodes, used to verify that the traffic checker reports no false positives.
 
+import { COURSE_MODE } from '../../../../src/core/protocol/node-mode.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import type { TrafficChecker } from '../../../../src/testbed/checker/traffic/traffic-checker.js';
 import { cut } from '../../../support/cut.js';
@@ -30,7 +31,7 @@ export function runCheckedStorm(seed: number): TrafficChecker {
   const random = new Random(seed).fork('judged storm');
   const max = random.below(2) === 0 ? 5 : 150;
   const conditions = { loss: random.below(5) / 10, duplication: random.below(2) / 10, delay: { min: 1, max } };
-  const network = new MemoryNetwork(seed, conditions);
+  const network = new MemoryNetwork(seed, conditions, COURSE_MODE);
   const size = 3 + random.below(6);
   const checker = attachChecker(network);
   const kinds = NODE_KINDS.filter(() => random.below(2) === 0);

@@ -2,7 +2,6 @@
 
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { strategyFactoryFromFunction } from '../../../../src/core/dissemination/custom-strategy.js';
-import { COURSE_MODE } from '../../../../src/core/protocol/node-mode.js';
 import { rumor } from '../../../../src/core/protocol/packet.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
@@ -18,15 +17,15 @@ import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js
 import { seeds } from '../../../support/seeds.js';
 import { openSimulator, type SimulatorOptions } from '../../../support/simulator.js';
 import { testEngineContract } from '../engine-contract.js';
-import { IDEAL_LINKS } from '../test-engine.js';
+import { DEFAULT_MODE, IDEAL_LINKS } from '../test-engine.js';
 
-const QUIET = settings({ antiEntropy: 0, idRecoveryTimeout: 0, startupStatusPeers: 0 });
+const QUIET = settings({ antiEntropy: 0, originExpiry: 0, startupStatusPeers: 0 });
 
 function open(options: Partial<EmulatedOptions> = {}): EmulatedEngine {
   const links = makeLinks('line', 3, new Random(1));
   const nodes = ['ann', 'bob', 'cid'].map((name) => ({ name }));
   const network = EmulatedEngine.open({
-    mode: COURSE_MODE,
+    ...DEFAULT_MODE,
     seed: 1,
     settings: QUIET,
     behavior: { ...IDEAL_LINKS, transitTime: () => 20 },
@@ -45,7 +44,7 @@ describe('EmulatedEngine', () => {
 test('virtual time stops at the exact millisecond at which the awaited condition becomes true', async () => {
   const network = open();
   await network.publish(0, 'hello');
-  expect(await network.time.until(() => network.nextId(2, 'ann') > 1, 10_000)).toBe(true);
+  expect(await network.time.until(() => network.nextId(2, network.node(0).origin) > 1, 10_000)).toBe(true);
   expect(network.time.now).toBe(40);
   expect(network.time.toWall(network.time.now)).toBe(Date.UTC(2000, 0, 1) + 40);
 });
@@ -55,7 +54,9 @@ test('concurrent waits on the emulator each resolve at their own virtual time', 
   const times: number[] = [];
   const note = () => void times.push(network.time.now);
   await network.publish(0, 'hello');
-  const waits = [1, 2].map((node) => network.time.until(() => network.nextId(node, 'ann') > 1, 10_000).then(note));
+  const waits = [1, 2].map((node) =>
+    network.time.until(() => network.nextId(node, network.node(0).origin) > 1, 10_000).then(note),
+  );
   await Promise.all([
     ...waits,
     network.time.until(() => false, 33).then(note),
@@ -129,7 +130,7 @@ test('cutting a link drops packets in flight, even if the link is restored befor
   network.time.at(5, () => void network.unlink(0, 1));
   network.time.at(10, () => void network.link(0, 1));
   await network.time.until(() => network.time.now >= 30, 30);
-  expect(network.nextId(1, 'ann')).toBe(1);
+  expect(network.nextId(1, network.node(0).origin)).toBe(1);
 });
 
 test('a paused node buffers up to 256 datagrams and receives them when it resumes', async () => {
@@ -138,14 +139,14 @@ test('a paused node buffers up to 256 datagrams and receives them when it resume
   await network.publish(0, 'hello');
   await network.time.until(() => false, 30);
   await network.resume(1);
-  expect(network.nextId(1, 'ann')).toBe(2);
+  expect(network.nextId(1, network.node(0).origin)).toBe(2);
   await network.pause(1);
   network.act(0, () => {
-    for (let id = 2; id < 302; id++) network.transmit(rumor('ann', id, 'more'), network.peer(1), 20);
+    for (let id = 2; id < 302; id++) network.transmit(rumor(network.node(0).origin, id, 'more'), network.peer(1), 20);
   });
   await network.time.until(() => false, 30);
   await network.resume(1);
-  expect(network.nextId(1, 'ann')).toBe(2 + 256);
+  expect(network.nextId(1, network.node(0).origin)).toBe(2 + 256);
 });
 
 test('a published message survives a power failure and is reported as accepted after the restart', async () => {
@@ -153,10 +154,11 @@ test('a published message survives a power failure and is reported as accepted a
   const accepted: string[] = [];
   network.observe({ onAccepted: (_at, node, origin, id) => void accepted.push(`${node} ${origin} ${id}`) });
   await network.publish(0, 'hello');
+  const { origin: firstRun } = network.node(0);
   await network.crash(0);
   accepted.length = 0;
   await network.restart(0, 'lost');
-  expect([network.nextId(0, 'ann'), accepted]).toEqual([2, ['0 ann 1']]);
+  expect([network.nextId(0, firstRun), accepted]).toEqual([2, [`0 ${firstRun} 1`]]);
 });
 
 test('watchers read every message of a sync that exceeds the memory limit of the log', async () => {
@@ -194,7 +196,7 @@ test('a restarted node sees the link changes that were made while it was down', 
 
 test('a wait without a timeout stays pending while the emulated network is idle and continues after the next command', async () => {
   const network = open();
-  const waiting = network.time.until(() => network.nextId(2, 'ann') > 1, Number.POSITIVE_INFINITY);
+  const waiting = network.time.until(() => network.nextId(2, network.node(0).origin) > 1, Number.POSITIVE_INFINITY);
   await new Promise(setImmediate);
   await network.publish(0, 'hello');
   expect(await waiting).toBe(true);
@@ -217,11 +219,11 @@ test('virtual time advances in proportion to real time while a speed is set', as
   network.time.setSpeed(10);
   void network.publish(0, 'hello');
   pass(1);
-  expect([network.time.now, network.nextId(1, 'ann')]).toEqual([10, 1]);
+  expect([network.time.now, network.nextId(1, network.node(0).origin)]).toEqual([10, 1]);
   pass(1);
-  expect([network.time.now, network.nextId(1, 'ann')]).toEqual([20, 2]);
+  expect([network.time.now, network.nextId(1, network.node(0).origin)]).toEqual([20, 2]);
   pass(100);
-  expect([network.time.now, network.nextId(2, 'ann')]).toEqual([1_020, 2]);
+  expect([network.time.now, network.nextId(2, network.node(0).origin)]).toEqual([1_020, 2]);
   network.time.setSpeed(0);
   pass(100);
   expect(network.time.now).toBe(1_020);
@@ -262,8 +264,8 @@ test("if a wait's condition throws an error, only that wait is rejected", async 
 const simulate = (options: Partial<SimulatorOptions> = {}) =>
   openSimulator({ links: makeLinks('ring', 10, new Random(1)), seed: 1, settings: settings({}), ...options });
 
-test('the event queue drains if anti-entropy is disabled', () => {
-  const simulator = simulate({ settings: settings({ antiEntropy: 0, idRecoveryTimeout: 0 }), linkRule: () => 5 });
+test('the event queue drains if anti-entropy and origin expiry are disabled', () => {
+  const simulator = simulate({ settings: settings({ antiEntropy: 0, originExpiry: 0 }), linkRule: () => 5 });
   expect(simulator.runUntil(() => simulator.isQuiet, 100_000)).toBe(true);
   expect(simulator.now).toBeLessThan(100_000);
   simulator.run(10_000_000);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { COURSE_MODE } from '../../../../src/core/protocol/node-mode.js';
+import { PLAIN_MODE } from '../../../../src/core/protocol/node-mode.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
 import { LocalEngine } from '../../../../src/testbed/engines/local/local-engine.js';
@@ -38,7 +38,7 @@ describe('checkCapacity', () => {
   test('LocalEngine rejects 100,000 nodes and suggests the emulated engine', async () => {
     const nodes = Array.from({ length: 100_000 }, (_, node) => ({ name: `n${node}` }));
     const options = {
-      mode: COURSE_MODE,
+      mode: PLAIN_MODE,
       seed: 1,
       settings: settings({}),
       nodes,
