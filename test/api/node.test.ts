@@ -22,7 +22,7 @@ test("GetNode returns the node's identity and counters", async () => {
     gossipAddress: '127.0.0.1:5000',
     uiAddress: '127.0.0.1:10000',
     version: '1.2.3',
-    strategy: 'mongering',
+    strategy: 'tree',
     startTime: { seconds: 1_700_000_000n, nanos: 250_000_000 },
     oldestOffset: 1n,
   });
