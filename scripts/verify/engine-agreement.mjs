@@ -64,15 +64,10 @@ function readSlowedNetwork(file) {
   return text.replace(/[\d.]+(?=(-[\d.]+)? m?s\b)/g, (number) => String(Number(number) * SLOWDOWN));
 }
 
-/** Adds the course mode to a network file without changing its strategy. */
-function inCourseMode(text) {
-  return `${text}course: true\n${/^strategy:/m.test(text) ? '' : 'strategy: tree\n'}`;
-}
-
 async function measure(file, engine) {
   const argv = ['dist/peerster.cjs', 'network', 'run', '-', '--engine', engine, '--runs', values.runs, '--json'];
   const execution = execute('node', argv, { maxBuffer: 2 ** 28 });
-  execution.child.stdin?.end(inCourseMode(readSlowedNetwork(file)));
+  execution.child.stdin?.end(readSlowedNetwork(file));
   const result = await execution.catch((error) => error);
   const failure = result.code === undefined ? '' : result.stderr.trim();
   const text = result.stdout;
@@ -94,7 +89,7 @@ function report() {
 Six [example networks](../guides/example-networks.md) were run ${values.runs} times on each engine, with seeds 1 to ${values.runs}. The table shows
 the medians and, in parentheses, the difference from the emulated engine. A seed produces the same network on every
 engine, but only emulated runs are deterministic. Every link has a delay of at least 20 ms, so processing time is small
-in comparison. The nodes run in the course mode, with the strategy of each example.
+in comparison. The nodes run in the default mode, with the strategy of each example.
 
 **Time to full delivery** is the time from the first publication to the last delivery. The study checks two
 metrics: time to full delivery and packets per delivery. For each metric, the result on a real-time engine must be
