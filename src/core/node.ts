@@ -17,7 +17,7 @@ import { challengeIfUnvalidated } from './broadcast/status-responder.js';
 import { acceptNumbered, acceptRecords, isRecordReport } from './delivery/link/packet-sequence.js';
 import type { ProgressTracker } from './delivery/progress-tracker.js';
 import type { Stall } from './delivery/stall-detector.js';
-import { BUILT_IN_STRATEGIES } from './dissemination/built-in-strategies.js';
+import { BUILT_IN_STRATEGIES, defaultStrategy } from './dissemination/built-in-strategies.js';
 import { SimpleMode } from './dissemination/simple-mode.js';
 import type { FileSharing } from './files/files.js';
 import type { CatchUpProgress } from './history/catch-up.js';
@@ -96,7 +96,7 @@ export class Node {
   private startupCheck: StartupCheck | undefined;
 
   constructor(options: NodeOptions) {
-    const { simple, storage, strategy = BUILT_IN_STRATEGIES.mongering } = options;
+    const { simple, storage, strategy = BUILT_IN_STRATEGIES[defaultStrategy(options.mode)] } = options;
     if (options.mode.kind === 'course' && options.membership !== undefined)
       throw invalidSetting('membership requires a cluster name');
     const parts = new NodeRuntime(options);

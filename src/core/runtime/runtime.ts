@@ -71,7 +71,7 @@ export interface NodeOptions {
   readonly fileHost?: ((name: string) => FileHost) | undefined;
   /** Memory budget of the node, in bytes. If unset, the default `LIMITS` apply. */
   readonly memory?: number | undefined;
-  /** The dissemination strategy. Defaults to rumor mongering. */
+  /** The dissemination strategy. Defaults to the tree, or to rumor mongering in the course mode. */
   readonly strategy?: DisseminationFactory | undefined;
   /** Returns the capabilities of a peer that has not announced them yet, if the host has that information. */
   readonly capabilitiesOf?: NodeComponents['capabilitiesOf'];

@@ -1,7 +1,7 @@
 // The options that all engines accept, and the resolution of each node's settings, strategy and seed from those
 // options.
 
-import { BUILT_IN_STRATEGIES, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
+import { BUILT_IN_STRATEGIES, defaultStrategy, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidSetting, PeersterError } from '../../core/protocol/errors.js';
 import { type Tags, validateTags } from '../../core/protocol/member.js';
 import type { NodeMode } from '../../core/protocol/node-mode.js';
@@ -58,7 +58,7 @@ export interface EngineOptions {
     | undefined;
   /** Addresses and credentials of the running nodes that the attached engine uses. */
   readonly attached?: readonly AttachedNode[] | undefined;
-  /** Dissemination strategy for nodes that do not specify their own. The default is mongering. */
+  /** Dissemination strategy for nodes that do not specify their own. The default depends on the mode. */
   readonly strategy?: NamedStrategy | undefined;
   /** The loaded custom strategies, by name. Nodes can use only these and the built-in strategies. */
   readonly strategies?: ReadonlyMap<string, NamedStrategy> | undefined;
@@ -124,9 +124,10 @@ export function resolveNodeSettings(scenarioNode: ScenarioNode, defaults: Settin
 export function resolveNodeStrategy(
   { strategy }: ScenarioNode,
   {
-    strategy: networkStrategy = BUILT_IN_STRATEGIES.mongering,
+    mode,
+    strategy: networkStrategy = BUILT_IN_STRATEGIES[defaultStrategy(mode)],
     strategies,
-  }: Pick<EngineOptions, 'strategy' | 'strategies'>,
+  }: Pick<EngineOptions, 'mode' | 'strategy' | 'strategies'>,
 ): NamedStrategy {
   if (strategy === undefined) return networkStrategy;
   const own = isStrategyName(strategy) ? BUILT_IN_STRATEGIES[strategy] : strategies?.get(strategy);
