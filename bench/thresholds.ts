@@ -74,7 +74,7 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'emulated.mongering.ratio': { atMost: 320 },
   'emulated.tree.ratio': { atMost: 550 },
   'emulated.many-rumors.ratio': { atMost: 300 },
-  'emulated.small.ratio': { atMost: 120 },
+  'emulated.small.ratio': { atMost: 200 },
   'emulated.mongering.heap': { atMost: 5_950 },
   'emulated.tree.heap': { atMost: 9_350 },
   'emulated.many-rumors.heap': { atMost: 1_950 },

@@ -24,7 +24,7 @@ const WORKLOADS = {
 };
 
 /** A network of the size that a sweep runs thousands of times. */
-const SMALL_NETWORK = { nodes: 100, strategy: 'mongering', workload: { every: '500 ms', messages: 10 } };
+const SMALL_NETWORK = { nodes: 100, strategy: 'tree', workload: { every: '500 ms', messages: 10 } };
 
 function job(name: string, worker: string, params: object): Job {
   return { name, toleratesDrops: true, run: () => callOnce(worker, 'run', params, ['--expose-gc']) };
@@ -58,6 +58,6 @@ export const emulated: Measurement = {
       'tree',
       'mongering',
     ]),
-    ...cpuRows('small', '50 runs of 100 nodes'),
+    ...cpuRows('small', '50 runs of 100 nodes, tree'),
   ],
 };
