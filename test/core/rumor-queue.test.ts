@@ -2,11 +2,13 @@
 // docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
+import type { NodeComponents } from '../../src/core/delivery/components.js';
 import type { SendCause } from '../../src/core/delivery/link/cursor.js';
 import { RumorQueue } from '../../src/core/delivery/link/rumor-queue.js';
 import { INITIAL_WINDOW_BYTES } from '../../src/core/peers/congestion.js';
 import { joinOrigin } from '../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
+import { rumor } from '../../src/core/protocol/packet.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import type { Origin } from '../../src/core/rumors/origin.js';
 import { NodeHarness, originOf, peer, rumorFrom } from './node-harness.js';
@@ -101,4 +103,19 @@ describe('RumorQueue', () => {
     queue.plan(INITIAL_WINDOW_BYTES);
     expect([...queue.cursors.keys()]).toEqual(origins.slice(0, LIMITS.heldEpochs));
   });
+});
+
+test('RumorQueue does not queue a finished epoch again after an earlier epoch has taken its cursor', () => {
+  const harness = new NodeHarness({ peers: [a] });
+  const parts = harness.node.context as unknown as NodeComponents;
+  const [first, ...later] = Array.from({ length: LIMITS.heldEpochs + 1 }, (_, at) => {
+    const name = joinOrigin('Ann', String(at).padStart(16, '0'));
+    harness.receive(a, rumor(name, 1, 'x', undefined, rumorFrom('Ann', 1, 'x').cluster));
+    return parts.rumors.find(name) as Origin;
+  }) as [Origin, ...Origin[]];
+  const queue: RumorQueue = new RumorQueue(parts, DEFAULT_SETTINGS, (origin) => queue.remove(origin));
+  for (const origin of later) queue.open(origin, origin.nextId).isHistory = true;
+  queue.add(first, 1, first.nextId, 'repair');
+  expect(queue.cursors.has(first)).toBe(true);
+  expect(later.filter((origin) => queue.hasUnsent(origin)).map(({ name }) => name)).toEqual([]);
 });
