@@ -7,19 +7,21 @@ import {
   Capability,
   historyPacket,
   type Packet,
-  STANDARD_CAPABILITIES,
+  type Rumor,
   status,
   want,
 } from '../../src/core/protocol/packet.js';
 import { MemorySegments } from '../../src/node/storage/log/memory-segments.js';
-import { rumorOrRoute } from '../support/messages.js';
 import {
   CourseHarness,
   courseVector,
-  type NodeHarness,
+  DEFAULT_CAPABILITIES,
+  NodeHarness,
   type NodeHarnessOptions,
+  originOf,
   peer,
-  rumorsOf,
+  rumorFrom,
+  vector,
 } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -28,44 +30,57 @@ function texts(count: number): string[] {
   return Array.from({ length: count }, (_, index) => `message ${index + 1}`);
 }
 
+/** Returns the rumors that the neighbor `b` gets if it asks for this node's rumors from `firstId` on. */
+function query(harness: NodeHarness, firstId: number): readonly Rumor[] {
+  const request = historyPacket('query', [historyRequest(harness.node.origin, firstId)], DEFAULT_CAPABILITIES);
+  const sent = harness.clear().receive(b, request).takeRumors();
+  return sent.filter(({ to }) => to === b).map(({ rumor }) => rumor);
+}
+
 function queriesOf(harness: NodeHarness) {
   return harness.takePackets('checkpoint').filter(({ packet }) => packet.progress !== undefined);
 }
 
-/** Returns a node with a log of 20 entries whose two neighbors are reachable course nodes. */
+/** Returns a node with a log of 20 entries whose two neighbors are reachable. */
 function open(settings: NodeHarnessOptions['settings'] = { maxLogEntries: 20 }): NodeHarness {
-  return new CourseHarness({ peers: [a, b], settings }).receive(a, courseVector()).receive(b, courseVector());
+  return new NodeHarness({ peers: [a, b], settings }).receive(a, vector()).receive(b, vector());
 }
 
 describe('ProgressTracker', () => {
   test('counts the messages that the fastest reachable neighbor is missing', () => {
     const harness = open().publish(...texts(9));
-    expect(harness.receive(a, courseVector('Me', 3)).receive(b, courseVector('Me', 8)).node.backlogCount).toBe(2);
+    expect(harness.receive(a, vector('Me', 3)).receive(b, vector('Me', 8)).node.backlogCount).toBe(2);
     harness.run((node) => node.removePeer(b));
     expect(harness.node.backlogCount).toBe(7);
   });
 
-  test('counts messages again after a neighbor has lost them, but not after a reordered Status', () => {
+  test('counts messages again after a neighbor has lost them', () => {
     const harness = open().publish(...texts(4));
+    expect(harness.receive(a, vector('Me', 5)).node.backlogCount).toBe(0);
+    expect(harness.receive(a, vector()).node.backlogCount).toBe(4);
+  });
+
+  test('counts messages again after a course node has lost them, but not after a reordered Status', () => {
+    const harness = new CourseHarness({ peers: [a] }).receive(a, courseVector()).publish(...texts(4));
     expect(harness.receive(a, courseVector('Me', 5), courseVector('Me', 3)).node.backlogCount).toBe(0);
     expect(harness.receive(a, courseVector()).node.backlogCount).toBe(4);
   });
 
   test('does not apply a report to messages that are published later', () => {
     const harness = open().publish('first');
-    harness.run((node) => node.progress.record(a, 'Me', 100));
+    harness.run((node) => node.progress.record(a, originOf('Me'), 100));
     expect(harness.publish('second').node.backlogCount).toBe(1);
   });
 
   test('sends queries only while a watch is open, and then tracks the origins of other nodes', () => {
-    const report = (nextId: number) => status([want('Ann', nextId)], ALL_ORIGINS, STANDARD_CAPABILITIES);
-    const harness = new CourseHarness({ peers: [a], settings: { extensions: 1 } });
+    const report = (nextId: number) => status([want(originOf('Ann'), nextId)], ALL_ORIGINS, DEFAULT_CAPABILITIES);
+    const harness = new NodeHarness({ peers: [a] });
     const { progress } = harness.node;
-    harness.receive(a, report(1), rumorOrRoute('Ann', 1, 'x'), rumorOrRoute('Ann', 2, 'y'));
+    harness.receive(a, report(1), rumorFrom('Ann', 1, 'x'), rumorFrom('Ann', 2, 'y'));
     expect(queriesOf(harness.wait(500))).toEqual([]);
     const watch = harness.run(() => progress.watch('all'));
     expect(queriesOf(harness.wait(1))).toMatchObject([
-      { to: a, packet: { progress: { origins: [{ origin: 'Ann' }] } } },
+      { to: a, packet: { progress: { origins: [{ origin: originOf('Ann') }] } } },
     ]);
     harness.receive(a, report(2));
     expect(queriesOf(harness.wait(100))).toHaveLength(1);
@@ -78,35 +93,38 @@ describe('ProgressTracker', () => {
 });
 
 describe('a neighbor that has skipped rumors', () => {
-  const WITH_GAPS = STANDARD_CAPABILITIES | Capability.gaps;
-  const report = (nextId: number, bits: number) => status([want('Me', nextId)], ALL_ORIGINS, bits);
+  const WITH_GAPS = DEFAULT_CAPABILITIES | Capability.gaps;
+  const report = (nextId: number, bits: number) => status([want(originOf('Me'), nextId)], ALL_ORIGINS, bits);
   const offer = (firstId: number, nextId: number): Packet => {
-    const origins = [{ origin: 'Me', nextId, saved: [], discarded: [], retained: { from: firstId, to: nextId } }];
+    const origins = [
+      { origin: originOf('Me'), nextId, saved: [], discarded: [], retained: { from: firstId, to: nextId } },
+    ];
     return { kind: 'checkpointReport', number: 1, entries: [], progress: { origins, holder: 'Bob' } };
   };
 
   /** Returns a node with 10 messages. Neighbor `a` has the first two, and `b` reports all of them but has gaps. */
   function openWithGaps(): NodeHarness {
-    return new CourseHarness({ peers: [a, b], settings: { extensions: 1, maxLogEntries: 20 } })
+    return new NodeHarness({ peers: [a, b], settings: { maxLogEntries: 20 } })
       .publish(...texts(10))
-      .receive(a, report(3, STANDARD_CAPABILITIES))
+      .receive(a, report(3, DEFAULT_CAPABILITIES))
       .receive(b, report(11, WITH_GAPS));
   }
 
   test('is asked for its history, and counts only for the IDs that it offers', () => {
     const harness = openWithGaps();
-    expect(queriesOf(harness)).toMatchObject([{ to: b, packet: { progress: { origins: [{ origin: 'Me' }] } } }]);
+    expect(queriesOf(harness)).toMatchObject([
+      { to: b, packet: { progress: { origins: [{ origin: originOf('Me') }] } } },
+    ]);
     expect(harness.node.backlogCount).toBe(8);
     expect(harness.receive(b, offer(7, 11)).node.backlogCount).toBe(8);
-    expect(harness.receive(a, report(7, STANDARD_CAPABILITIES)).node.backlogCount).toBe(0);
+    expect(harness.receive(a, report(7, DEFAULT_CAPABILITIES)).node.backlogCount).toBe(0);
   });
 
   test('does not cause the eviction of the messages that it has skipped', () => {
     const harness = openWithGaps().receive(b, offer(7, 11));
-    harness.receive(a, ...texts(50).map((text, at) => rumorOrRoute('Ann', at + 1, text))).wait(2_000);
+    harness.receive(a, ...texts(50).map((text, at) => rumorFrom('Ann', at + 1, text))).wait(2_000);
     expect(harness.node.backlogCount).toBe(8);
-    const query = historyPacket('query', [historyRequest('Me', 3)], STANDARD_CAPABILITIES);
-    expect(rumorsOf(harness.clear().receive(a, query))).toContain('Me 3 to 1');
+    expect(query(harness, 3)).toHaveLength(8);
   });
 
   test('still counts for offered messages that it has evicted since', () => {
@@ -127,31 +145,28 @@ describe('Backlog', () => {
     const harness = open().publish(...texts(4));
     expect(harness.node.hasFullBacklog).toBe(false);
     expect(harness.publish('fifth').node.hasFullBacklog).toBe(true);
-    expect(harness.receive(b, courseVector('Me', 2)).node.hasFullBacklog).toBe(false);
+    expect(harness.receive(b, vector('Me', 2)).node.hasFullBacklog).toBe(false);
   });
 
   test('is full at a quarter of the log bytes', () => {
     const harness = open({ maxLogBytes: 4_000 }).publish('x'.repeat(600), 'x'.repeat(399));
     expect(harness.node.hasFullBacklog).toBe(false);
     expect(harness.publish('x').node.hasFullBacklog).toBe(true);
-    expect(harness.receive(a, courseVector('Me', 2)).node.hasFullBacklog).toBe(false);
+    expect(harness.receive(a, vector('Me', 2)).node.hasFullBacklog).toBe(false);
   });
 
   test('keeps an own message that the traffic of other origins would push out of the log', () => {
     const harness = open().publish('mine');
-    harness.receive(a, ...texts(50).map((text, at) => rumorOrRoute('Ann', at + 1, text))).wait(2_000);
+    harness.receive(a, ...texts(50).map((text, at) => rumorFrom('Ann', at + 1, text))).wait(2_000);
     expect(harness.log).toHaveLength(20);
-    const sent = harness.clear().receive(b, courseVector('Ann', 51)).takeRumors();
-    expect(sent.filter(({ to }) => to === b)).toMatchObject([
-      { rumor: { origin: 'Me', content: { payload: 'mine' } } },
-    ]);
+    expect(query(harness, 1)).toMatchObject([{ content: { payload: 'mine' } }]);
   });
 
   test('accepts any number of messages from its neighbors while it has unsent messages', () => {
     const harness = open().publish('mine');
     for (const origin of ['Ann', 'Far'])
-      harness.receive(a, ...texts(200).map((text, at) => rumorOrRoute(origin, at + 1, text)));
-    expect([harness.node.nextId('Ann'), harness.node.nextId('Far')]).toEqual([201, 201]);
+      harness.receive(a, ...texts(200).map((text, at) => rumorFrom(origin, at + 1, text)));
+    expect([harness.nextId('Ann'), harness.nextId('Far')]).toEqual([201, 201]);
     expect(harness.log).toHaveLength(20);
     expect(harness.node.backlogCount).toBe(1);
   });
@@ -159,37 +174,37 @@ describe('Backlog', () => {
   test('counts unsent messages toward the backlog, and discards each of them once a neighbor has it', () => {
     const harness = open().publish(...texts(30));
     expect([harness.log.length, harness.node.backlogCount, harness.node.hasFullBacklog]).toEqual([20, 30, true]);
-    harness.receive(a, courseVector('Me', 5)).wait(2_000);
-    expect(rumorsOf(harness.clear().receive(b, courseVector('Me', 4)))).not.toContain('Me 4 to 2');
-    expect(rumorsOf(harness.receive(b, courseVector('Me', 5)))).toContain('Me 5 to 2');
+    harness.receive(a, vector('Me', 5)).wait(2_000);
+    expect(query(harness, 4)).toEqual([]);
+    expect(query(harness, 5)).toHaveLength(26);
   });
 
   test.each([
     ['objects', undefined],
     ['segments', new MemorySegments()],
   ])('sends the route rumors between unsent messages, if the log consists of %s', (_, segments) => {
-    const harness = new CourseHarness({ peers: [a], settings: { maxLogEntries: 4 } });
+    const harness = new NodeHarness({ peers: [a, b], settings: { maxLogEntries: 4 } });
     if (segments !== undefined) harness.node.log.keepIn(segments);
-    harness.receive(a, courseVector());
+    harness.receive(a, vector());
     for (const text of ['first', 'second']) {
       harness.run((node) => node.issueRoute());
       harness.publish(text);
     }
-    harness.receive(a, ...texts(8).map((text, at) => rumorOrRoute('Ann', at + 1, text))).wait(2_000);
-    const sent = harness.clear().receive(a, courseVector('Ann', 9)).takeRumors();
-    expect(sent.map(({ rumor }) => rumor.content?.payload)).toEqual([undefined, 'first', undefined, 'second']);
+    harness.receive(a, ...texts(8).map((text, at) => rumorFrom('Ann', at + 1, text))).wait(2_000);
+    const sent = query(harness, 1);
+    expect(sent.map(({ content }) => content?.payload)).toEqual([undefined, 'first', undefined, 'second']);
   });
 
   test("accepts a neighbor's batch while its own batch of the same size is unsent", () => {
     const harness = open().publish(...texts(100));
-    harness.receive(a, ...texts(100).map((text, at) => rumorOrRoute('Ann', at + 1, text)));
-    expect(harness.node.nextId('Ann')).toBe(101);
+    harness.receive(a, ...texts(100).map((text, at) => rumorFrom('Ann', at + 1, text)));
+    expect(harness.nextId('Ann')).toBe(101);
   });
 
   test('evicts own messages once a neighbor has them', () => {
     const harness = open().publish(...texts(30));
-    harness.receive(a, courseVector('Me', 31)).publish('last').wait(2_000).clear();
-    expect(rumorsOf(harness.receive(b, courseVector()))).toEqual([]);
+    harness.receive(a, vector('Me', 31)).publish('last').wait(2_000).clear();
+    expect(query(harness, 1)).toEqual([]);
   });
 
   test('does not stop a node whose neighbors have become unreachable', () => {
