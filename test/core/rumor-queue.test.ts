@@ -97,6 +97,14 @@ describe('RumorQueue', () => {
     expect(origins.every((origin) => queue.hasUnsent(origin))).toBe(true);
   });
 
+  test('does not hold back the cursors of later epochs for a waiting epoch that cannot get a cursor', () => {
+    const { queue, origins } = openEpochs(() => 'Ann');
+    queue.add(origins[0] as Origin, 1, 2, 'repair');
+    for (const origin of origins.slice(-LIMITS.heldEpochs)) queue.add(origin, 1, 2, 'relay');
+    queue.plan(INITIAL_WINDOW_BYTES);
+    expect([...queue.cursors.values()].some((cursor) => !queue.isAhead(cursor))).toBe(true);
+  });
+
   test('sends no more epochs of a node at a time than the neighbor can hold', () => {
     const { queue, origins } = openEpochs(() => 'Ann');
     for (const origin of origins) queue.add(origin, 1, 2, 'relay');
