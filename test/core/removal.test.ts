@@ -22,6 +22,16 @@ describe('removing an origin', () => {
     expect(node.log).toEqual(['Ann 1 x', 'Bob 1 y', 'Cy 1 z']);
   });
 
+  test('a progress report states the next ID of a removed origin, so that its publisher can delete the messages', () => {
+    const node = new NodeHarness({ peers: [a] }).receive(a, rumorFrom('Ann', 1, 'x'));
+    node.run((core) => core.rumors.remove([originOf('Ann')]));
+    const origins = [{ origin: originOf('Ann'), nextId: 0, saved: [], discarded: [] }];
+    node.clear().receive(a, { kind: 'checkpoint', number: 1, entries: [], progress: { origins, holder: '' } });
+    expect(node.takePackets('checkpointReport')).toMatchObject([
+      { packet: { progress: { origins: [{ nextId: 2 }] } } },
+    ]);
+  });
+
   test('a node discards the buffered rumors of a removed origin', () => {
     const node = new NodeHarness({ peers: [a] }).receive(a, rumorFrom('Ann', 1, 'x'), rumorFrom('Ann', 3, 'stale'));
     node.run((core) => core.rumors.remove([originOf('Ann')]));

@@ -50,7 +50,7 @@ export class ProgressReporter {
   private describe({ origin, saved: ranges, discarded }: Omit<ProgressEntry, 'nextId'>, peer: Peer): ProgressEntry {
     const { rumors, vector } = this.parts;
     const saved = ranges.filter((range) => this.retains(origin, range));
-    const entry = { origin, nextId: rumors.find(origin)?.nextId ?? 1, saved, discarded };
+    const entry = { origin, nextId: rumors.nextIdOf(origin), saved, discarded };
     if ((vector.capabilities & Capability.gaps) === 0) return entry;
     const { firstId, nextId } = describeHistory(this.parts, origin, LIMITS.maxRumorId, peer);
     return { ...entry, retained: { from: firstId, to: nextId } };
