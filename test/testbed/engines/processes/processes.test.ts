@@ -4,6 +4,7 @@ import { EventEmitter } from 'node:events';
 import { chmodSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { PLAIN_MODE } from '../../../../src/core/protocol/node-mode.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
 import { buildNodeFlags } from '../../../../src/testbed/engines/processes/process-engine.js';
 import type { NodeInit } from '../../../../src/testbed/engines/sockets/node-instance.js';
@@ -209,6 +210,7 @@ test("buildNodeFlags passes the node's full configuration to the process", () =>
     name: 'ann',
     peers: ['127.0.0.1:1', '127.0.0.1:2'],
     seed: 7,
+    mode: PLAIN_MODE,
     strategy: { name: 'tree' },
     data: '/data',
     settings: settings({ antiEntropy: 300, hopLimit: 5 }),
