@@ -1,6 +1,6 @@
 // Everything that differs between the default mode and the course mode, which is compatible with the EPFL course
-// (CS-438). The constructor of `Node` chooses `CourseMode` or `DefaultMode` (see modes/), and no other code tests the
-// mode.
+// (CS-438). The constructor of `Node` chooses `CourseMode` or `DefaultMode` (see modes/). Other components call this
+// interface instead of testing for the course mode.
 
 import type { Content } from './protocol/content.js';
 import type { DropReason } from './protocol/events.js';

@@ -64,7 +64,7 @@ import { UnicastServices } from './unicast-services.js';
 export type { PeerInfo } from './peers/peers.js';
 export type { NodeOptions } from './runtime/runtime.js';
 
-/** Number of origins, peers and links between members from which an audited node no longer checks its state in every iteration. */
+/** Average number of table entries (origins, peers and member links) that an audited node checks per iteration. */
 const AUDITED_ENTRIES_PER_ITERATION = 128;
 
 /** A packet that can make its sender a peer, unlike the packets of membership. */
@@ -98,7 +98,7 @@ export class Node {
   constructor(options: NodeOptions) {
     const { simple, storage, strategy = BUILT_IN_STRATEGIES[defaultStrategy(options.mode)] } = options;
     if (options.mode.kind === 'course' && options.membership !== undefined)
-      throw invalidSetting('membership requires a cluster name');
+      throw invalidSetting('membership is not available in the course mode');
     const parts = new NodeRuntime(options);
     const broadcast = new Broadcast(parts, strategy, this);
     const mode =
@@ -634,8 +634,8 @@ export class Node {
   }
 
   /** Like `backlogPosition`, but also if no neighbor is reachable. */
-  get firstUnsentPosition(): number {
-    return this.broadcast.backlog.firstUnsentPosition;
+  get firstUnreplicatedPosition(): number {
+    return this.broadcast.backlog.firstUnreplicatedPosition;
   }
 
   /** Counter that changes whenever the replica counts or a watched backlog may have changed. */

@@ -52,7 +52,7 @@ export class Backlog {
   }
 
   /** The log position of the first message of the backlog even if no neighbor can receive it now, or Infinity. */
-  get firstUnsentPosition(): number {
+  get firstUnreplicatedPosition(): number {
     return this.findFirstPosition(this.progress.originsIn('own'));
   }
 

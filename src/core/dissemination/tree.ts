@@ -87,7 +87,10 @@ export class Tree implements Dissemination, StatusPolicy {
     this.announcements = new Announcements(parts, this);
   }
 
-  /** Forks the tree's generator. A fork depends on its moment, so moving it would change every seeded run. */
+  /**
+   * Forks the tree's generator on the first traffic. A fork depends on the parent's state at that time, so forking
+   * earlier or later would change every seeded run.
+   */
   onTraffic(): void {
     this.random ??= this.parts.context.random.fork('tree');
   }

@@ -391,13 +391,13 @@ class Source {
    * Records the reply to a request. Returns the earlier requests that now count as lost because too many later replies
    * have overtaken them. The returned requests are no longer in flight.
    */
-  onReply(request: BlockRequest, { now, timers: { pausedUntil } }: Context): readonly BlockRequest[] {
+  onReply(request: BlockRequest, { now, timers: { resumedAt } }: Context): readonly BlockRequest[] {
     const index = this.inflight.indexOf(request);
-    this.longestWait = Math.max(this.longestWait, now - Math.max(this.awaitedSince ?? now, pausedUntil));
+    this.longestWait = Math.max(this.longestWait, now - Math.max(this.awaitedSince ?? now, resumedAt));
     if (index >= 0) this.inflight.splice(index, 1);
     this.awaitedSince = this.inflight.length > 0 ? now : undefined;
     if (index < 0) return NO_REQUESTS;
-    if (request.attempts === 1 && request.sentAt >= pausedUntil) this.addRttSample(now - request.sentAt, now);
+    if (request.attempts === 1 && request.sentAt >= resumedAt) this.addRttSample(now - request.sentAt, now);
     // The later replies are queued behind this one, so their timeouts start again (RFC 6298, section 5.3).
     const dueAt = now + this.timeout(1);
     for (const later of this.inflight.slice(index)) later.dueAt = Math.max(later.dueAt, dueAt);

@@ -163,7 +163,7 @@ export class MemberLinks {
   private sampleRoundTrip({ peer }: MemberLink, ticks: number): void {
     const rtt = this.peers.find(peer)?.rtt;
     const ms = (Math.max(0, ticks) + 1) * STAMP_TICK_MS;
-    if (rtt === undefined || this.context.now - ms < this.context.timers.pausedUntil) return;
+    if (rtt === undefined || this.context.now - ms < this.context.timers.resumedAt) return;
     if (Math.max(ms, rtt.latest, rtt.smoothed) > LONG_ROUND_TRIP_MS) rtt.addSample(ms);
   }
 

@@ -8,8 +8,8 @@ export interface Timer {
 }
 
 /**
- * Delay of a timer that counts as a pause of the node, in milliseconds. Shorter delays are typical of overload, and
- * should slow the node's links down like any other delay.
+ * Minimum time by which a timer must be late for the node to conclude that it was paused, in milliseconds. Shorter
+ * delays are typical of overload, and should slow the node's links down like any other delay.
  */
 const MIN_PAUSE_MS = 1_000;
 
@@ -28,8 +28,9 @@ export class Timers {
    * Time at which the node last resumed after a pause, for example of its process or its virtual machine. A reply to an
    * earlier request may have waited in the receive buffer, so its delay says nothing about the path.
    */
-  pausedUntil = Number.NEGATIVE_INFINITY;
+  resumedAt = Number.NEGATIVE_INFINITY;
   private first: ArmedTimer | undefined;
+  /** Time of the last call of `fire`. A timer that was armed with a past deadline is late only from this time on. */
   private firedAt = 0;
 
   /** Schedules `timer` for `deadline`, replacing any previous deadline. A deadline of Infinity disarms the timer. */
@@ -66,7 +67,7 @@ export class Timers {
 
   /** Fires all expired timers in order, including timers that the callbacks arm for `now` or earlier. */
   fire(now: number): void {
-    if (now - Math.max(this.next(), this.firedAt) >= MIN_PAUSE_MS) this.pausedUntil = now;
+    if (now - Math.max(this.next(), this.firedAt) >= MIN_PAUSE_MS) this.resumedAt = now;
     this.firedAt = now;
     for (let due = this.first; due !== undefined && due.deadline <= now; due = this.first) {
       this.first = due.next;

@@ -103,7 +103,7 @@ export class MessageLog {
   attach(durable: DurableLog, tail: readonly LogEntry[], gate?: AppendListener): void {
     const { segments } = durable;
     this.durable = durable;
-    if (gate !== undefined) this.gate = gate;
+    this.gate = gate;
     this.segments = segments;
     this.deleted = segments.deleted;
     this.tail = [...tail];

@@ -105,6 +105,7 @@ export class Origin {
     return this.nextMessageId > this.firstRetainedId;
   }
 
+  /** Whether this node keeps messages that its log has evicted (see delivery/backlog.ts). */
   get hasUnsent(): boolean {
     return this.unsent !== undefined;
   }
@@ -261,7 +262,8 @@ export class Origin {
 
   /**
    * Returns the log position of the first retained message whose ID is at least `id`, or Infinity if there is none. If
-   * the index is not in memory, returns an earlier position in the same segment. An unsent message counts as the oldest entry.
+   * the index is not in memory, returns an earlier position in the same segment.
+   * For an unsent message, returns the position of the log's oldest entry.
    */
   positionFrom(id: number): number {
     if (this.findUnsentFrom(id) !== undefined) return this.log.oldest;

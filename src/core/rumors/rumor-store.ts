@@ -450,7 +450,7 @@ export class RumorStore {
   onEvicting(kind: 'rumor' | 'gap', name: string, id: number): void {
     const origin = this.find(name);
     if (origin === undefined || id < origin.firstRetainedId) return;
-    // The unsent messages have lower IDs than the gap, and must not be given up with it.
+    // Evicting through the gap would also discard the unsent messages, which have lower IDs.
     if (kind === 'gap' && origin.hasUnsent) return;
     const isOwnMessage = kind === 'rumor' && name === this.context.origin;
     if (isOwnMessage && this.listener.keepsOwnMessage(origin, id)) origin.keepUnsent(id);

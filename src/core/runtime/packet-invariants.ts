@@ -1,4 +1,4 @@
-// The invariants of outgoing packets. Peers act on a node's claims for good: they stop retransmitting, count a replica or
+// The invariants of outgoing packets. Peers act on a node's claims irreversibly: they stop retransmitting, count a replica or
 // release their only copy. A packet therefore never claims more than its sender has at the time of sending.
 
 import type { NodeComponents } from '../delivery/components.js';
@@ -30,7 +30,7 @@ export function checkPacketInvariants({ peers, rumors }: NodeComponents, packet:
   else if (packet.kind === 'checkpoint' || packet.kind === 'checkpointReport') checkCheckpoint(packet, rumors);
   else if (packet.kind === 'tree')
     for (const { origin, nextId } of packet.entries)
-      checkClaim('a tree entry never claims an ID that its sender lacks', origin, nextId, rumors);
+      checkClaim('a tree entry never claims an ID that its sender does not have', origin, nextId, rumors);
 }
 
 function checkClaim(statement: string, origin: string, claimedNextId: number, rumors: RumorStore): void {
@@ -49,7 +49,7 @@ function checkStatus(packet: StatusContent, rumors: RumorStore, isForCourseNode:
   for (const { identifier, nextId } of statusOf(packet).want) {
     // The first rumor of a rejected origin is reported to a course node as received (see `Acknowledgments.nextIdFor`).
     if (isForCourseNode && nextId === 2) continue;
-    checkClaim('a Status never claims an ID that its sender lacks', identifier, nextId, rumors);
+    checkClaim('a Status never claims an ID that its sender does not have', identifier, nextId, rumors);
   }
 }
 
@@ -58,18 +58,18 @@ function checkHistory({ kind, ranges }: HistoryMessage, rumors: RumorStore): voi
   if (kind !== 'offer' && kind !== 'start') return;
   for (const { origin, nextId } of ranges)
     if (rumors.find(origin) !== undefined || !rumors.hasRemovedOrigins)
-      checkClaim('a history offer never claims an ID that its sender lacks', origin, nextId, rumors);
+      checkClaim('a history offer never claims an ID that its sender does not have', origin, nextId, rumors);
 }
 
 function checkCheckpoint({ kind, entries, progress }: Checkpoint, rumors: RumorStore): void {
   for (const { origin, nextId } of entries)
-    checkClaim('a checkpoint or report never claims an ID that its sender lacks', origin, nextId, rumors);
+    checkClaim('a checkpoint or report never claims an ID that its sender does not have', origin, nextId, rumors);
   if (kind === 'checkpointReport') for (const entry of progress?.origins ?? []) checkProgress(entry, rumors);
 }
 
 function checkProgress({ origin, nextId, saved, retained }: ProgressEntry, rumors: RumorStore): void {
   const claimedNextId = Math.max(nextId, retained?.to ?? 0);
-  checkClaim('a progress report never claims an ID that its sender lacks', origin, claimedNextId, rumors);
+  checkClaim('a progress report never claims an ID that its sender does not have', origin, claimedNextId, rumors);
   if (saved.length === 0) return;
   const firstUnsavedId = rumors.log.findFirstUnsavedIds().get(origin) ?? Number.POSITIVE_INFINITY;
   for (const { firstId, lastId } of saved) {

@@ -320,7 +320,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   private findFirstUnsentPosition(): number {
-    return this.host?.query((node) => node.firstUnsentPosition) ?? 0;
+    return this.host?.query((node) => node.firstUnreplicatedPosition) ?? 0;
   }
 
   private maintain(): void {

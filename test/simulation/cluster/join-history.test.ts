@@ -5,6 +5,7 @@ import { settings } from '../../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
 import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
+import { auditor } from '../../support/auditor.js';
 import { entryAt } from '../../support/messages.js';
 
 /** Number of messages in each epoch. The joiner wants the short epochs in full. */
@@ -21,6 +22,7 @@ describe('a node that joins a cluster with recent history', () => {
       links: makeLinks('line', 2, new Random(1)),
       behavior: { transitTime: () => 5, extraCopies: () => 0, changeOf: () => undefined },
       storage: RELIABLE_DISK,
+      auditor,
     });
     const expected: string[] = [];
     for (const [epoch, length] of EPOCH_LENGTHS.entries()) {

@@ -3,7 +3,7 @@
 import { type Feature, RARE_STATE_FEATURES, type Setup } from './features.js';
 
 /** The regression seeds. Many of them have found a bug, so each seed keeps the setup under which it is listed. */
-const PINNED_SEEDS: Readonly<Record<Setup, readonly number[]>> = {
+const REGRESSION_SEEDS: Readonly<Record<Setup, readonly number[]>> = {
   defaults: [
     ...[100, 110, 120, 130, 140, 150].flatMap((first) => [first, first + 1, first + 2, first + 3]),
     8000281,
@@ -19,22 +19,25 @@ const PINNED_SEEDS: Readonly<Record<Setup, readonly number[]>> = {
     222436689, 230830975, 664438567, 664438984,
   ],
 };
-const PINNED_SETUPS = new Map(
-  Object.entries(PINNED_SEEDS).flatMap(([setup, list]) => list.map((seed) => [seed, setup as Setup])),
+const REGRESSION_SETUPS = new Map(
+  Object.entries(REGRESSION_SEEDS).flatMap(([setup, list]) => list.map((seed) => [seed, setup as Setup])),
 );
-/** The features that the pinned seeds never draw, because those seeds found their bugs without them. */
+/** The features that the regression seeds never draw, because those seeds found their bugs without them. */
 const LATER_FEATURES: readonly Feature[] = ['best-effort messages', ...RARE_STATE_FEATURES];
 
 /** Seeds that draw the later features. */
 const FURTHER_SEEDS = [4011, 4014, 4027, 4069, 50118, 50153, 50193, 50202, 50225, 50309, 50312, 50976, 51151, 50315];
 
 /** The seeds that `make test-all` runs. Together, they must exercise every feature, capacity and kind of event. */
-export const SAMPLE = [...PINNED_SETUPS.keys(), ...FURTHER_SEEDS];
+export const SAMPLE = [...REGRESSION_SETUPS.keys(), ...FURTHER_SEEDS];
 
-/** Chooses the setup of a seed that is not pinned by its last digit, so that any ten consecutive seeds have the same mix. */
+/**
+ * Returns the setup of a seed. Except for the regression seeds, the last digit selects the setup, so any ten consecutive
+ * seeds have the same mix.
+ */
 export function setupOf(seed: number): Setup {
-  const pinned = PINNED_SETUPS.get(seed);
-  if (pinned !== undefined) return pinned;
+  const listed = REGRESSION_SETUPS.get(seed);
+  if (listed !== undefined) return listed;
   const digit = seed % 10;
   if (digit < 4) return 'defaults';
   if (digit < 5) return 'plain nodes with options';
@@ -42,5 +45,5 @@ export function setupOf(seed: number): Setup {
 }
 
 export function listOmittedFeatures(seed: number): readonly Feature[] {
-  return PINNED_SETUPS.has(seed) ? LATER_FEATURES : [];
+  return REGRESSION_SETUPS.has(seed) ? LATER_FEATURES : [];
 }

@@ -172,7 +172,7 @@ export class PacketSequence {
     const { now, timers } = this.parts.context;
     const last = (received.at(-1)?.to ?? 0) - 1;
     for (const { number, sentAt, isRepeated } of this.numbered)
-      if (number === last && sentAt !== undefined && sentAt >= timers.pausedUntil && !isRepeated)
+      if (number === last && sentAt !== undefined && sentAt >= timers.resumedAt && !isRepeated)
         this.window.rtt.addSample(now - sentAt);
     this.onReport(received, Number.NEGATIVE_INFINITY, 0);
   }

@@ -95,7 +95,7 @@ interface Traffic {
   /** Number of probe timeouts since the last report. */
   probeCount: number;
   /** Time at which a report has ended a long silence, or Infinity once a later checkpoint has been answered. */
-  resumedAt: number;
+  silenceEndedAt: number;
   /** Time of the last report, or of the last new traffic while no checkpoint was unanswered. */
   activeAt: number;
 }
@@ -145,7 +145,7 @@ export class PeersterLink extends Link implements Timer {
       turn: 0,
       isBlocked: false,
       probeCount: 0,
-      resumedAt: Number.POSITIVE_INFINITY,
+      silenceEndedAt: Number.POSITIVE_INFINITY,
       activeAt: 0,
     };
   }
@@ -499,7 +499,7 @@ export class PeersterLink extends Link implements Timer {
     if (traffic === undefined) return;
     if (isRecordReport(report)) traffic.packets.onRecordReport(report.packets ?? []);
     else if (!this.resolveCheckpoint(report, traffic)) return;
-    if (traffic.probeCount >= SILENCE_PROBES) traffic.resumedAt = this.parts.context.now;
+    if (traffic.probeCount >= SILENCE_PROBES) traffic.silenceEndedAt = this.parts.context.now;
     traffic.probeCount = 0;
     traffic.activeAt = this.parts.context.now;
     // The neighbor's record loses its estimate if a member's link ends.
@@ -516,11 +516,11 @@ export class PeersterLink extends Link implements Timer {
     // A report has one entry for each entry of its checkpoint, in the same order.
     if (checkpoint?.listing.entries.length !== report.entries.length) return false;
     // The samples from a silence may have measured a pause of the neighbor (RFC 9002, section 5.2).
-    if (checkpoint.sentAt >= traffic.resumedAt) {
+    if (checkpoint.sentAt >= traffic.silenceEndedAt) {
       window.rtt.restart();
-      traffic.resumedAt = Number.POSITIVE_INFINITY;
+      traffic.silenceEndedAt = Number.POSITIVE_INFINITY;
     }
-    if (checkpoint.sentAt >= timers.pausedUntil) {
+    if (checkpoint.sentAt >= timers.resumedAt) {
       window.rtt.addSample(now - checkpoint.sentAt);
       if (checkpoint.snapshot !== undefined) window.congestion.onSnapshotReported(checkpoint.snapshot, now);
     }
