@@ -13,7 +13,7 @@ function restartWithoutLinks(restarted: number, side: readonly number[] = []): R
     neighbors: (node: number) => nodes.filter((other) => other !== node && ![node, other].includes(restarted)),
   };
   const features = { has: (feature: string) => feature === 'self-organization' };
-  const reachability = new Reachability(network as unknown as EmulatedEngine, features as Features);
+  const reachability = new Reachability(network as unknown as EmulatedEngine, features as unknown as Features);
   reachability.side = side;
   reachability.update();
   network.now = MIN_REACHABLE_MS;
