@@ -105,11 +105,11 @@ describe('RumorQueue', () => {
     expect([...queue.cursors.values()].some((cursor) => !queue.isAhead(cursor))).toBe(true);
   });
 
-  test('sends no more epochs of a node at a time than the neighbor can hold', () => {
+  test('sends only as many old epochs of a node at a time as the neighbor can hold, but also the latest epoch', () => {
     const { queue, origins } = openEpochs(() => 'Ann');
     for (const origin of origins) queue.add(origin, 1, 2, 'relay');
     queue.plan(INITIAL_WINDOW_BYTES);
-    expect([...queue.cursors.keys()]).toEqual(origins.slice(0, LIMITS.heldEpochs));
+    expect([...queue.cursors.keys()]).toEqual([...origins.slice(0, LIMITS.heldEpochs), origins.at(-1)]);
   });
 });
 
