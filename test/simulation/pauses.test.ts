@@ -1,5 +1,5 @@
-// Checks that a node does not mistake its own pause for a slow path. The replies that have arrived during the pause wait
-// in the node's receive buffer, and would otherwise yield round-trip times as long as the pause.
+// Checks that a node does not mistake a pause for a slow path. The packets that arrive during a pause wait in the
+// paused node's receive buffer, and would otherwise yield round-trip times as long as the pause.
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
@@ -28,10 +28,10 @@ function openPair(options: Pick<Parameters<typeof EmulatedEngine.open>[0], 'mode
     ...options,
   });
   const run = (ms: number): void => void network.runUntil(() => false, ms);
-  const pauseFor = async (ms: number): Promise<void> => {
-    await network.pause(0);
+  const pauseFor = async (node: number, ms: number): Promise<void> => {
+    await network.pause(node);
     run(ms);
-    await network.resume(0);
+    await network.resume(node);
   };
   run(6_000);
   return { network, rules, run, pauseFor };
@@ -46,7 +46,7 @@ describe('a node that was paused', () => {
     network.act(0, (node) => node.publishBatch(BURST));
     run(3 * DELAY_MS);
     const endOutage = rules.add((from) => (from === 0 ? DROP : 0));
-    await pauseFor(18_000);
+    await pauseFor(0, 18_000);
     run(100);
     endOutage();
     run(2_000);
@@ -59,9 +59,22 @@ describe('a node that was paused', () => {
       membership: { seeds: ['a'] },
       settings: { ...DEFAULT_SETTINGS, linkTimeout: 20_000 },
     });
-    await pauseFor(10_000);
+    await pauseFor(0, 10_000);
     run(1);
     const node = network.node(0);
     expect(node.peers.find(node.neighbors.at(0) as Peer)?.rtt?.probeTimeout).toBeLessThan(1_000);
   });
+});
+
+test('a node promptly repairs a loss in a stream that a pause of its neighbor has interrupted', async () => {
+  const { network, rules, run, pauseFor } = openPair({ mode: PLAIN_MODE, settings: DEFAULT_SETTINGS });
+  network.act(0, (node) => node.publishBatch(BURST));
+  run(DELAY_MS / 2);
+  // The neighbor's receive buffer is full, so the neighbor answers only a checkpoint from before its pause.
+  const endOverflow = rules.add((from) => (from === 0 ? DROP : 0));
+  await pauseFor(1, 18_000);
+  run(100);
+  endOverflow();
+  run(5_000);
+  expect(network.node(1).log.end).toBe(BURST.length);
 });

@@ -473,11 +473,13 @@ export class PeersterLink extends Link implements Timer {
     this.activate().window.requestCheckpoint(now);
   }
 
-  private findProbeTime({ packets, unanswered, probeCount }: Traffic): number {
+  private findProbeTime({ packets, unanswered, probeCount, silenceEndedAt }: Traffic): number {
     const records = packets.recordsInFlight[0];
     const last = unanswered.at(-1) ?? records;
     if (last?.sentAt === undefined) return Number.POSITIVE_INFINITY;
     const timeout = this.probeTimeout;
+    // The estimate may have measured a pause of the neighbor, until a checkpoint from after the silence is answered.
+    if (Number.isFinite(silenceEndedAt)) return last.sentAt + Math.min(timeout, this.parts.settings.ackTimeout);
     // A best-effort message cannot wait for a backoff, and only a report can open the window after an outage.
     if (packets.hasUnsent('bestEffort')) return last.sentAt + timeout;
     const doublings = Math.max(0, probeCount - (records === undefined ? 0 : QUICK_RECORD_PROBES));
