@@ -8,7 +8,8 @@ SEEDED_CHECKS := extended simulation membership engines determinism fuzz crash-r
 FIGURES := $(shell sed -n 's/^figure-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 TASKS := $(CHECKS:%=verify-%) $(FIGURES:%=figure-%)
 .PHONY: $(TASKS)
-$(TASKS): dev-build
+# The simulations bundle the sources themselves, so a replay need not wait for a build.
+$(filter-out verify-simulation,$(TASKS)): dev-build
 
 # Prints the name and the comments of each target that starts with the prefix $(1).
 list-tasks = awk -F : '/^\#\# / { help = help "\n    " substr($$0, 4); next } \
@@ -65,8 +66,8 @@ verify-mutants:
 
 ## Runs the randomized network simulations with 1,000 seeds each, or replays one seed.
 ## Duration: 40 minutes
-## ARGS: [--seeds=1000 | --seed=N] [--only=swarm|unicast|faulty-downloads|paths] [--jobs=N]
-verify-simulation:
+## ARGS: [--seeds=1000 | --seed=N] [--only=swarm|unicast|faulty-downloads|paths]... [--jobs=N]
+verify-simulation: dev-packages
 	@node scripts/verify/simulation.mjs $(ARGS)
 
 ## Checks failure detection, healing and idle traffic in emulated clusters of up to 1,000 members.

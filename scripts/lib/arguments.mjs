@@ -1,3 +1,5 @@
+import { parseArgs } from 'node:util';
+
 /** First seed of a check. `make verify` draws PEERSTER_DEFAULT_SEED at random. */
 export const FIRST_SEED = Number(
   requirePositiveInteger('PEERSTER_DEFAULT_SEED', process.env['PEERSTER_DEFAULT_SEED'] || '1'),
@@ -31,4 +33,21 @@ export function requireKnownNames(label, values, names, { matchSubstring = false
   if (unknown === undefined) return;
   console.error(`invalid ${label} value "${unknown}": must match one of\n  ${names.join('\n  ')}`);
   process.exit(2);
+}
+
+/**
+ * Returns the values of the command line's options. Prints a usage error and exits with status 2 if an argument is
+ * unknown or malformed.
+ *
+ * @template {NonNullable<import('node:util').ParseArgsConfig['options']>} Options
+ * @param {string} usage A summary of the arguments, such as `[--seeds=N]`.
+ * @param {Options} options
+ */
+export function parseOptions(usage, options) {
+  try {
+    return parseArgs({ options }).values;
+  } catch (error) {
+    console.error(`${/** @type {Error} */ (error).message}\nusage: ARGS="${usage}"`);
+    return process.exit(2);
+  }
 }

@@ -5,9 +5,8 @@
 //   node scripts/verify/simulation.mjs --only=swarm     runs only one of the simulations
 //   node scripts/verify/simulation.mjs --jobs=1         limits the number of worker processes
 import { availableParallelism } from 'node:os';
-import { parseArgs } from 'node:util';
 import { formatFailure, runJobs } from '../../test/simulation/runner/pool.mjs';
-import { FIRST_SEED, requireKnownNames, requirePositiveInteger } from '../lib/arguments.mjs';
+import { FIRST_SEED, parseOptions, requireKnownNames, requirePositiveInteger } from '../lib/arguments.mjs';
 
 /** The keys of `SIMULATIONS` in test/simulation/runner/simulations.ts. */
 const SIMULATION_NAMES = ['swarm', 'unicast', 'faulty-downloads', 'paths'];
@@ -15,13 +14,11 @@ const SIMULATION_NAMES = ['swarm', 'unicast', 'faulty-downloads', 'paths'];
 const PROGRESS_INTERVAL_MS = process.stdout.isTTY ? 1_000 : 30_000;
 const CLEAR_LINE = process.stdout.isTTY ? '\r\x1b[K' : '';
 
-const { values } = parseArgs({
-  options: {
-    seeds: { type: 'string', default: '1000' },
-    seed: { type: 'string' },
-    only: { type: 'string', multiple: true, default: SIMULATION_NAMES },
-    jobs: { type: 'string', default: String(availableParallelism()) },
-  },
+const values = parseOptions('[--seeds=N | --seed=N] [--only=NAME]... [--jobs=N]', {
+  seeds: { type: 'string', default: '1000' },
+  seed: { type: 'string' },
+  only: { type: 'string', multiple: true, default: SIMULATION_NAMES },
+  jobs: { type: 'string', default: String(availableParallelism()) },
 });
 requireKnownNames('--only', values.only, SIMULATION_NAMES);
 const isReplay = values.seed !== undefined;
@@ -68,9 +65,10 @@ function printSummary() {
   for (const mode of new Set(outcomes.map((outcome) => outcome.mode).sort((a, b) => b.localeCompare(a)))) {
     const runCount = outcomes.filter((outcome) => outcome.mode === mode).length;
     const failed = failures.filter((failure) => failure.mode === mode).sort((a, b) => a.seed - b.seed);
-    console.log(`${failed.length === 0 ? 'PASS' : 'FAIL'}  ${mode} mode: ${failed.length} of ${runCount} runs failed`);
+    if (failed.length > 0) console.log(`FAIL  ${mode} mode: ${failed.length} of ${runCount} runs failed`);
+    else console.log(`${interruption.signal.aborted ? 'INCOMPLETE' : 'PASS'}  ${mode} mode: ${runCount} runs passed`);
     for (const [group, seeds] of groupByProperty(failed))
-      console.log(`  ${group} (${seeds.size}): ${[...seeds].join(' ')}`);
+      console.log(`  ${group}: ${seeds.size === 1 ? 'seed' : `${seeds.size} seeds:`} ${[...seeds].join(' ')}`);
   }
 }
 

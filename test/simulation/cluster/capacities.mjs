@@ -93,7 +93,9 @@ export function exposeCapacities(file, source) {
     const definition = field === undefined ? `\\bconst ${name} = [\\d_]+;` : `^  ${field}: [\\d_]+,`;
     const count = source.match(new RegExp(definition, 'gm'))?.length ?? 0;
     if (count !== 1)
-      throw new Error(`expected 1 definition of ${name} in ${file}, found ${count}: update cluster/capacities.mjs`);
+      throw new Error(
+        `expected 1 definition of ${name} in ${file}, found ${count}: update test/simulation/cluster/capacities.mjs`,
+      );
     const setter = `(value) => { const previous = ${name}; ${name} = value; return previous; }`;
     rewritten = rewritten.replace(`const ${name} = `, `let ${name} = `);
     rewritten += `(globalThis.capacitySetters ??= {})['${name}'] = ${setter};\n`;

@@ -149,8 +149,12 @@ class Swarm {
     this.routeRumors = new RouteRumorChecker(this.network, this.report);
     this.observeNetwork();
     this.report.note('configuration', `seed ${seed} draws ${[...features.drawn].join(', ')}`);
-    this.report.note('configuration', `the shrunken capacities are ${JSON.stringify(features.capacities)}`);
-    this.report.note('configuration', `${topology ?? 'chosen'} links with ${JSON.stringify(features.linkFaults)}`);
+    if (features.has('small capacities'))
+      this.report.note('configuration', `reduced capacities: ${JSON.stringify(features.capacities)}`);
+    this.report.note(
+      'configuration',
+      `topology: ${topology ?? 'self-organized'}, link faults: ${JSON.stringify(features.linkFaults)}`,
+    );
     if (features.has('jitter')) this.delays.startJitter(this.network.names);
     for (const node of nodes.keys()) this.onCreated(node);
   }
@@ -483,7 +487,7 @@ class Swarm {
 
   private backUp(node: number): void {
     const disk = this.diskOf(node).backUp();
-    this.report.note('backup', `n${node} is backed up`);
+    this.report.note('backup', `a backup of n${node} is taken`);
     this.backups.set(node, { disk, entries: this.oracle.copyEntries(node) });
   }
 
