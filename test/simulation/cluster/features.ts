@@ -342,6 +342,8 @@ function drawCapacities(random: Random): Record<string, number> {
   }
   // Reconciliation splits only a range that is too long to list, and assumes that such a range fills all subranges.
   if ('MAX_LISTED_ORIGINS' in drawn) drawn['SUBRANGE_COUNT'] = 2;
+  // A repeated progress query must fit in a checkpoint.
+  if ('MAX_CHECKPOINT_RANGES' in drawn) drawn['MAX_REPEATED_RANGES'] = 4;
   return drawn;
 }
 
