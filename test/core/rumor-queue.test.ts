@@ -73,6 +73,13 @@ describe('RumorQueue', () => {
     expect(Object.keys(counts).filter((name) => !addMessage(name, 'push'))).toEqual(['G']);
   });
 
+  test('offers only stored rumors to a neighbor that was ahead and has lost its data', () => {
+    const { queue, origins } = openEpochs(() => 'Ann');
+    const cursor = queue.open(origins[0] as Origin, 10);
+    queue.add(cursor.origin, 1, 2, 'repair');
+    expect(cursor).toMatchObject({ next: 1, end: 2 });
+  });
+
   test('admits a waiting origin after the origins that took all cursors have arrived', () => {
     const { queue, origins } = openEpochs((at) => `n${at}`);
     const last = origins.at(-1) as Origin;
