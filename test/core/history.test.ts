@@ -21,8 +21,10 @@ import {
   MODES,
   NodeHarness,
   type NodeHarnessOptions,
+  originOf,
   peer,
   type TestMode,
+  vector,
 } from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
@@ -334,4 +336,17 @@ test('a joiner receives everything that a neighbor retains on disk', { tags: ['s
   expect(first).toBeLessThan(170);
   expect(gap).toMatch(`1-${first - 1} `);
   expect(ids).toEqual(Array.from({ length: 201 - first }, (_, index) => first + index));
+});
+
+test.each([
+  ['waits a minute for the answer of a neighbor whose other packets keep arriving', true, 60],
+  ['waits only for historyTimeout for the answer of a silent neighbor', false, 5],
+])('a node %s', (_, isHeard, seconds) => {
+  const node = new NodeHarness({ peers: [a, b] });
+  const range = { origin: originOf('Ann'), firstId: 5, nextId: 9, publishedAt: VIRTUAL_EPOCH_MS };
+  while (node.nextId('Ann') === 1 && node.now < 100_000) {
+    if (isHeard) node.receive(b, vector());
+    node.receive(a, historyPacket('start', [range], DEFAULT_CAPABILITIES)).wait(500);
+  }
+  expect(Math.floor(node.now / 5_000) * 5).toBe(seconds);
 });

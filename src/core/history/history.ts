@@ -6,8 +6,8 @@
 //
 // 1. Query. The node repeatedly asks all neighbors for the missing ID and for their history starts. The wait ends as
 //    soon as the rumor arrives. The phase ends after `historyTimeout`, or when every neighbor has discarded the ID. It
-//    never ends while a live member or a reachable configured peer offers the ID (history-offers.ts). With membership,
-//    it also lasts until every linked neighbor has answered and the other members have been asked (history-search.ts).
+//    never ends while a live member or a reachable configured peer offers the ID (history-offers.ts). It also lasts
+//    until every live neighbor has answered and, with membership, the other members have been asked (history-search.ts).
 // 2. Fetch. The node asks the neighbors with later rumors to send from wherever their history starts at that moment.
 //    It then skips to the lowest start and logs a gap. The start and the first rumors travel together, so the node
 //    makes progress even if the start moves faster than a round trip.
@@ -417,24 +417,31 @@ export class History implements Timer {
 
   /** Returns whether the missing ID is on offer. Dials the offering member if its link has closed. */
   private pursueOffer(wait: Wait, answers: readonly Answer[]): boolean {
-    const { context, settings } = this.parts;
     const overlay = this.node.membership?.overlay;
     const offer = this.findOffer(wait);
     const member = overlay?.findLinkCandidate(offer?.epoch ?? '');
     if (member !== undefined) overlay?.requestLink(member);
-    const heedsAnyPeer = context.now - wait.openedAt < UNTRUSTED_TIMEOUT_FACTOR * settings.historyTimeout;
-    return offer !== undefined || (heedsAnyPeer && answers.some((answer) => covers(answer, wait.missingId)));
+    return offer !== undefined || (this.heedsAnyPeer(wait) && answers.some((answer) => covers(answer, wait.missingId)));
   }
 
   private findOffer({ origin, missingId }: Wait): Offer | undefined {
     return this.offers.list(origin).find((offer) => covers(offer, missingId));
   }
 
-  /** Returns a member that has not answered although its link works, and that may have the missing rumor. */
+  /** Returns a live neighbor that has not answered, for example because its window is full. It may have the rumor. */
   private findUnanswered(wait: Wait): Peer | undefined {
-    const { peers } = this.parts;
+    const { context, peers, settings } = this.parts;
     if (reasonOf(wait) === 'declined') return undefined;
-    return [...peers.all].find((peer) => peers.isLinked(peer) && !wait.answers.has(peer));
+    const heardSince = this.heedsAnyPeer(wait) ? context.now - settings.historyTimeout : Number.POSITIVE_INFINITY;
+    const isLive = (peer: Peer): boolean =>
+      this.isTrusted(peer) &&
+      peers.hasCapability(peer, Capability.history) &&
+      (peers.lastHeard(peer) ?? heardSince) > heardSince;
+    return [...peers.all].find((peer) => !wait.answers.has(peer) && (peers.isLinked(peer) || isLive(peer)));
+  }
+
+  private heedsAnyPeer({ openedAt }: Wait): boolean {
+    return this.parts.context.now - openedAt < UNTRUSTED_TIMEOUT_FACTOR * this.parts.settings.historyTimeout;
   }
 
   /**
@@ -581,8 +588,8 @@ const MAX_REWOUND_ENTRIES = 4_096;
 const MIN_ROUNDS = 4;
 
 /**
- * Time for which the offer of an untrusted peer prolongs the query phase, as a multiple of `historyTimeout`. Without a
- * limit, any host could block an origin forever.
+ * Time for which an untrusted peer's offer or a missing answer prolongs a wait, as a multiple of `historyTimeout`. Without
+ * a limit, any host could block an origin forever.
  */
 const UNTRUSTED_TIMEOUT_FACTOR = 12;
 

@@ -249,7 +249,7 @@ export const SETTING_DEFINITIONS = {
       'The node then skips to the oldest rumor on offer and reports a gap. ' +
       'It does not wait if all neighbors have discarded the rumor. ' +
       'It never skips a rumor that a live member or a reachable configured peer offers. ' +
-      'It waits up to 12 times as long for a live member that does not reply. ' +
+      'It waits up to 12 times as long for a live member or neighbor that does not reply. ' +
       'Higher values avoid gaps during short outages of a neighbor, but delay the messages that follow a gap.',
     default: 5_000,
     min: 100,
