@@ -63,7 +63,8 @@ export const CAPACITIES = {
     'LIMITS.reorderWindow': [8],
     'LIMITS.historyWaits': [2],
     'LIMITS.heldEpochs': [1],
-    'LIMITS.linkQueueBytes': [32_768],
+    // A download never has fewer than 16 chunks in its window, so a queue must have room for them.
+    'LIMITS.linkQueueBytes': [140_000],
     'LIMITS.heldPackets': [16],
     'LIMITS.handshakePackets': [4],
   },
