@@ -29,7 +29,7 @@ describe('a network with a random subset of all features and faults', { tags: ['
   test('repeats a run exactly, both after other seeds and in a new context without Node.js APIs', async ({
     signal,
   }) => {
-    const jobs = [...SAMPLE.slice(-3, -1), REPEATED_SEED].map((seed) => ({
+    const jobs = [...SAMPLE.slice(-4, -2), REPEATED_SEED].map((seed) => ({
       simulation: 'swarm',
       seed,
       computesDigest: true,

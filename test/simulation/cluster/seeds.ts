@@ -26,7 +26,9 @@ const REGRESSION_SETUPS = new Map(
 const LATER_FEATURES: readonly Feature[] = ['best-effort messages', ...RARE_STATE_FEATURES];
 
 /** Seeds that draw the later features. */
-const FURTHER_SEEDS = [4011, 4014, 4027, 4069, 50118, 50153, 50193, 50202, 50225, 50309, 50312, 50976, 51151, 50315];
+const FURTHER_SEEDS = [
+  4011, 4014, 4027, 4069, 50118, 50153, 50193, 50202, 50225, 50309, 50312, 50976, 51151, 119002394, 50315,
+];
 
 /** The seeds that `make test-all` runs. Together, they must exercise every feature, capacity and kind of event. */
 export const SAMPLE = [...REGRESSION_SETUPS.keys(), ...FURTHER_SEEDS];

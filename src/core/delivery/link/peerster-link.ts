@@ -368,10 +368,13 @@ export class PeersterLink extends Link implements Timer {
     const { window, rumors, query } = traffic;
     if (now >= this.findReleaseTime(traffic)) return this.deactivate(traffic);
     traffic.packets.dropBestEffort();
-    const sendAt = this.fillWindow(traffic);
+    let sendAt = this.fillWindow(traffic);
     if (query !== undefined && this.isAnswerable(query, rumors)) this.sendQuery(query);
     if (now >= this.findProbeTime(traffic)) this.probe(traffic);
     if (this.needsCheckpoint(traffic)) this.sendCheckpoint();
+    // A checkpoint adds the rumors in flight to their cursors, whose history may then overtake other origins.
+    if (rumors.queue.readyCount > 0 && !traffic.isBlocked && rumors.loading.size === 0)
+      sendAt = this.fillWindow(traffic);
     const askAt = Math.min(window.checkpointAt, rumors.queue.reportDueAt, this.findProbeTime(traffic));
     timers.arm(this, Math.max(Math.min(this.findReleaseTime(traffic), sendAt, askAt), Math.floor(now) + 1));
   }
@@ -606,7 +609,7 @@ export class PeersterLink extends Link implements Timer {
       timerAt,
       dueAt,
     });
-    const ready = rumors.queue.fresh.size + rumors.queue.background.size;
+    const ready = rumors.queue.readyCount;
     const isWaiting = isBlocked || rumors.loading.size > 0;
     invariant(ready === 0 || isWaiting, 'a ready cursor waits only for the window or the disk', { peer, ready });
     const expectsReport =
