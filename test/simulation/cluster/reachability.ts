@@ -74,7 +74,9 @@ export class Reachability {
     for (const node of activeSince.keys()) if (!this.active.includes(node)) activeSince.delete(node);
     for (const node of this.active) {
       if (!activeSince.has(node)) activeSince.set(node, now);
-      if (!this.firstLinkAt.has(node) && this.listLinked(node).length > 0) this.firstLinkAt.set(node, now);
+      // A degraded link guarantees nothing, but a node can start to wait for history through it.
+      const hasLink = [...network.neighbors(node)].some((other) => this.areOnSameSide(node, other));
+      if (hasLink && !this.firstLinkAt.has(node)) this.firstLinkAt.set(node, now);
     }
   }
 
@@ -139,8 +141,13 @@ export class Reachability {
   }
 
   private canCommunicate(a: number, b: number): boolean {
+    return !this.isDegraded && this.areOnSameSide(a, b);
+  }
+
+  /** Returns whether both nodes are active, and no partition separates them. */
+  private areOnSameSide(a: number, b: number): boolean {
     const { active, side } = this;
-    return !this.isDegraded && active.includes(a) && active.includes(b) && side.includes(a) === side.includes(b);
+    return active.includes(a) && active.includes(b) && side.includes(a) === side.includes(b);
   }
 
   private listLinked(node: number): readonly number[] {
