@@ -350,3 +350,23 @@ test.each([
   }
   expect(Math.floor(node.now / 5_000) * 5).toBe(seconds);
 });
+
+test('a node skips a discarded epoch although all of its waits belong to rumors that are on offer', {
+  tags: ['slow'],
+}, () => {
+  const node = new NodeHarness({ peers: [a, b] });
+  const report = (from: Peer, kind: 'offer' | 'start', name: string, firstId: number): void => {
+    const range = { origin: originOf(name), firstId, nextId: 9, publishedAt: VIRTUAL_EPOCH_MS };
+    node.receive(from, historyPacket(kind, [range], DEFAULT_CAPABILITIES));
+  };
+  // The offered rumors never become acceptable, like the first messages of epochs that follow the discarded one.
+  for (let at = 0; at < LIMITS.historyWaits; at++) {
+    report(a, 'offer', `later${at}`, 5);
+    report(b, 'offer', `later${at}`, 1);
+  }
+  for (let second = 0; second < 10; second++) {
+    for (const from of [a, b]) report(from, 'start', 'earlier', 5);
+    node.wait(1_000);
+  }
+  expect(node.nextId('earlier')).toBe(5);
+});

@@ -331,9 +331,21 @@ export class History implements Timer {
       return false;
     }
     if (isUnknown && !rumors.wantsOrigin(origin, nextId, from)) return false;
-    if (this.waits.size < LIMITS.historyWaits) return true;
+    if (this.waits.size < LIMITS.historyWaits || this.evictWait()) return true;
     context.outbox.onLimit?.('historyWaits');
     return false;
+  }
+
+  /**
+   * Ends the oldest wait if its rumor has long been on offer, and returns whether it did. Such a rumor may be held for an
+   * earlier epoch that needs a wait itself. Ordinary repair still delivers the rumor.
+   */
+  private evictWait(): boolean {
+    const [wait] = this.waits.values();
+    if (wait === undefined || reasonOf(wait) === 'declined' || this.findOffer(wait) === undefined) return false;
+    return (
+      this.parts.context.now - wait.openedAt >= this.parts.settings.historyTimeout && this.waits.delete(wait.origin)
+    );
   }
 
   /** Declines a removed origin, so that the peer stops offering it. In the default mode, `answerOffers` has done so. */
