@@ -359,14 +359,14 @@ test('a node skips a discarded epoch although all of its waits belong to rumors 
     const range = { origin: originOf(name), firstId, nextId: 9, publishedAt: VIRTUAL_EPOCH_MS };
     node.receive(from, historyPacket(kind, [range], DEFAULT_CAPABILITIES));
   };
-  // The offered rumors never become acceptable, like the first messages of epochs that follow the discarded one.
-  for (let at = 0; at < LIMITS.historyWaits; at++) {
-    report(a, 'offer', `later${at}`, 5);
-    report(b, 'offer', `later${at}`, 1);
-  }
-  for (let second = 0; second < 10; second++) {
-    for (const from of [a, b]) report(from, 'start', 'earlier', 5);
-    node.wait(1_000);
+  for (let round = 0; round < 4; round++) {
+    // The offered rumors never become acceptable, like the first messages of the epochs that follow a discarded one.
+    for (let at = 0; at < LIMITS.historyWaits; at++) {
+      report(a, 'offer', `later${at}`, 5);
+      report(b, 'offer', `later${at}`, 1);
+    }
+    for (const from of [a, b, a, b]) report(from, 'start', 'earlier', 5);
+    node.wait(3_000);
   }
   expect(node.nextId('earlier')).toBe(5);
 });
