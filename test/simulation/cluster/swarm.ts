@@ -380,9 +380,8 @@ class Swarm {
   private async damageLastWrite(node: number): Promise<void> {
     await this.crash(node);
     const label = this.oracle.findLastSaved(node);
-    // The record's timestamp is lost too. After a step of the clock, the previous timestamp says nothing about its age.
-    const mayStep = this.features.has('weeks of age') || this.features.has('clock steps');
-    if (label === undefined || (mayStep && this.machineOf(node).disk.retentionAge !== undefined)) return;
+    // The record's timestamp is lost too, so an age limit would delete it early (see "Damage" in docs/design/log.md).
+    if (label === undefined || this.machineOf(node).disk.retentionAge !== undefined) return;
     this.damageCopy(node, label);
     await this.wait(1 + this.random.below(20));
     await this.restart(node, 'damaged last write');
