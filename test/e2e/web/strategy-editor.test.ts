@@ -120,7 +120,8 @@ test('the editor opens from disk, marks syntax errors without running the code, 
   await page.locator('.error-line', { hasText: /^let a = ;SyntaxError/ }).waitFor();
   await field.fill('let a;');
   await field.press('Tab');
-  expect(await codeOf(page)).toBe('  let a;');
+  // The previous error stays in the editor until the next syntax check.
+  await expect.poll(() => codeOf(page)).toBe('  let a;');
   await field.press('Control+z');
   expect(await codeOf(page)).toBe('let a;');
   await field.press('Control+a');
