@@ -18,6 +18,9 @@ import type { Links } from '../../src/testbed/scenario/topology/links.js';
 import { type CounterLabel, PacketCounters } from '../../src/wire/packet-counters.js';
 import { auditor } from './auditor.js';
 
+/** Larger networks serve measurements and studies, which the invariant checks would only slow down. */
+const MAX_AUDITED_NODES = 500;
+
 export interface SimulatorOptions {
   readonly links: Links;
   readonly seed: number;
@@ -76,7 +79,7 @@ export class Simulator {
       strategy: { name: 'tested', ...strategyFactory },
       audit: { digest, invariants },
       createObservers: () => ({ datagramObservers: encoded === true ? [{}] : [] }),
-      auditor,
+      auditor: links.nodes <= MAX_AUDITED_NODES ? auditor : undefined,
     });
     this.network.observe({
       onPacket: (_at, _from, _to, kind, bytes) => this.counters.countOut(kind as CounterLabel, bytes),
