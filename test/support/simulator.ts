@@ -79,7 +79,7 @@ export class Simulator {
       strategy: { name: 'tested', ...strategyFactory },
       audit: { digest, invariants },
       createObservers: () => ({ datagramObservers: encoded === true ? [{}] : [] }),
-      auditor: links.nodes <= MAX_AUDITED_NODES ? auditor : undefined,
+      ...(links.nodes <= MAX_AUDITED_NODES && { auditor }),
     });
     this.network.observe({
       onPacket: (_at, _from, _to, kind, bytes) => this.counters.countOut(kind as CounterLabel, bytes),
