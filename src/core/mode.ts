@@ -60,6 +60,8 @@ export interface Mode extends OriginPolicy {
 
   /** The `Capability` bits that every peer has without announcing them. */
   readonly assumedCapabilities: number;
+  /** Whether the node sets aside the discovered peers that have departed, and announces the end of its own stop. */
+  readonly detectsDepartures: boolean;
   /** Whether anti-entropy should send a fingerprint even if the version vector is small. */
   readonly prefersFingerprint: boolean;
   /** See `Fingerprints.declineToken`. Undefined if the mode has no `decline` messages. */

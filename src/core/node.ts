@@ -270,8 +270,11 @@ export class Node {
       return this.broadcast.history.dropForgotten(run, from);
     const { version } = this.parts.rumors;
     const reason = this.broadcast.receiver.receive(run, from);
-    if (this.broadcast.catchUps !== undefined && this.parts.rumors.version > version)
-      for (const catchUp of this.broadcast.catchUps) catchUp.onAccepted(run[0], from);
+    if (this.parts.rumors.version > version) {
+      this.parts.peers.departures?.onMissed();
+      if (this.broadcast.catchUps !== undefined)
+        for (const catchUp of this.broadcast.catchUps) catchUp.onAccepted(run[0], from);
+    }
     this.handover?.onRumor(lastOf(run), from);
     return reason;
   }
@@ -320,7 +323,7 @@ export class Node {
     const { peers, rumors, settings } = this.parts;
     const memberLinkCount = (this.membership?.count('alive') ?? 0) * settings.maxNeighbors;
     const interval =
-      1 + Math.floor((peers.count + rumors.origins.length + memberLinkCount) / AUDITED_ENTRIES_PER_ITERATION);
+      1 + Math.floor((peers.known.length + rumors.origins.length + memberLinkCount) / AUDITED_ENTRIES_PER_ITERATION);
     if (this.broadcast.delivery.links.iteration % interval === 0) auditor(this.name, () => this.checkInvariants());
   }
 
@@ -546,9 +549,9 @@ export class Node {
     return this.parts.peers;
   }
 
-  /** All neighbors, with configured peers first. The caller must not modify the list. */
+  /** All neighbors, with configured peers first and departed peers last. The caller must not modify the list. */
   get neighbors(): PeerList {
-    return this.parts.peers.all;
+    return this.parts.peers.known;
   }
 
   /**
@@ -557,7 +560,7 @@ export class Node {
    */
   get maxNeighborCount(): number {
     const { peers, settings } = this.parts;
-    if (this.mode.kind !== 'cluster') return peers.count;
+    if (this.mode.kind !== 'cluster') return peers.known.length;
     return this.membership === undefined ? Number.POSITIVE_INFINITY : Math.max(peers.count, settings.maxNeighbors);
   }
 

@@ -106,9 +106,9 @@ test('a long peer list stays consistent when peers are added and removed', () =>
   expect(addresses(node)).toEqual([...configured.map((port) => `${port} configured`), '160']);
 });
 
-test('anti-entropy rarely chooses a discovered peer that has been silent for many periods', () => {
+test('anti-entropy rarely chooses a discovered peer that has been silent for many periods in the course mode', () => {
   const settings = { antiEntropy: 1_000, antiEntropyJitter: 0, peerIdlePeriods: 10 };
-  const node = new NodeHarness({ peers: [b, c], settings }).meet(a).receive(a, vector()).clear();
+  const node = new CourseHarness({ peers: [b, c], settings }).receive(a, courseVector()).clear();
   const countToDiscovered = (ms: number) => {
     const statuses = node.wait(ms).takeStatuses();
     return statuses.filter(({ to }) => to === a).length;

@@ -3,6 +3,7 @@ import { Digest } from '../../src/testbed/engines/digest.js';
 import { replayHint, seeds } from '../support/seeds.js';
 import { MODE_NAMES, type ModeName } from '../support/simulator.js';
 import { runUnicastScenario } from '../testbed/engines/emulated/unicast-scenario.js';
+import { runDepartureScenario } from './departure-scenario.js';
 
 const SEEDS = seeds(3);
 
@@ -32,6 +33,12 @@ describe.each(MODE_NAMES)(
     });
   },
 );
+
+test(`departed peers cost a hub one probe per period, and are found again if they return (${SEEDS.length} seeds)`, {
+  tags: ['slow'],
+}, () => {
+  for (const seed of SEEDS) expect.soft(runDepartureScenario(seed), replayHint(seed)).toEqual([]);
+});
 
 function digestOf(seed: number, mode: ModeName, encoded: boolean): string {
   const digest = new Digest();

@@ -110,6 +110,7 @@ export class Broadcast {
     this.strategy.onTraffic?.();
     this.delivery.onAccepted(run.length);
     this.strategy.onPublished(run);
+    this.parts.peers.departures?.onMissed();
   }
 
   /** Publishes a route rumor, unless the node may not assign IDs yet, has run out of IDs or cannot save it. */
@@ -314,12 +315,26 @@ export class Broadcast {
     this.strategy.onOriginRemoved?.(origin);
   }
 
-  /** Called when a peer is removed explicitly or evicted from the full peer table. */
+  /** Called when a peer is removed explicitly, forgotten after its stop, or evicted from the full peer table. */
   onPeerRemoved(peer: Peer, neighbor: Neighbor | undefined): void {
     if (neighbor !== undefined) this.delivery.removeNeighbor(neighbor);
     this.tombstoneScanner?.removePeer(peer);
     this.strategy.onPeerRemoved?.(peer, neighbor);
     this.membership?.overlay.onPeerRemoved(peer);
+  }
+
+  // Departed peers. See `DepartureHost`.
+
+  poll(peer: Peer): boolean {
+    return this.parts.context.outbox.send({ kind: 'poll', status: this.parts.vector.withEntries([]) }, peer);
+  }
+
+  onPeerStopped(peer: Peer): void {
+    this.delivery.links.close(peer);
+  }
+
+  onPeerReturned(peer: Peer): void {
+    this.antiEntropy?.sendVector(peer);
   }
 
   // The components that are created on first use.

@@ -101,8 +101,9 @@ export class Drain implements Timer {
     const delay = Math.min(Math.max(now - this.startedAt, MIN_CHALLENGE_DELAY_MS), SILENT_PEER_TIMEOUT_MS);
     context.timers.arm(this, Math.min(now + delay, this.startedAt + settings.drainTimeout));
     // The challenge also announces the drain, so it is sent even if there is nothing to hand over.
-    for (const peer of Array.from(peers.validated))
-      if (!this.isRemaining(peer))
+    // A peer that has departed without announcing a stop may be reachable again.
+    for (const peer of Array.from(peers.known))
+      if (!this.isRemaining(peer) && !peers.isUnvalidated(peer) && !(peers.isDeparted(peer) && this.isDraining(peer)))
         context.outbox.send({ kind: 'challenge', challenge: this.challenge, status: vector.withEntries([]) }, peer);
     this.check();
   }
@@ -128,13 +129,22 @@ export class Drain implements Timer {
     if (this.report !== undefined) return;
     this.report = this.createReport();
     this.stopWaiting();
+    this.announceEnd();
     this.host.membership?.leave();
+  }
+
+  /** Tells the peers that they need not send anything more (P10). Linked members learn of the stop from the overlay. */
+  private announceEnd(): void {
+    const { context, mode, peers, vector } = this.parts;
+    if (!mode.detectsDepartures) return;
+    vector.setStateBit(Capability.stopped, true);
+    for (const peer of peers.all) if (!peers.isLinked(peer)) context.outbox.send(vector.withEntries([]), peer);
   }
 
   /** Abandons the drain and withdraws its announcement. A member that has started to leave cannot return. */
   cancel(): void {
     this.stopWaiting();
-    this.parts.vector.setStateBit(Capability.draining, false);
+    this.parts.vector.setStateBit(Capability.draining | Capability.stopped, false);
     this.host.membership?.setDraining(false);
   }
 
@@ -200,7 +210,9 @@ export class Drain implements Timer {
     if (membership?.isJoining === true && context.now < this.startedAt + JOIN_TIMEOUT_MS) return true;
     // A draining neighbor still accepts and forwards private messages.
     const hasPrivateMessages = (this.host.router()?.heldMessageCount ?? 0) > 0;
-    return Array.from(peers.all).some((peer) => this.isAwaited(peer) && (hasPrivateMessages || !this.isDraining(peer)));
+    return Array.from(peers.known).some(
+      (peer) => this.isAwaited(peer) && (hasPrivateMessages || !this.isDraining(peer)),
+    );
   }
 
   /** Returns whether a peer has responded recently or has not had enough time to respond. */
@@ -218,7 +230,7 @@ export class Drain implements Timer {
     const { membership } = this.host;
     if (membership !== undefined) return !membership.hasJoined || membership.hasRemainingMembers;
     if (mode.kind !== 'cluster') return false;
-    const all = Array.from(peers.all);
+    const all = Array.from(peers.known);
     const reached = all.filter((peer) => peers.lastHeard(peer) !== undefined);
     if (reached.length === 0) return all.length > 0;
     return reached.some((peer) => this.isAwaited(peer) && !this.isDraining(peer));

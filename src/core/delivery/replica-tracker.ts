@@ -44,7 +44,7 @@ export class ReplicaTracker {
     const { context, peers } = this.parts;
     let discardedCount = 0;
     for (const { progress } of peers.neighbors) if (progress?.discarded?.has(range)) discardedCount++;
-    if (discardedCount > 0 && peers.count - discardedCount < wanted) return true;
+    if (discardedCount > 0 && peers.known.length - discardedCount < wanted) return true;
     return context.now - startedAt >= MAX_DISCARDED_WAIT_MS && !this.isRetained(range);
   }
 

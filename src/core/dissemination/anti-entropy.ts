@@ -45,6 +45,7 @@ export class AntiEntropy implements Timer {
     // This is the only periodic timer that most nodes have, so it also discards idle state.
     strategy.prune?.();
     delivery.prune();
+    this.parts.peers.departures?.probe();
     // A peer that has stopped responding gets an additional Status, so that it catches up quickly when it returns.
     const silentPeer = delivery.findSilentPeer();
     // Skip the exchange if the strategy has already sent the vector in this period, unless lost messages need repair.
@@ -53,7 +54,7 @@ export class AntiEntropy implements Timer {
     if (canSkip) return silentPeer === undefined ? undefined : this.sendVector(silentPeer);
     const peer = this.parts.peers.pick(this.lastPeer) ?? this.lastPeer;
     if (silentPeer !== undefined && silentPeer !== peer) this.sendVector(silentPeer);
-    if (peer === undefined || !this.parts.peers.has(peer)) return;
+    if (peer === undefined || !this.parts.peers.has(peer) || this.parts.peers.isDeparted(peer)) return;
     this.lastPeer = peer;
     this.sendVector(peer);
   }

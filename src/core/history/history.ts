@@ -462,7 +462,7 @@ export class History implements Timer {
    */
   private haveAllDenied(answers: readonly Answer[], sources: readonly Answer[]): boolean {
     const isSearched = this.node.membership !== undefined && sources.some(({ wantedId }) => wantedId !== undefined);
-    return (isSearched ? answers : sources).length >= this.parts.peers.count;
+    return (isSearched ? answers : sources).length >= this.parts.peers.known.length;
   }
 
   /** Starts or continues a wait's search among the other members. Returns whether the search is over. */

@@ -49,6 +49,7 @@ export class CourseMode implements Mode {
   readonly mayRecoverOwnRumors = true;
   readonly needsPublicationTimes = false;
   readonly assumedCapabilities = 0;
+  readonly detectsDepartures = false;
   readonly prefersFingerprint = false;
   /** Undefined once the node knows which IDs it has used. */
   recovery: SequenceRecovery | undefined;

@@ -47,6 +47,7 @@ export class DefaultMode implements Mode {
   readonly mayRecoverOwnRumors = false;
   readonly needsPublicationTimes = true;
   readonly assumedCapabilities = STANDARD_CAPABILITIES;
+  readonly detectsDepartures = true;
   private readonly epochs: EpochIndex;
   /** Undefined if the `originExpiry` setting is 0. */
   private readonly expiry: OriginExpiry | undefined;

@@ -7,7 +7,10 @@ import { Neighbor, NeighborFlag } from './neighbor.js';
 /**
  * The list of a node's neighbors, with configured peers before discovered peers.
  *
- * Invariant: the list contains no duplicates and never contains the node's own address.
+ * A departed peer (see departures.ts) keeps its record but is not in the list. `all`, `count` and `at` therefore omit it,
+ * and `has` and `known` include it.
+ *
+ * Invariant: the list contains no duplicates, no departed peer, and never the node's own address.
  */
 export class PeerTable {
   /**
@@ -16,6 +19,10 @@ export class PeerTable {
    */
   protected list: PeerList;
   protected configured: number;
+  /** Undefined until a peer departs. */
+  private departed: Set<Peer> | undefined;
+  /** Cached value of `known`, or undefined if it must be recomputed. */
+  private knownPeers: PeerList | undefined;
   /** Maps each peer to its index. Built on demand when the list is longer than `MAX_LINEAR_SEARCH_SIZE`. */
   private indexes: Map<Peer, number> | undefined;
   /** The neighbor records. A short array is smaller than a Map, which replaces the array when it grows. */
@@ -26,9 +33,15 @@ export class PeerTable {
     this.configured = this.list.length;
   }
 
-  /** All peers, with configured peers first. The caller must not modify the list. */
+  /** All peers that have not departed, with configured peers first. The caller must not modify the list. */
   get all(): PeerList {
     return this.list;
+  }
+
+  /** The peers of `all`, followed by the departed peers. The caller must not modify the list. */
+  get known(): PeerList {
+    const { departed, list } = this;
+    return departed === undefined || departed.size === 0 ? list : (this.knownPeers ??= [...list, ...departed]);
   }
 
   get count(): number {
@@ -48,7 +61,7 @@ export class PeerTable {
     return undefined;
   }
 
-  /** Returns the record of a peer, creating it if necessary. Returns undefined if the peer is not in the list. */
+  /** Returns the record of a peer, creating it if necessary. Returns undefined if the peer is not known. */
   open(peer: Peer): Neighbor | undefined {
     return this.find(peer) ?? (this.has(peer) ? this.addRecord(peer) : undefined);
   }
@@ -77,7 +90,23 @@ export class PeerTable {
   }
 
   has(peer: Peer): boolean {
-    return this.indexOf(peer) >= 0;
+    return this.indexOf(peer) >= 0 || this.isDeparted(peer);
+  }
+
+  isDeparted(peer: Peer): boolean {
+    return this.departed?.has(peer) === true;
+  }
+
+  /** Moves a discovered peer out of the list, or back to its end. Does nothing if the peer is already in that state. */
+  setDeparted(peer: Peer, isDeparted: boolean): void {
+    if (isDeparted === this.isDeparted(peer)) return;
+    if (isDeparted) {
+      this.removeAt(this.indexOf(peer));
+      (this.departed ??= new Set()).add(peer);
+    } else {
+      this.departed?.delete(peer);
+      this.insertAt(this.list.length, peer);
+    }
   }
 
   isConfigured(peer: Peer): boolean {
@@ -107,6 +136,7 @@ export class PeerTable {
 
   /** Returns the list as a mutable array. Call this method before modifying the list. */
   private writableList(): Peer[] {
+    this.knownPeers = undefined;
     if (!isArray(this.list)) this.list = [...this.list];
     return this.list as Peer[];
   }
@@ -118,7 +148,7 @@ export class PeerTable {
   }
 
   protected removeAt(index: number): void {
-    this.indexes = undefined;
+    this.indexes = this.knownPeers = undefined;
     const shorter = this.list.without?.(index);
     // Build a new list, because a caller may be iterating over the current one.
     this.list = shorter ?? this.writableList().filter((_, at) => at !== index);
@@ -135,8 +165,9 @@ export class PeerTable {
     for (let at = 0; at < this.count; at++) {
       const peer = this.at(at);
       invariant(this.indexOf(peer) === at, 'the peer list has no duplicates', { peer, at });
+      invariant(!this.isDeparted(peer), 'the peer list has no departed peers', { peer });
     }
-    for (const { peer } of this.neighbors) invariant(this.has(peer), 'only listed peers have records', { peer });
+    for (const { peer } of this.neighbors) invariant(this.has(peer), 'only known peers have records', { peer });
   }
 }
 

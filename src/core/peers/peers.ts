@@ -3,11 +3,12 @@
 // A peer is either configured by the user or discovered from an incoming packet. Source addresses can be spoofed, so a
 // discovered peer starts unvalidated and is subject to the amplification limit (see amplification-limiter.ts).
 // Independently of that, a peer that is new or has returned from a long silence is flagged until its next Status has
-// been compared.
+// been compared. In the default mode, a discovered peer that has departed is set aside (see departures.ts).
 //
 // Invariants:
 // - The list contains no duplicates and never contains the node's own address.
-// - Configured peers and linked members are never evicted. The list has at most `LIMITS.discoveredPeers` other peers.
+// - Configured peers and linked members are never evicted and never count as departed. There are at most
+//   `LIMITS.discoveredPeers` other peers.
 // - A discovered peer stays unvalidated until it acknowledges a rumor or answers a challenge, unless the host or the
 //   settings exempt it.
 
@@ -29,6 +30,7 @@ import {
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import { AmplificationLimiter } from './amplification-limiter.js';
+import { type DepartureHost, Departures } from './departures.js';
 import { type Neighbor, NeighborFlag } from './neighbor.js';
 import { PeerTable } from './peer-table.js';
 import { addSample, estimateReachability, type Reachability, startRate } from './reachability.js';
@@ -36,6 +38,8 @@ import { RoundTripTime } from './round-trip-time.js';
 
 /** A node's neighbors, with the last receive time, dialect, capabilities and validation state of each neighbor. */
 export class Peers extends PeerTable {
+  /** Created with the first discovered peer, if the mode detects departures. */
+  departures: Departures | undefined;
   private random: Random | undefined;
   /** Tracks the unvalidated peers. Created when the first peer needs validation. */
   private limiter: AmplificationLimiter | undefined;
@@ -53,10 +57,10 @@ export class Peers extends PeerTable {
     private readonly settings: Settings,
     private readonly isSelf: (peer: Peer) => boolean,
     configured: PeerList,
-    private readonly listener: RemovalListener,
+    private readonly listener: PeerListener,
     /** Returns a peer's capabilities if the host knows them. Such a peer needs no address validation. */
     private readonly capabilitiesOf: ((peer: Peer) => number | undefined) | undefined,
-    private readonly mode: { readonly assumedCapabilities: number; dialectOf(status: Status): Dialect },
+    private readonly mode: PeerRules,
   ) {
     super(configured, isSelf);
   }
@@ -74,8 +78,29 @@ export class Peers extends PeerTable {
     for (const peer of discovered) {
       if (this.has(peer) || this.isSelf(peer)) continue;
       this.insert(this.list.length, peer);
-      (this.discovered ??= new Set()).add(this.addRecord(peer));
+      this.addDiscovered(peer);
     }
+  }
+
+  private addDiscovered(peer: Peer): Neighbor {
+    const neighbor = this.addRecord(peer);
+    (this.discovered ??= new Set()).add(neighbor);
+    // A node without extensions answers no polls.
+    if (this.mode.detectsDepartures && this.settings.extensions)
+      (this.departures ??= new Departures(this.context, this.settings, this, this.listener)).add(neighbor);
+    return neighbor;
+  }
+
+  /** Stops treating a peer as discovered, because it is about to be configured, linked or removed. */
+  private deleteDiscovered(peer: Peer): void {
+    this.setDeparted(peer, false);
+    this.departures?.delete(peer);
+    this.discovered?.delete(this.find(peer) as Neighbor);
+  }
+
+  override setDeparted(peer: Peer, isDeparted: boolean): void {
+    if (isDeparted !== this.isDeparted(peer)) this.validatedPeers = undefined;
+    super.setDeparted(peer, isDeparted);
   }
 
   /**
@@ -86,6 +111,7 @@ export class Peers extends PeerTable {
     const { now } = this.context;
     const neighbor = this.open(peer) ?? this.discover(peer);
     this.updateEvidence(neighbor, packet);
+    this.departures?.onReceived(packet, peer);
     if (neighbor.heardAt === undefined) this.onFirstContact(neighbor);
     else if (now - neighbor.heardAt > this.absenceThreshold) neighbor.set(NeighborFlag.returned, true);
     neighbor.heardAt = now;
@@ -93,8 +119,10 @@ export class Peers extends PeerTable {
     this.limiter?.onPacket(packet, bytes, peer);
   }
 
-  /** Records that a rumor was sent to a peer, which must acknowledge it. */
-  onRumorSent(peer: Peer): void {
+  /** Records that a packet was sent to a peer. The peer must acknowledge a rumor. */
+  onSent(packet: Packet, peer: Peer): void {
+    this.departures?.onSent(packet, peer);
+    if (!isRumor(packet)) return;
     const { now } = this.context;
     this.busyUntil = Math.ceil(now) + RUMOR_ECHO_MS;
     const neighbor = this.open(peer);
@@ -133,7 +161,10 @@ export class Peers extends PeerTable {
 
   reachability(neighbor: Neighbor | undefined, now: number): Reachability {
     if (neighbor?.is(NeighborFlag.linked) === true) return 'reachable';
-    return neighbor === undefined ? 'unknown' : estimateReachability(neighbor, now, this.count, this.settings);
+    if (neighbor === undefined) return 'unknown';
+    return this.isDeparted(neighbor.peer)
+      ? 'unreachable'
+      : estimateReachability(neighbor, now, this.count, this.settings);
   }
 
   /** See `Neighbor.lag`. */
@@ -177,7 +208,7 @@ export class Peers extends PeerTable {
     const isNew = !this.has(peer);
     if (isNew) this.insert(this.list.length, peer);
     const neighbor = this.open(peer) as Neighbor;
-    this.discovered?.delete(neighbor);
+    this.deleteDiscovered(peer);
     this.markValidated(peer);
     if (neighbor.heardAt === undefined) this.onFirstContact(neighbor);
     neighbor.heardAt = now;
@@ -358,8 +389,7 @@ export class Peers extends PeerTable {
    */
   add(peer: Peer): PeerInfo | undefined {
     if (this.isSelf(peer)) return undefined;
-    const at = this.indexOf(peer);
-    if (at < 0 || at >= this.configured) {
+    if (!this.isConfigured(peer)) {
       if (this.configured >= LIMITS.configuredPeers)
         throw limitError(
           'TOO_MANY_PEERS',
@@ -367,14 +397,15 @@ export class Peers extends PeerTable {
           `too many configured peers (limit: ${LIMITS.configuredPeers}); remove a peer first`,
         );
       this.markValidated(peer);
-      if (at >= 0) this.removeAt(at);
+      this.deleteDiscovered(peer);
+      if (this.has(peer)) this.removeAt(this.indexOf(peer));
       this.insert(this.configured++, peer);
-      this.discovered?.delete(this.find(peer) as Neighbor);
     }
     return this.info(peer, true, this.context.now);
   }
 
   remove(peer: Peer): boolean {
+    this.deleteDiscovered(peer);
     const at = this.indexOf(peer);
     if (at < 0) return false;
     this.validatedPeers = undefined;
@@ -385,7 +416,7 @@ export class Peers extends PeerTable {
   }
 
   describe(now: number): readonly PeerInfo[] {
-    return Array.from(this.all, (peer, at) => this.info(peer, at < this.configured, now));
+    return Array.from(this.known, (peer, at) => this.info(peer, at < this.configured, now));
   }
 
   /**
@@ -396,7 +427,7 @@ export class Peers extends PeerTable {
    */
   pick(except: Peer | undefined): Peer | undefined {
     const { list } = this;
-    const others = list.length - (except !== undefined && this.has(except) ? 1 : 0);
+    const others = list.length - (except !== undefined && this.indexOf(except) >= 0 ? 1 : 0);
     if (others === 0) return undefined;
     this.random ??= this.context.random.fork('peers');
     const candidates = this.candidateCount(except);
@@ -453,11 +484,10 @@ export class Peers extends PeerTable {
   private discover(peer: Peer): Neighbor {
     const { outbox } = this.context;
     const isFull = (this.discovered?.size ?? 0) >= LIMITS.discoveredPeers;
-    const dropped = isFull ? this.evictLongestSilent(peer) : undefined;
+    const dropped = isFull ? this.evictFor(peer) : undefined;
     if (!isFull) this.insert(this.list.length, peer);
     else outbox.onLimit?.('discoveredPeers');
-    const neighbor = this.addRecord(peer);
-    (this.discovered ??= new Set()).add(neighbor);
+    const neighbor = this.addDiscovered(peer);
     if (this.settings.amplificationLimit > 0 && this.capabilitiesOf?.(peer) === undefined) {
       this.limiter ??= new AmplificationLimiter(this.context, this.settings, this);
       this.limiter.add(peer);
@@ -468,11 +498,18 @@ export class Peers extends PeerTable {
   }
 
   /**
-   * Replaces the discovered peer that has been silent the longest with a new peer, and returns the evicted peer. The
-   * new peer reuses its index. Shifting the list would be too slow, because spoofed addresses can cause an eviction
-   * with every datagram.
+   * Replaces a discovered peer with a new peer, and returns the evicted peer. The new peer reuses its index. Shifting
+   * the list would be too slow, because spoofed addresses can cause an eviction with every datagram.
    */
-  private evictLongestSilent(peer: Peer): Peer {
+  private evictFor(peer: Peer): Peer {
+    const dropped = this.departures?.findStopped() ?? this.findLongestSilent();
+    this.deleteDiscovered(dropped);
+    if (!this.isUnvalidated(dropped)) this.validatedPeers = undefined;
+    this.replaceAt(this.indexOf(dropped), peer);
+    return dropped;
+  }
+
+  private findLongestSilent(): Peer {
     let dropped = this.at(this.configured);
     let earliest = Number.POSITIVE_INFINITY;
     for (const neighbor of this.discovered ?? []) {
@@ -480,14 +517,11 @@ export class Peers extends PeerTable {
       dropped = neighbor.peer;
       earliest = neighbor.heardAt ?? 0;
     }
-    if (!this.isUnvalidated(dropped)) this.validatedPeers = undefined;
-    this.replaceAt(this.indexOf(dropped), peer);
     return dropped;
   }
 
   private onPeerRemoved(peer: Peer): void {
     const neighbor = this.find(peer);
-    if (neighbor !== undefined) this.discovered?.delete(neighbor);
     this.removeRecord(peer);
     this.limiter?.delete(peer);
     this.moves?.delete(peer);
@@ -514,6 +548,7 @@ export class Peers extends PeerTable {
 
   override checkInvariants(): void {
     super.checkInvariants();
+    this.departures?.checkInvariants(this.discovered?.size ?? 0);
     for (const neighbor of this.neighbors) {
       const { peer } = neighbor;
       const isChosen = this.isChosen(peer);
@@ -525,8 +560,15 @@ export class Peers extends PeerTable {
   }
 }
 
+/** The parts of `Mode` that concern peers. */
+interface PeerRules {
+  readonly assumedCapabilities: number;
+  readonly detectsDepartures: boolean;
+  dialectOf(status: Status): Dialect;
+}
+
 /** A component that stores per-peer state and must discard it when a peer is removed. */
-export interface RemovalListener {
+export interface PeerListener extends DepartureHost {
   /** Called after a peer has been removed. `neighbor` is the peer's discarded record, if it had one. */
   onPeerRemoved(peer: Peer, neighbor: Neighbor | undefined): void;
 }

@@ -482,6 +482,8 @@ export const Capability = {
   draining: 128,
   /** Not a capability. The node has skipped rumors, so its next IDs do not prove that it has the earlier rumors. */
   gaps: 0x80_0000,
+  /** Not a capability. The node has finished draining, so other nodes need not send it anything. */
+  stopped: 0x100_0000,
 } as const;
 
 /** The capabilities that do not depend on a node's strategy. Every node in the default mode has them. */

@@ -9,7 +9,7 @@ import type { DisseminationFactory } from '../dissemination/built-in-strategies.
 import type { FileHost } from '../files/file-host.js';
 import type { MembershipOptions } from '../membership/membership.js';
 import type { Mode } from '../mode.js';
-import { Peers, type RemovalListener } from '../peers/peers.js';
+import { type PeerListener, Peers } from '../peers/peers.js';
 import type {
   ClockWarning,
   Connections,
@@ -26,7 +26,7 @@ import type { LimitName } from '../protocol/limits.js';
 import { isLinkPacket } from '../protocol/link-packet.js';
 import { memoryLimits } from '../protocol/memory-limits.js';
 import type { NodeMode } from '../protocol/node-mode.js';
-import { Capability, isRumor, isStatusPacket, type Packet, STANDARD_CAPABILITIES } from '../protocol/packet.js';
+import { Capability, isStatusPacket, type Packet, STANDARD_CAPABILITIES } from '../protocol/packet.js';
 import type { Random, SecureRandom } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import { Timers } from '../protocol/timers.js';
@@ -131,7 +131,7 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     mode: Mode,
     strategy: DisseminationFactory,
     options: NodeOptions,
-    listener: RemovalListener & OriginListener,
+    listener: PeerListener & OriginListener,
   ): void {
     const { settings, storage } = options;
     const { capabilities = 0, takesAnyOrder = false } = strategy;
@@ -182,7 +182,7 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     const packet = isStatusPacket(outgoing) ? this.peers.withName(outgoing, to) : outgoing;
     const isAllowed = isLinkPacket(packet) || this.peers.charge(packet, to) || isOwnRequest(this.name, packet);
     if (isAllowed) this.sendDirectly(packet, to);
-    if (isAllowed && isRumor(packet)) this.peers.onRumorSent(to);
+    if (isAllowed) this.peers.onSent(packet, to);
     return isAllowed;
   }
 

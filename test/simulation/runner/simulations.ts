@@ -5,6 +5,7 @@ import { runUnicastScenario } from '../../testbed/engines/emulated/unicast-scena
 import { setupOf } from '../cluster/seeds.js';
 import { type SwarmOptions, simulateSwarm } from '../cluster/swarm.js';
 import { checkPath, drawScenario } from '../congestion/paths.js';
+import { runDepartureScenario } from '../departure-scenario.js';
 import { simulateDownloads } from '../download-scenario.js';
 
 export interface Violation {
@@ -42,8 +43,13 @@ export const SIMULATIONS: Readonly<Record<string, (seed: number) => readonly Run
       },
     },
   ],
-  unicast: (seed) =>
-    MODE_NAMES.map((mode) => ({ mode, simulate: () => toResult('routing', runUnicastScenario(seed, mode).failures) })),
+  unicast: (seed) => [
+    ...MODE_NAMES.map((mode) => ({
+      mode,
+      simulate: () => toResult('routing', runUnicastScenario(seed, mode).failures),
+    })),
+    { mode: 'default', simulate: () => toResult('departed peers', runDepartureScenario(seed)) },
+  ],
   'faulty-downloads': (seed) =>
     MODE_NAMES.map((mode) => ({ mode, simulate: () => toResult('download', simulateDownloads(seed, mode).failures) })),
   paths: (seed) => {
