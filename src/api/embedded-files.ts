@@ -70,7 +70,8 @@ export class NodeFiles {
    * Downloads a file into the downloads directory. Yields four progress reports per second and then returns the file.
    *
    * The download continues if the caller stops reading; use {@link NodeFiles.cancel} to stop it. Calling this method
-   * again attaches to the running download, or resumes from the chunks that the node has.
+   * again attaches to the running download, or resumes from the chunks that the node has. A file with the same name is
+   * replaced only when the download is complete.
    *
    * @throws {PeersterError} `INVALID_REQUEST`, `INVALID_FILE`, `NO_SOURCE`, `INVALID_STATE`, `TOO_MANY_FILES` or
    *   `CLOSED` at the start. Later, the cause of the failure, for example `SOURCES_UNRESPONSIVE`.

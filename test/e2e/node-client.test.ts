@@ -1,6 +1,8 @@
 // Tests the commands that call a running node, such as `peerster send`, `messages`, `watch` and `call`.
 
 import { createSocket } from 'node:dgram';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Node } from '../../clients/typescript/src/index.js';
 import { PROGRAM } from '../support/build.js';
@@ -149,9 +151,14 @@ describe('node client commands', () => {
     expect((await shell(`${download} - | head -c 1 >/dev/null`)).errorLines).toEqual([
       expect.stringContaining('downloaded '),
     ]);
+    await shell('echo precious >"$OUTPUT"; chmod 640 "$OUTPUT"; ln -s "$OUTPUT" "$OUTPUT.link"');
     expect((await shell(`ulimit -f 0; ${download} "$OUTPUT"`)).errorLines).toEqual([
       expect.stringContaining(`cannot write ${OUTPUT}: EFBIG`),
     ]);
+    expect(readFileSync(OUTPUT, 'utf8')).toBe('precious\n');
+    expect(readdirSync(dirname(OUTPUT)).filter((name) => name.startsWith('.peerster-'))).toEqual([]);
+    await shell(`${download} "$OUTPUT.link"`);
+    expect(statSync(OUTPUT)).toMatchObject({ size: 1_000_000, mode: 0o100640 });
   });
 
   test('peerster watch reconnects after the node restarts, reports the reset and prints the new messages', async () => {

@@ -1,7 +1,7 @@
 // The file sharing commands: `peerster files`, `share`, `unshare`, `download` and `search`.
 import { createReadStream, createWriteStream } from 'node:fs';
-import { stat } from 'node:fs/promises';
-import { basename } from 'node:path';
+import { access, chmod, constants, realpath, rename, rm, stat } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Node } from '../../../clients/typescript/src/node.js';
@@ -14,6 +14,7 @@ import {
   SearchEndReason,
   SearchMatch,
 } from '../../gen/peerster/v1/node.js';
+import { makePartialFilePath, removeAbandonedFiles } from '../../node/storage/partial-files.js';
 import { escapeName } from '../../text/escape-name.js';
 import { formatBytes } from '../../text/format.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
@@ -129,11 +130,16 @@ async function unshareFile(file: string, flags: NodeClientFlags, io: Io): Promis
     const files = await node.files();
     const names = files.map((each) => each.name);
     const name = names.includes(file) ? file : findEquivalentName(file, names);
-    const found = files.find((each) => each.name === name);
+    const [found, ...others] = files.filter((each) => each.name === name);
     if (found === undefined)
       throw new PeersterError(
         'UNKNOWN_FILE',
         `the node has no file named ${escapeName(file)}; run "peerster files" to list its files`,
+      );
+    if (others.length > 0)
+      throw new PeersterError(
+        'INVALID_STATE',
+        `${escapeName(file)} is also the name of an unfinished download; run "peerster files" and specify a metahash`,
       );
     await node.deleteFile(found.metahash, { name: found.name });
   });
@@ -215,13 +221,33 @@ function formatProgress({ storedChunkCount, chunkCount, bytesPerSecond, sources 
 
 /** Writes a download to a local file, or to standard output for `-`. A broken pipe, as in `| head`, is not an error. */
 async function copyTo(output: string, bytes: AsyncIterable<Uint8Array>, { outFd }: Io): Promise<void> {
-  const target = output === '-' ? createWriteStream('', { fd: outFd, autoClose: false }) : createWriteStream(output);
   try {
-    await pipeline(Readable.from(bytes), target);
+    if (output === '-') await pipeline(Readable.from(bytes), createWriteStream('', { fd: outFd, autoClose: false }));
+    else await writeWhenComplete(output, bytes);
   } catch (error) {
     const { code, syscall, message } = error as NodeJS.ErrnoException;
     if (output === '-' && code === 'EPIPE') return;
-    throw syscall === 'write' ? new Error(`cannot write ${output}: ${message}`, { cause: error }) : error;
+    throw syscall === undefined ? error : new Error(`cannot write ${output}: ${message}`, { cause: error });
+  }
+}
+
+/** Writes a local file under a temporary name and then renames it, so that a failure leaves an existing file unchanged. */
+async function writeWhenComplete(path: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
+  const existing = await stat(path).catch(() => undefined);
+  // A device or a pipe has no content to lose, and must not be replaced.
+  if (existing?.isFile() === false) return pipeline(Readable.from(bytes), createWriteStream(path));
+  // A rename would otherwise replace a read-only file, or a symbolic link instead of its target.
+  if (existing !== undefined) await access(path, constants.W_OK);
+  const target = existing === undefined ? path : await realpath(path);
+  removeAbandonedFiles(dirname(target));
+  const partial = makePartialFilePath(dirname(target));
+  try {
+    const options = { flags: 'wx', mode: (existing?.mode ?? 0o666) & 0o777, flush: existing !== undefined };
+    await pipeline(Readable.from(bytes), createWriteStream(partial, options));
+    if (existing !== undefined) await chmod(partial, existing.mode & 0o777);
+    await rename(partial, target);
+  } finally {
+    await rm(partial, { force: true });
   }
 }
 

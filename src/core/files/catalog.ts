@@ -1,7 +1,7 @@
 // The catalog of a node's files. The catalog records which chunks of each file are stored, and is used to answer
 // searches. The chunks themselves are in the host's block store (see file-host.ts).
 
-import { limitError } from '../protocol/errors.js';
+import { limitError, type PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
 import { MAX_METAFILE_CHUNKS } from './blocks.js';
 
@@ -80,24 +80,39 @@ export class LocalFile {
 /** The persistent copy of a catalog. See `FileHost`. */
 interface CatalogStore {
   readonly restoredFiles: readonly LocalFile[];
-  recordFile(name: string, file: LocalFile | undefined): void;
+  recordFiles(name: string, files: readonly LocalFile[]): void;
 }
 
-/** A node's shared, downloading and downloaded files, in insertion order. File names are unique. */
+/**
+ * A node's shared, downloading and downloaded files, in the order in which their names were added. A name normally has
+ * one file. An unfinished download is listed after the file that it is going to replace, so that the node keeps both.
+ */
 export class FileCatalog {
-  private readonly byName = new Map<string, LocalFile>();
+  /** The files of each name, which have different metahashes. */
+  private readonly byName = new Map<string, readonly LocalFile[]>();
+  private count: number;
 
-  constructor(private readonly store?: CatalogStore) {
-    for (const file of store?.restoredFiles ?? []) this.byName.set(file.name, file);
+  /** @param isDownloading Returns whether a running download is fetching the file. */
+  constructor(
+    private readonly store: CatalogStore,
+    private readonly isDownloading: (file: LocalFile) => boolean,
+  ) {
+    const { restoredFiles } = store;
+    for (const file of restoredFiles) this.byName.set(file.name, [...this.filesNamed(file.name), file]);
+    this.count = restoredFiles.length;
   }
 
-  get all(): Iterable<LocalFile> {
-    return this.byName.values();
+  *all(): Iterable<LocalFile> {
+    for (const files of this.byName.values()) yield* files;
+  }
+
+  get(name: string, metahash: string): LocalFile | undefined {
+    return this.filesNamed(name).find((file) => file.metahash === metahash);
   }
 
   find(metahash: string): LocalFile | undefined {
     let partial: LocalFile | undefined;
-    for (const file of this.byName.values()) {
+    for (const file of this.all()) {
       if (file.metahash !== metahash) continue;
       if (file.isComplete) return file;
       partial = file;
@@ -105,21 +120,54 @@ export class FileCatalog {
     return partial;
   }
 
-  /** Adds a file, replacing any file with the same name. Throws TOO_MANY_FILES if the catalog is full. */
-  put(file: LocalFile): LocalFile {
-    if (!this.byName.has(file.name) && this.byName.size >= LIMITS.sharedFiles)
-      throw limitError(
-        'TOO_MANY_FILES',
-        'sharedFiles',
-        `too many files (limit: ${LIMITS.sharedFiles} per node); delete files that are no longer needed`,
-      );
-    this.byName.set(file.name, file);
-    this.store?.recordFile(file.name, file);
+  /** Adds the file of an unfinished download, and keeps other content under its name. Check `hasRoomFor` first. */
+  add(file: LocalFile): LocalFile {
+    const others = this.filesNamed(file.name).filter(({ metahash }) => metahash !== file.metahash);
+    this.set(file.name, [...others, file]);
     return file;
   }
 
-  remove(name: string): void {
-    this.byName.delete(name);
-    this.store?.recordFile(name, undefined);
+  /** Returns whether `add` would stay within the limit on the number of files. */
+  hasRoomFor(name: string, metahash: string): boolean {
+    return this.count < LIMITS.sharedFiles || this.get(name, metahash) !== undefined;
   }
+
+  /**
+   * Adds a complete file, which replaces the files with the same name unless they are being downloaded. Throws
+   * TOO_MANY_FILES if the name is new and the catalog is full.
+   */
+  replace(file: LocalFile): LocalFile {
+    if (!this.byName.has(file.name) && this.count >= LIMITS.sharedFiles) throw tooManyFilesError();
+    const kept = this.filesNamed(file.name).filter(
+      (other) => other.metahash !== file.metahash && this.isDownloading(other),
+    );
+    this.set(file.name, [file, ...kept]);
+    return file;
+  }
+
+  remove(file: LocalFile): void {
+    this.set(
+      file.name,
+      this.filesNamed(file.name).filter((other) => other !== file),
+    );
+  }
+
+  private filesNamed(name: string): readonly LocalFile[] {
+    return this.byName.get(name) ?? [];
+  }
+
+  private set(name: string, files: readonly LocalFile[]): void {
+    this.count += files.length - this.filesNamed(name).length;
+    if (files.length === 0) this.byName.delete(name);
+    else this.byName.set(name, files);
+    this.store.recordFiles(name, files);
+  }
+}
+
+export function tooManyFilesError(): PeersterError {
+  return limitError(
+    'TOO_MANY_FILES',
+    'sharedFiles',
+    `too many files (limit: ${LIMITS.sharedFiles} per node); delete files that are no longer needed`,
+  );
 }

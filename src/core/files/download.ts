@@ -6,11 +6,12 @@
 // Invariants:
 // 1. A chunk is stored only if its hash matches the requested hash.
 // 2. A running download fails if no block arrives for its idle timeout, not even one that is queued ahead of it.
+// 3. A download replaces the file that has its name only in the step in which it becomes `done`.
 
 import { PeersterError } from '../protocol/errors.js';
 import { invariant } from '../protocol/invariant.js';
 import { CHUNK_BYTES } from './blocks.js';
-import { LocalFile } from './catalog.js';
+import { LocalFile, tooManyFilesError } from './catalog.js';
 import { type FilePart, HashTree } from './hash-tree.js';
 import {
   type BlockReceiver,
@@ -133,6 +134,7 @@ export class Download implements BlockReceiver {
     if (typeof sizeOrError !== 'number') return this.end('failed', sizeOrError);
     const file = this.file as LocalFile;
     file.size = sizeOrError;
+    this.shared.catalog.replace(file);
     this.end('done', undefined);
     const { outbox } = this.shared.context;
     if (outbox.wants('reconstructed'))
@@ -218,6 +220,12 @@ export class Download implements BlockReceiver {
       this.fail('CORRUPT_FILE', `cannot download ${this.spec.name}: ${error}`);
       return false;
     }
+    const { name, metahash } = this.spec;
+    // Other files may have filled the catalog since the download started.
+    if (!this.shared.catalog.hasRoomFor(name, metahash)) {
+      this.end('failed', tooManyFilesError());
+      return false;
+    }
     this.file ??= this.findOrAddFile();
     if (this.hashTree.parts.length > before) this.findStoredChunks(this.hashTree.parts.at(-1) as FilePart);
     return this.state === 'running';
@@ -225,10 +233,10 @@ export class Download implements BlockReceiver {
 
   private findOrAddFile(): LocalFile {
     const { name, metahash } = this.spec;
-    const known = this.shared.catalog.find(metahash);
+    const known = this.shared.catalog.get(name, metahash);
     // A restored file has the wrong number of chunks if its root block was lost.
-    if (known?.name === name && known.chunkCount === this.hashTree.chunkCount) return known;
-    return this.shared.catalog.put(
+    if (known !== undefined && known.chunkCount === this.hashTree.chunkCount) return known;
+    return this.shared.catalog.add(
       LocalFile.partial(name, metahash, this.hashTree.chunkCount as number, this.hashTree.size),
     );
   }

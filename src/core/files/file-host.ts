@@ -30,10 +30,10 @@ export interface FileHost {
   /** The files that the node had before it restarted, in the order in which they were added. */
   readonly restoredFiles: readonly LocalFile[];
   /**
-   * Reports that a name now refers to `file`, or to no file. The host persists the change. If the name had other
-   * content before, the host later frees the blocks that no file in `FileSharing.listUsedMetahashes` uses.
+   * Reports the files that now have a name, if any. The host persists the change atomically. If the name has lost a
+   * file, the host later frees the blocks that no file in `FileSharing.listUsedMetahashes` uses.
    */
-  recordFile(name: string, file: LocalFile | undefined): void;
+  recordFiles(name: string, files: readonly LocalFile[]): void;
   /** Returns the 32-byte SHA-256 hash of `bytes`. */
   sha256(bytes: Uint8Array): Uint8Array;
   /** Returns the length of a stored block in bytes, or -1 if the block is not stored. */
@@ -56,7 +56,10 @@ export interface FileHost {
    * Every chunk is reported before `assemble` is called.
    */
   addChunks(range: ChunkRange): void;
-  /** Creates the output file of a complete download. The host reports the result to `FileSharing.onAssembled`. */
+  /**
+   * Creates the output file of a complete download. The host reports the result to `FileSharing.onAssembled`. If the
+   * host fails, an existing output file stays unchanged.
+   */
   assemble(assembly: AssemblyRequest): void;
   /** Reports that a download has failed or was canceled, so that the host can discard the partial output. */
   abandon(id: number): void;

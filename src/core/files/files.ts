@@ -16,7 +16,7 @@ import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
 import { sanitizeFileName } from './base-name.js';
 import { CHUNK_BYTES } from './blocks.js';
-import { FileCatalog, LocalFile } from './catalog.js';
+import { FileCatalog, LocalFile, tooManyFilesError } from './catalog.js';
 import { Download } from './download.js';
 import { type FileHost, PendingReads } from './file-host.js';
 import type { BlockReceiver, BlockRequest, DownloadContext, FileLocator } from './request-scheduler.js';
@@ -49,14 +49,14 @@ export class FileSharing implements Timer {
   ) {
     const reads = new PendingReads(host);
     this.requestHandler = new DataRequestHandler(context, settings, host, reads, router);
-    const catalog = new FileCatalog(host);
+    const catalog = new FileCatalog(host, ({ name, metahash }) => this.downloads.get(metahash)?.spec.name === name);
     const requests = new Map<string, BlockRequest>();
     this.shared = { context, settings, host, reads, router, finder, catalog, requests, running: this.downloads };
   }
 
-  /** The complete and partial files on this node, in the order in which they were added. */
+  /** The complete and partial files on this node, in the order in which their names were added. */
   get localFiles(): Iterable<LocalFile> {
-    return this.shared.catalog.all;
+    return this.shared.catalog.all();
   }
 
   /** Looks up a file by its metahash (64 lowercase hex digits), preferring a complete copy. */
@@ -66,11 +66,12 @@ export class FileSharing implements Timer {
 
   /** Adds a file to the catalog, so that other nodes can find it. Throws TOO_MANY_FILES if the catalog is full. */
   share({ name, metahash, chunkCount, size }: SharedFile): LocalFile {
-    return this.shared.catalog.put(LocalFile.complete(name, metahash, chunkCount, size));
+    return this.shared.catalog.replace(LocalFile.complete(name, metahash, chunkCount, size));
   }
 
   /**
-   * Starts a download, or returns the active download with the same metahash and name.
+   * Starts a download, or returns the active download with the same metahash and name. A file that already has the name
+   * is replaced only when the download is complete.
    *
    * @param metahash The file's metahash, as 64 hex digits.
    * @param name Name of the output file. Any directories are stripped.
@@ -118,7 +119,7 @@ export class FileSharing implements Timer {
         `no file with this metahash${name === undefined ? '' : ' and name'}; list the node's files to find it`,
       );
     if (isDownloading) this.cancel(metahash);
-    for (const file of files) this.shared.catalog.remove(file.name);
+    for (const file of files) this.shared.catalog.remove(file);
   }
 
   /** Returns the metahashes of the files and downloads whose blocks the host must keep. */
@@ -196,6 +197,7 @@ export class FileSharing implements Timer {
         `too many concurrent downloads (limit: ${LIMITS.concurrentDownloads}); wait for a download to finish`,
       );
     const { metahash, name } = download.spec;
+    if (!this.shared.catalog.hasRoomFor(name, metahash)) throw tooManyFilesError();
     if (download.scheduler.sources.length > 0 || this.find(metahash)?.isComplete === true) return;
     throw new PeersterError(
       'NO_SOURCE',

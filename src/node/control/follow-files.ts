@@ -57,7 +57,7 @@ const END_EVENTS: ReadonlySet<EventKind> = new Set<EventKind>(['reconstructed', 
  * taken after the download has ended. Throws CLOSED if the node closes.
  */
 export async function* followDownload(
-  control: Pick<NodeControl, 'onEvent' | 'clock'>,
+  control: Pick<NodeControl, 'onEvent' | 'clock' | 'files'>,
   notifier: ChangeNotifier,
   download: Download,
   signal: AbortSignal | undefined,
@@ -71,7 +71,8 @@ export async function* followDownload(
   try {
     while (signal?.aborted !== true) {
       notifier.checkOpen();
-      if (download.hasEnded) return;
+      // A crash after the caller has seen the result must not bring back the file that the download has replaced.
+      if (download.hasEnded) return await control.files.saveList?.();
       await waiter.wait();
       const progress = meter.read();
       if (progress === undefined) continue;

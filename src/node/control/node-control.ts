@@ -88,6 +88,8 @@ export interface FileControl {
   share(path: string): Promise<LocalFile>;
   /** Shares a byte stream as a file with the given name. Rejects with INVALID_FILE, TOO_MANY_FILES or DISK_FAILED. */
   shareBytes(name: string, pieces: AsyncIterable<Uint8Array>): Promise<LocalFile>;
+  /** Resolves after an attempt to write the list of files to disk. Absent if changes are saved immediately. */
+  saveList?(): Promise<void>;
   /**
    * Streams the content of a stored file in pieces of up to 64 KiB.
    *

@@ -3,6 +3,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
+import { LIMITS } from '../../../src/core/protocol/limits.js';
 import { type DataBlock, type DataRequest, dataReply } from '../../../src/core/protocol/packet.js';
 import { nativeSha256, seededBytes } from '../../support/bytes.js';
 import { captureError } from '../../support/capture-error.js';
@@ -320,6 +321,90 @@ describe('downloads', () => {
     expect(captureError(() => harness.files.download('ab'.repeat(32), 'copy', ['Me']))).toMatchObject({
       code: 'NO_SOURCE',
     });
+  });
+});
+
+describe('a download under the name of an existing file', () => {
+  const OWN = seededBytes(100, 7);
+
+  /** Starts a download of 40 chunks as "copy", over a shared file of that name, and delivers the first chunk. */
+  function startReplacing() {
+    const harness = new FilesHarness();
+    const own = harness.share('copy', OWN);
+    const started = startDownload(seededBytes(40 * CHUNK_BYTES), ['Bob'], harness);
+    for (let block = 0; block < 2; block++)
+      harness.replyFrom(started.bob, (harness.takeRequests()[0] as DataRequest).hashValue);
+    const list = () => Array.from(harness.files.localFiles, ({ metahash }) => metahash);
+    const finish = (): void => {
+      harness.wait(5_000);
+      transferAll(harness, started.bob);
+      harness.runDiskCallbacks();
+    };
+    return { ...started, own, list, finish };
+  }
+
+  test.each<[string, (harness: FilesHarness, metahash: string) => unknown]>([
+    ['is running', () => {}],
+    ['is canceled', ({ files }, metahash) => files.cancel(metahash)],
+    ['times out', (harness) => harness.wait(100_000)],
+    ['fails on a full disk', ({ files }) => files.onFailure('the disk is full')],
+  ])('keeps the file and its own chunks if it %s, and replaces the file when it completes', (_, interrupt) => {
+    const { harness, metahash, own, list, finish } = startReplacing();
+    interrupt(harness, metahash);
+    harness.disk.collectGarbage(harness.files);
+    expect(list()).toEqual([own, metahash]);
+    expect(harness.disk.bytesOf(own)).toEqual(new Uint8Array(OWN));
+    expect(harness.files.download(metahash, 'copy', ['Bob']).state).toBe('running');
+    expect(harness.files.find(metahash)?.storedChunkCount).toBe(1);
+    finish();
+    expect(list()).toEqual([metahash]);
+    expect(harness.disk.bytesOf(own)).toBeUndefined();
+  });
+
+  test('replaces nothing if it is canceled while its output is being written', () => {
+    const { harness, metahash, download, own, list, finish } = startReplacing();
+    const heldBack = vi.spyOn(harness, 'runDiskCallbacks').mockReturnValue();
+    finish();
+    expect(download.state).toBe('assembling');
+    harness.files.cancel(metahash);
+    heldBack.mockRestore();
+    harness.runDiskCallbacks();
+    expect(list()).toEqual([own, metahash]);
+    expect(harness.disk.results.has('copy')).toBe(false);
+  });
+
+  test('continues if another file is shared under the name, and replaces that file', () => {
+    const { harness, metahash, list, finish } = startReplacing();
+    const newer = harness.share('copy', seededBytes(100, 8));
+    expect(list()).toEqual([newer, metahash]);
+    finish();
+    expect(list()).toEqual([metahash]);
+  });
+
+  test('continues if another download under the name completes first', () => {
+    const { harness, bob, metahash, list, finish } = startReplacing();
+    const other = bob.share('other', seededBytes(100, 8));
+    harness.takeRequests();
+    harness.files.download(other, 'copy', ['Bob']);
+    transferAll(harness, bob);
+    expect(list()).toEqual([other, metahash]);
+    finish();
+    expect(list()).toEqual([metahash]);
+  });
+
+  test('can be deleted without the file', () => {
+    const { harness, metahash, own, list } = startReplacing();
+    harness.files.delete(metahash, 'copy');
+    expect(list()).toEqual([own]);
+  });
+
+  test('fails with TOO_MANY_FILES if the catalog has no room for both files', () => {
+    const { harness, bob, metahash, download } = startDownload(seededBytes(1));
+    for (let index = 0; index < LIMITS.sharedFiles; index++)
+      harness.files.share({ name: index ? `${index}` : 'copy', metahash: 'ab'.repeat(32), chunkCount: 1, size: 1 });
+    transferAll(harness, bob);
+    expect(download.error?.code).toBe('TOO_MANY_FILES');
+    expect(captureError(() => harness.files.download(metahash, 'copy', ['Bob'])).code).toBe('TOO_MANY_FILES');
   });
 });
 

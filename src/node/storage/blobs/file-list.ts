@@ -1,7 +1,7 @@
 // The persistent list of a node's files, and its recovery at startup.
 //
 // The `files` subdirectory of the data directory contains one small JSON file per name. Each entry is replaced
-// atomically, and stores only the name, the metahash and the position in the list. The size of a file and the chunks
+// atomically, and stores only the name, its metahashes and the position in the list. The size of a file and the chunks
 // that are present are derived from the block store at startup, so an entry never claims a chunk that a crash has lost.
 //
 // If the list is missing, the files are recovered from the blocks under generated names.
@@ -22,6 +22,8 @@ import { type BlockSource, walkStoredFile } from './walk.js';
 interface Entry {
   readonly name: string;
   readonly metahash: string;
+  /** The metahashes of unfinished downloads that also have the name. Absent if there are none. */
+  readonly downloads?: readonly string[];
   /** Sort key that preserves the order in which the files were added. */
   readonly order: number;
 }
@@ -53,13 +55,18 @@ export class FileList {
     this.lastOrder = entries.at(-1)?.order ?? 0;
   }
 
-  /** Sets the metahash of a name, or removes the name if `metahash` is undefined. Returns the previous metahash. */
-  set(name: string, metahash: string | undefined): string | undefined {
-    const previous = this.entries.get(name);
+  get(name: string): readonly string[] {
+    return metahashesOf(this.entries.get(name));
+  }
+
+  /** Sets the metahashes of a name, or removes the name if there are none. */
+  set(name: string, metahashes: readonly string[]): void {
+    if (metahashes.join() === this.get(name).join()) return;
+    const [metahash, ...downloads] = metahashes;
+    const order = this.entries.get(name)?.order ?? ++this.lastOrder;
     if (metahash === undefined) this.entries.delete(name);
-    else this.entries.set(name, { name, metahash, order: previous?.order ?? ++this.lastOrder });
-    if (this.directory !== undefined && metahash !== previous?.metahash) this.changed.add(name);
-    return previous?.metahash;
+    else this.entries.set(name, { name, metahash, order, ...(downloads.length > 0 && { downloads }) });
+    if (this.directory !== undefined) this.changed.add(name);
   }
 
   /** Resolves when all changes so far are synced. Rejects with DISK_FAILED, and the next call retries the write. */
@@ -104,7 +111,8 @@ export async function openStoredFiles(
       .filter((name) => name.endsWith('.json'))
       .map((name) => readEntry(join(directory, name)))
       .sort((a, b) => a.order - b.order);
-    return { volume, list: new FileList(directory, entries), files: entries.map((entry) => inspect(entry, volume)) };
+    const files = entries.flatMap((entry) => metahashesOf(entry).map((hash) => inspect(entry.name, hash, volume)));
+    return { volume, list: new FileList(directory, entries), files };
   } catch (error) {
     throw new PeersterError(
       'DISK_FAILED',
@@ -113,12 +121,16 @@ export async function openStoredFiles(
   }
 }
 
+function metahashesOf(entry: Entry | undefined): readonly string[] {
+  return entry === undefined ? [] : [entry.metahash, ...(entry.downloads ?? [])];
+}
+
 function readEntry(path: string): Entry {
   const text = readFileSync(path, 'utf8');
   try {
-    const { name, metahash, order } = JSON.parse(text) as Entry;
-    if (typeof name === 'string' && /^[0-9a-f]{64}$/.test(metahash) && Number.isInteger(order))
-      return { name, metahash, order };
+    const entry = JSON.parse(text) as Entry;
+    const hasValidHashes = metahashesOf(entry).every((metahash) => /^[0-9a-f]{64}$/.test(metahash));
+    if (typeof entry.name === 'string' && hasValidHashes && Number.isInteger(entry.order)) return entry;
   } catch {
     // Reported below.
   }
@@ -128,7 +140,7 @@ function readEntry(path: string): Entry {
 }
 
 /** Returns a file with the chunks that the volume contains. */
-function inspect({ name, metahash }: Entry, volume: Volume): LocalFile {
+function inspect(name: string, metahash: string, volume: Volume): LocalFile {
   const chunks: number[] = [];
   let bytes = 0;
   const root = walkStoredFile(metahash, sourceOf(volume), (chunk, length) => {
@@ -165,7 +177,7 @@ async function createList(
   mkdirSync(temporary);
   const list = new FileList(temporary);
   const roots = findRoots(volume);
-  for (const metahash of roots) list.set(`recovered-${metahash.slice(0, 16)}`, metahash);
+  for (const metahash of roots) list.set(`recovered-${metahash.slice(0, 16)}`, [metahash]);
   await list.save();
   renameSync(temporary, directory);
   await syncDirectory(dataDirectory);

@@ -4,7 +4,7 @@
 // Blocks are freed when a file is deleted or replaced, when an upload fails, and at startup. A block is kept while a
 // listed file, a download, an upload or a reader uses it.
 
-import { openSync, rmSync } from 'node:fs';
+import { existsSync, openSync, rmSync } from 'node:fs';
 import { readdir, realpath, rename } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
@@ -91,11 +91,18 @@ export class FileStore implements FileHost, FileControl {
   }
 
   assemble({ id, name }: AssemblyRequest): void {
-    const finished = (this.writers.get(id) as DownloadWriter).finish(name);
-    Promise.all([finished, this.store.save(), this.list.save()]).then(
-      ([size]) => this.onAssembled(id, size),
+    this.saveDownload(this.writers.get(id) as DownloadWriter, name).then(
+      (size) => this.onAssembled(id, size),
       (error: PeersterError) => this.onAssembled(id, error),
     );
+  }
+
+  /** Saves the blocks and the list before the output file, so that a download that fails has replaced nothing. */
+  private async saveDownload(writer: DownloadWriter, name: string): Promise<number> {
+    // A power failure must not lose the new blocks after the list has dropped the file that they replace.
+    const isReplacing = this.list.get(name).length > 1;
+    await Promise.all([isReplacing ? this.store.sync() : this.store.save(), this.list.save()]);
+    return writer.finish(name);
   }
 
   abandon(id: number): void {
@@ -103,11 +110,17 @@ export class FileStore implements FileHost, FileControl {
     this.writers.delete(id);
   }
 
-  recordFile(name: string, file: LocalFile | undefined): void {
-    const previous = this.list.set(name, file?.metahash);
-    // A failed write is retried and reported when the upload, download or deletion finishes.
-    this.list.save().catch(() => {});
-    if (previous !== undefined && previous !== file?.metahash) this.collectInBackground();
+  recordFiles(name: string, files: readonly LocalFile[]): void {
+    const metahashes = files.map(({ metahash }) => metahash);
+    const hasLostFile = this.list.get(name).some((old) => !metahashes.includes(old));
+    this.list.set(name, metahashes);
+    void this.saveList();
+    if (hasLostFile) this.collectInBackground();
+  }
+
+  saveList(): Promise<void> {
+    // A failed write is retried and reported when the next upload, download or deletion finishes.
+    return this.list.save().catch(() => {});
   }
 
   async delete(metahash: string, name: string | undefined): Promise<void> {
@@ -151,7 +164,8 @@ export class FileStore implements FileHost, FileControl {
   }
 
   private onAssembled(id: number, outcome: number | PeersterError): void {
-    this.writers.delete(id);
+    if (typeof outcome === 'number') this.writers.delete(id);
+    else this.abandon(id);
     this.notifyFiles((files) => files.onAssembled(id, outcome));
   }
 
@@ -284,8 +298,11 @@ export class DownloadWriter {
   async finish(name: string): Promise<number> {
     try {
       await this.copied;
+      const localName = toLocalFileName(name);
+      // Without the sync, a power failure could leave neither the old nor the new content.
+      if (existsSync(join(this.directory, localName))) await this.file?.sync();
       await this.close();
-      await renameInto(this.path, this.directory, toLocalFileName(name));
+      await renameInto(this.path, this.directory, localName);
       return this.size;
     } catch (error) {
       this.discard();

@@ -33,7 +33,9 @@ export class MemoryDisk implements FileHost {
   /** Contents of the downloaded files, by file name. */
   readonly results = new Map<string, Uint8Array>();
   private blocks = new Map<string, StoredBlock>();
-  private files = new Map<string, LocalFile>();
+  private files = new Map<string, readonly LocalFile[]>();
+  /** IDs of the downloads that are being assembled. */
+  private readonly assembling = new Set<number>();
   /** Index of the most recently read group of blocks. */
   private lastRead = -1;
 
@@ -43,7 +45,7 @@ export class MemoryDisk implements FileHost {
   ) {}
 
   get restoredFiles(): readonly LocalFile[] {
-    return [...this.files.values()];
+    return [...this.files.values()].flat();
   }
 
   /** Takes over the files and blocks that the node stored before it restarted. */
@@ -52,12 +54,12 @@ export class MemoryDisk implements FileHost {
     this.files = previous.files;
   }
 
-  recordFile(name: string, file: LocalFile | undefined): void {
-    const previous = this.files.get(name);
-    if (file === undefined) this.files.delete(name);
-    else this.files.set(name, file);
-    if (previous !== undefined && previous.metahash !== file?.metahash)
-      this.defer((files) => this.collectGarbage(files));
+  recordFiles(name: string, files: readonly LocalFile[]): void {
+    const previous = this.files.get(name) ?? [];
+    if (files.length === 0) this.files.delete(name);
+    else this.files.set(name, files);
+    if (previous.some((old) => files.every(({ metahash }) => metahash !== old.metahash)))
+      this.defer((sharing) => this.collectGarbage(sharing));
   }
 
   /** Frees the blocks that no file or download uses. */
@@ -94,12 +96,14 @@ export class MemoryDisk implements FileHost {
     // Nothing to do, because `assemble` builds the whole file at once.
   }
 
-  abandon(): void {
-    // There is no partial file to remove.
+  abandon(id: number): void {
+    this.assembling.delete(id);
   }
 
   assemble({ id, metahash, name }: AssemblyRequest): void {
+    this.assembling.add(id);
     this.defer((files) => {
+      if (!this.assembling.delete(id)) return;
       const bytes = this.bytesOf(metahash);
       if (bytes !== undefined) this.results.set(name, bytes);
       files.onAssembled(
