@@ -286,6 +286,11 @@ const INITIAL_BATCH_THRESHOLD = 64;
 const BATCH_RESET_FACTOR = 4;
 /** Number of consecutive timeouts after which a source counts as unresponsive and its window shrinks to one block. */
 const UNRESPONSIVE_AFTER_TIMEOUTS = 3;
+/**
+ * Multiple of the longest wait within which the reply to a retry counts as prompt. It is below the timeout's multiple of
+ * 2, so that late replies can still reveal a path that has become slower.
+ */
+const PROMPT_FACTOR = 1.5;
 const NO_REQUESTS: readonly BlockRequest[] = [];
 /** Factor by which the window shrinks after a loss. It is above 0.5 because not every loss indicates congestion. */
 const LOSS_WINDOW_FACTOR = 0.7;
@@ -393,7 +398,8 @@ class Source {
    */
   onReply(request: BlockRequest, { now, timers: { resumedAt } }: Context): readonly BlockRequest[] {
     const index = this.inflight.indexOf(request);
-    this.longestWait = Math.max(this.longestWait, now - Math.max(this.awaitedSince ?? now, resumedAt));
+    if (!this.isPromptRetry(request, now))
+      this.longestWait = Math.max(this.longestWait, now - Math.max(this.awaitedSince ?? now, resumedAt));
     if (index >= 0) this.inflight.splice(index, 1);
     this.awaitedSince = this.inflight.length > 0 ? now : undefined;
     if (index < 0) return NO_REQUESTS;
@@ -413,6 +419,15 @@ class Source {
       .filter((each) => each.chunk !== undefined && ++each.overtaken >= threshold && each.sentAt <= sentBefore);
     if (lost.length > 0) this.onLoss(lost, now);
     return lost;
+  }
+
+  /**
+   * Returns whether a repeated request has been answered in the usual time. The wait for such a reply was caused by a
+   * loss and includes this node's own timeout, so counting the wait would double the timeout with each loss.
+   */
+  private isPromptRetry({ attempts, sentAt }: BlockRequest, now: number): boolean {
+    const usualTime = Math.max(this.rtt === undefined ? 0 : this.measuredTimeout, PROMPT_FACTOR * this.longestWait);
+    return attempts > 1 && now - sentAt < usualTime;
   }
 
   /** Removes and returns the in-flight requests that have timed out. */
@@ -457,9 +472,13 @@ class Source {
    * the per-request `factor`.
    */
   private timeout(factor: number): number {
-    const measured =
-      this.rtt === undefined ? INITIAL_BLOCK_TIMEOUT_MS : Math.max(MIN_BLOCK_TIMEOUT_MS, this.rtt.probeTimeout);
-    return Math.max(this.replyTime, Math.min(measured * Math.max(this.backOff, factor), MAX_BLOCK_TIMEOUT_MS));
+    const backedOff = this.measuredTimeout * Math.max(this.backOff, factor);
+    return Math.max(this.replyTime, Math.min(backedOff, MAX_BLOCK_TIMEOUT_MS));
+  }
+
+  /** The timeout without backoff, in milliseconds. */
+  private get measuredTimeout(): number {
+    return this.rtt === undefined ? INITIAL_BLOCK_TIMEOUT_MS : Math.max(MIN_BLOCK_TIMEOUT_MS, this.rtt.probeTimeout);
   }
 
   /** Time that a reply needs according to the earlier replies, in milliseconds. No timeout is shorter. */

@@ -48,8 +48,8 @@ class Network extends MemoryNetwork {
     return this.nodes[index] as MemoryNode;
   }
 
-  throttleInto(node: number, bytesPerSecond: number): void {
-    this.throttles.set(node, bandwidth(bytesPerSecond, 65_536));
+  throttleInto(node: number, bytesPerSecond: number, queueBytes = 65_536): void {
+    this.throttles.set(node, bandwidth(bytesPerSecond, queueBytes));
   }
 
   /** Sends private messages as fast as the sender accepts them. */
@@ -202,6 +202,15 @@ describe('downloads', () => {
       expect(replies.bytesOut + fragment.bytesOut).toBeLessThan(1.15 * FILE.length);
     },
   );
+
+  test('a download from a course node keeps a short timeout behind a queue of three chunks', { tags: ['slow'] }, () => {
+    const network = new Network(['01'], 0);
+    network.throttleInto(1, 20_000, 25_000);
+    const metahash = network.at(0).share('file', FILE.subarray(0, 500_000));
+    const download = network.at(1).command(({ files }) => files.download(metahash, 'file', ['n0']));
+    network.runUntil(() => download.hasEnded, 200_000);
+    expect(download.state).toBe('done');
+  });
 
   test('a private message does not wait behind the blocks in the queue of a relay', { tags: ['slow'] }, () => {
     const network = new Network(LINE);
