@@ -59,7 +59,7 @@ import type { RumorStore } from './rumors/rumor-store.js';
 import { type Auditor, type NodeOptions, NodeRuntime } from './runtime/runtime.js';
 import { RouteDiscovery } from './unicast/route-discovery.js';
 import type { RoutingTable } from './unicast/routing-table.js';
-import { UnicastServices } from './unicast-services.js';
+import { type UnconfirmedPrivateMessages, UnicastServices } from './unicast-services.js';
 
 export type { PeerInfo } from './peers/peers.js';
 export type { NodeOptions } from './runtime/runtime.js';
@@ -624,6 +624,13 @@ export class Node {
   /** Whether private messages of any origin are waiting for the window of a link. */
   get hasQueuedPrivateMessages(): boolean {
     return this.broadcast.delivery.links.hasUnsentMessages;
+  }
+
+  get unconfirmedPrivateMessages(): UnconfirmedPrivateMessages {
+    return {
+      nextHops: this.broadcast.delivery.links.all.filter((link) => link.hasUnconfirmedMessages).map(({ peer }) => peer),
+      destinations: [...(this.unicastServices?.router.unconfirmedDestinations ?? [])],
+    };
   }
 
   /** Whether all new messages, even private ones, must wait for the disk. A full disk makes them fail instead. */

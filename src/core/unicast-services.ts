@@ -19,6 +19,14 @@ import type { RouteDiscovery } from './unicast/route-discovery.js';
 import { RouteRepair } from './unicast/route-repair.js';
 import type { RoutingTable } from './unicast/routing-table.js';
 
+/** The confirmations without which a node sends its own or relayed private messages again. */
+export interface UnconfirmedPrivateMessages {
+  /** The neighbors whose links have yet to confirm a message. */
+  readonly nextHops: readonly Peer[];
+  /** The names of the nodes that have yet to confirm a message from end to end. */
+  readonly destinations: readonly string[];
+}
+
 /** The private message, search and file services of one node. Created on first use, because most nodes only gossip. */
 export class UnicastServices {
   /** Index of search results, which downloads use to find sources. */

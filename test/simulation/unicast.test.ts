@@ -3,6 +3,7 @@ import { Digest } from '../../src/testbed/engines/digest.js';
 import { replayHint, seeds } from '../support/seeds.js';
 import { MODE_NAMES, type ModeName } from '../support/simulator.js';
 import { runUnicastScenario } from '../testbed/engines/emulated/unicast-scenario.js';
+import { restartAfterConvergence } from './convergence-scenario.js';
 import { runDepartureScenario } from './departure-scenario.js';
 
 const SEEDS = seeds(3);
@@ -22,6 +23,10 @@ describe.each(MODE_NAMES)(
       }
       // Some private messages are lost despite retransmission. The test is meaningful only if some arrive.
       expect(messages.arrived).toBeGreaterThanOrEqual(SEEDS.length > 2 ? messages.sent / 10 : 0);
+    });
+
+    test('a node that restarts after convergence receives no private message again', { tags: ['slow'] }, async () => {
+      for (const seed of SEEDS) expect.soft(await restartAfterConvergence(seed, mode), replayHint(seed)).toEqual([]);
     });
 
     test('a unicast simulation gives identical results whether packets are passed as objects or encoded and decoded', {

@@ -1474,9 +1474,12 @@ type Node struct {
 	// The size of the backlog: the number of the node's own stored messages that no reachable peer is known to have.
 	BacklogCount uint32 `protobuf:"varint,26,opt,name=backlog_count,json=backlogCount,proto3" json:"backlog_count,omitempty"`
 	// True while SendMessage and BatchSendMessages wait because the backlog has reached its limit.
-	BacklogFull   bool `protobuf:"varint,27,opt,name=backlog_full,json=backlogFull,proto3" json:"backlog_full,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	BacklogFull bool `protobuf:"varint,27,opt,name=backlog_full,json=backlogFull,proto3" json:"backlog_full,omitempty"`
+	// The private messages that the node may still send or retransmit, including those that it relays. Unset if there are
+	// none. Best-effort messages do not count.
+	UnconfirmedPrivateMessages *UnconfirmedPrivateMessages `protobuf:"bytes,29,opt,name=unconfirmed_private_messages,json=unconfirmedPrivateMessages,proto3" json:"unconfirmed_private_messages,omitempty"`
+	unknownFields              protoimpl.UnknownFields
+	sizeCache                  protoimpl.SizeCache
 }
 
 func (x *Node) Reset() {
@@ -1656,6 +1659,68 @@ func (x *Node) GetBacklogFull() bool {
 	return false
 }
 
+func (x *Node) GetUnconfirmedPrivateMessages() *UnconfirmedPrivateMessages {
+	if x != nil {
+		return x.UnconfirmedPrivateMessages
+	}
+	return nil
+}
+
+// The confirmations that a node is waiting for. Without them, the node sends its private messages again.
+type UnconfirmedPrivateMessages struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The addresses (`ip:port`) of the neighbors that have yet to confirm a message as its next hop.
+	NextHops []string `protobuf:"bytes,1,rep,name=next_hops,json=nextHops,proto3" json:"next_hops,omitempty"`
+	// The names of the nodes that have yet to confirm a message as its destination.
+	Destinations  []string `protobuf:"bytes,2,rep,name=destinations,proto3" json:"destinations,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnconfirmedPrivateMessages) Reset() {
+	*x = UnconfirmedPrivateMessages{}
+	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnconfirmedPrivateMessages) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnconfirmedPrivateMessages) ProtoMessage() {}
+
+func (x *UnconfirmedPrivateMessages) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnconfirmedPrivateMessages.ProtoReflect.Descriptor instead.
+func (*UnconfirmedPrivateMessages) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *UnconfirmedPrivateMessages) GetNextHops() []string {
+	if x != nil {
+		return x.NextHops
+	}
+	return nil
+}
+
+func (x *UnconfirmedPrivateMessages) GetDestinations() []string {
+	if x != nil {
+		return x.Destinations
+	}
+	return nil
+}
+
 // A summary of a node's view of its cluster. The member counts include the node itself.
 type MembershipSummary struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1677,7 +1742,7 @@ type MembershipSummary struct {
 
 func (x *MembershipSummary) Reset() {
 	*x = MembershipSummary{}
-	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	mi := &file_peerster_v1_node_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1689,7 +1754,7 @@ func (x *MembershipSummary) String() string {
 func (*MembershipSummary) ProtoMessage() {}
 
 func (x *MembershipSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	mi := &file_peerster_v1_node_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1702,7 +1767,7 @@ func (x *MembershipSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipSummary.ProtoReflect.Descriptor instead.
 func (*MembershipSummary) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{10}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *MembershipSummary) GetJoined() bool {
@@ -1773,7 +1838,7 @@ type ReplicationStall struct {
 
 func (x *ReplicationStall) Reset() {
 	*x = ReplicationStall{}
-	mi := &file_peerster_v1_node_proto_msgTypes[11]
+	mi := &file_peerster_v1_node_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1785,7 +1850,7 @@ func (x *ReplicationStall) String() string {
 func (*ReplicationStall) ProtoMessage() {}
 
 func (x *ReplicationStall) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[11]
+	mi := &file_peerster_v1_node_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1798,7 +1863,7 @@ func (x *ReplicationStall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicationStall.ProtoReflect.Descriptor instead.
 func (*ReplicationStall) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{11}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ReplicationStall) GetOrigin() string {
@@ -1875,7 +1940,7 @@ type NodeStorage struct {
 
 func (x *NodeStorage) Reset() {
 	*x = NodeStorage{}
-	mi := &file_peerster_v1_node_proto_msgTypes[12]
+	mi := &file_peerster_v1_node_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1887,7 +1952,7 @@ func (x *NodeStorage) String() string {
 func (*NodeStorage) ProtoMessage() {}
 
 func (x *NodeStorage) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[12]
+	mi := &file_peerster_v1_node_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1900,7 +1965,7 @@ func (x *NodeStorage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStorage.ProtoReflect.Descriptor instead.
 func (*NodeStorage) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{12}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *NodeStorage) GetDataDirectory() string {
@@ -1980,7 +2045,7 @@ type SendMessageRequest struct {
 
 func (x *SendMessageRequest) Reset() {
 	*x = SendMessageRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	mi := &file_peerster_v1_node_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1992,7 +2057,7 @@ func (x *SendMessageRequest) String() string {
 func (*SendMessageRequest) ProtoMessage() {}
 
 func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	mi := &file_peerster_v1_node_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2005,7 +2070,7 @@ func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessageRequest.ProtoReflect.Descriptor instead.
 func (*SendMessageRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{13}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SendMessageRequest) GetPayload() isSendMessageRequest_Payload {
@@ -2111,7 +2176,7 @@ type SendMessageResponse struct {
 
 func (x *SendMessageResponse) Reset() {
 	*x = SendMessageResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	mi := &file_peerster_v1_node_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2123,7 +2188,7 @@ func (x *SendMessageResponse) String() string {
 func (*SendMessageResponse) ProtoMessage() {}
 
 func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	mi := &file_peerster_v1_node_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2136,7 +2201,7 @@ func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessageResponse.ProtoReflect.Descriptor instead.
 func (*SendMessageResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{14}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SendMessageResponse) GetOrigin() string {
@@ -2198,7 +2263,7 @@ type BatchSendMessagesRequest struct {
 
 func (x *BatchSendMessagesRequest) Reset() {
 	*x = BatchSendMessagesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[15]
+	mi := &file_peerster_v1_node_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2210,7 +2275,7 @@ func (x *BatchSendMessagesRequest) String() string {
 func (*BatchSendMessagesRequest) ProtoMessage() {}
 
 func (x *BatchSendMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[15]
+	mi := &file_peerster_v1_node_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2223,7 +2288,7 @@ func (x *BatchSendMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSendMessagesRequest.ProtoReflect.Descriptor instead.
 func (*BatchSendMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{15}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BatchSendMessagesRequest) GetTexts() []string {
@@ -2288,7 +2353,7 @@ type BatchSendMessagesResponse struct {
 
 func (x *BatchSendMessagesResponse) Reset() {
 	*x = BatchSendMessagesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[16]
+	mi := &file_peerster_v1_node_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2300,7 +2365,7 @@ func (x *BatchSendMessagesResponse) String() string {
 func (*BatchSendMessagesResponse) ProtoMessage() {}
 
 func (x *BatchSendMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[16]
+	mi := &file_peerster_v1_node_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2313,7 +2378,7 @@ func (x *BatchSendMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSendMessagesResponse.ProtoReflect.Descriptor instead.
 func (*BatchSendMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{16}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *BatchSendMessagesResponse) GetOrigin() string {
@@ -2371,7 +2436,7 @@ type MessageFilter struct {
 
 func (x *MessageFilter) Reset() {
 	*x = MessageFilter{}
-	mi := &file_peerster_v1_node_proto_msgTypes[17]
+	mi := &file_peerster_v1_node_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2383,7 +2448,7 @@ func (x *MessageFilter) String() string {
 func (*MessageFilter) ProtoMessage() {}
 
 func (x *MessageFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[17]
+	mi := &file_peerster_v1_node_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2396,7 +2461,7 @@ func (x *MessageFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
 func (*MessageFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{17}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *MessageFilter) GetOrigin() string {
@@ -2450,7 +2515,7 @@ type ListMessagesRequest struct {
 
 func (x *ListMessagesRequest) Reset() {
 	*x = ListMessagesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[18]
+	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2462,7 +2527,7 @@ func (x *ListMessagesRequest) String() string {
 func (*ListMessagesRequest) ProtoMessage() {}
 
 func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[18]
+	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2475,7 +2540,7 @@ func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ListMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{18}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListMessagesRequest) GetPageSize() int32 {
@@ -2537,7 +2602,7 @@ type ListMessagesResponse struct {
 
 func (x *ListMessagesResponse) Reset() {
 	*x = ListMessagesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[19]
+	mi := &file_peerster_v1_node_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2549,7 +2614,7 @@ func (x *ListMessagesResponse) String() string {
 func (*ListMessagesResponse) ProtoMessage() {}
 
 func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[19]
+	mi := &file_peerster_v1_node_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2562,7 +2627,7 @@ func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ListMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{19}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListMessagesResponse) GetMessages() []*NodeMessage {
@@ -2626,7 +2691,7 @@ type WatchRumorsRequest struct {
 
 func (x *WatchRumorsRequest) Reset() {
 	*x = WatchRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[20]
+	mi := &file_peerster_v1_node_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2638,7 +2703,7 @@ func (x *WatchRumorsRequest) String() string {
 func (*WatchRumorsRequest) ProtoMessage() {}
 
 func (x *WatchRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[20]
+	mi := &file_peerster_v1_node_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2651,7 +2716,7 @@ func (x *WatchRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRumorsRequest.ProtoReflect.Descriptor instead.
 func (*WatchRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{20}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WatchRumorsRequest) GetResumeToken() string {
@@ -2716,7 +2781,7 @@ type WatchRumorsResponse struct {
 
 func (x *WatchRumorsResponse) Reset() {
 	*x = WatchRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[21]
+	mi := &file_peerster_v1_node_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2728,7 +2793,7 @@ func (x *WatchRumorsResponse) String() string {
 func (*WatchRumorsResponse) ProtoMessage() {}
 
 func (x *WatchRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[21]
+	mi := &file_peerster_v1_node_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2741,7 +2806,7 @@ func (x *WatchRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRumorsResponse.ProtoReflect.Descriptor instead.
 func (*WatchRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{21}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *WatchRumorsResponse) GetEvent() isWatchRumorsResponse_Event {
@@ -2848,7 +2913,7 @@ type Subscribed struct {
 
 func (x *Subscribed) Reset() {
 	*x = Subscribed{}
-	mi := &file_peerster_v1_node_proto_msgTypes[22]
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2860,7 +2925,7 @@ func (x *Subscribed) String() string {
 func (*Subscribed) ProtoMessage() {}
 
 func (x *Subscribed) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[22]
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2873,7 +2938,7 @@ func (x *Subscribed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribed.ProtoReflect.Descriptor instead.
 func (*Subscribed) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{22}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Subscribed) GetLogReset() bool {
@@ -2922,7 +2987,7 @@ type CaughtUp struct {
 
 func (x *CaughtUp) Reset() {
 	*x = CaughtUp{}
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2934,7 +2999,7 @@ func (x *CaughtUp) String() string {
 func (*CaughtUp) ProtoMessage() {}
 
 func (x *CaughtUp) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2947,7 +3012,7 @@ func (x *CaughtUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaughtUp.ProtoReflect.Descriptor instead.
 func (*CaughtUp) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
 }
 
 // A group of messages that is delivered in one WatchRumors response.
@@ -2962,7 +3027,7 @@ type MessageBatch struct {
 
 func (x *MessageBatch) Reset() {
 	*x = MessageBatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2974,7 +3039,7 @@ func (x *MessageBatch) String() string {
 func (*MessageBatch) ProtoMessage() {}
 
 func (x *MessageBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2987,7 +3052,7 @@ func (x *MessageBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageBatch.ProtoReflect.Descriptor instead.
 func (*MessageBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *MessageBatch) GetMessages() []*NodeMessage {
@@ -3008,7 +3073,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3020,7 +3085,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3033,7 +3098,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
 }
 
 // A heartbeat that WatchRumors sends while the stream is idle.
@@ -3051,7 +3116,7 @@ type WatchProgress struct {
 
 func (x *WatchProgress) Reset() {
 	*x = WatchProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3063,7 +3128,7 @@ func (x *WatchProgress) String() string {
 func (*WatchProgress) ProtoMessage() {}
 
 func (x *WatchProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3076,7 +3141,7 @@ func (x *WatchProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchProgress.ProtoReflect.Descriptor instead.
 func (*WatchProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *WatchProgress) GetPendingMessage() string {
@@ -3104,7 +3169,7 @@ type AddPeerRequest struct {
 
 func (x *AddPeerRequest) Reset() {
 	*x = AddPeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3116,7 +3181,7 @@ func (x *AddPeerRequest) String() string {
 func (*AddPeerRequest) ProtoMessage() {}
 
 func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3129,7 +3194,7 @@ func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerRequest.ProtoReflect.Descriptor instead.
 func (*AddPeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *AddPeerRequest) GetAddress() string {
@@ -3150,7 +3215,7 @@ type AddPeerResponse struct {
 
 func (x *AddPeerResponse) Reset() {
 	*x = AddPeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3162,7 +3227,7 @@ func (x *AddPeerResponse) String() string {
 func (*AddPeerResponse) ProtoMessage() {}
 
 func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3175,7 +3240,7 @@ func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerResponse.ProtoReflect.Descriptor instead.
 func (*AddPeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *AddPeerResponse) GetPeer() *Peer {
@@ -3196,7 +3261,7 @@ type RemovePeerRequest struct {
 
 func (x *RemovePeerRequest) Reset() {
 	*x = RemovePeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3208,7 +3273,7 @@ func (x *RemovePeerRequest) String() string {
 func (*RemovePeerRequest) ProtoMessage() {}
 
 func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3221,7 +3286,7 @@ func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerRequest.ProtoReflect.Descriptor instead.
 func (*RemovePeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RemovePeerRequest) GetAddress() string {
@@ -3240,7 +3305,7 @@ type RemovePeerResponse struct {
 
 func (x *RemovePeerResponse) Reset() {
 	*x = RemovePeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3252,7 +3317,7 @@ func (x *RemovePeerResponse) String() string {
 func (*RemovePeerResponse) ProtoMessage() {}
 
 func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3265,7 +3330,7 @@ func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerResponse.ProtoReflect.Descriptor instead.
 func (*RemovePeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
 }
 
 // Request message for NodeService.ListPeers.
@@ -3282,7 +3347,7 @@ type ListPeersRequest struct {
 
 func (x *ListPeersRequest) Reset() {
 	*x = ListPeersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3294,7 +3359,7 @@ func (x *ListPeersRequest) String() string {
 func (*ListPeersRequest) ProtoMessage() {}
 
 func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3307,7 +3372,7 @@ func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersRequest.ProtoReflect.Descriptor instead.
 func (*ListPeersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListPeersRequest) GetPageSize() int32 {
@@ -3337,7 +3402,7 @@ type ListPeersResponse struct {
 
 func (x *ListPeersResponse) Reset() {
 	*x = ListPeersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3349,7 +3414,7 @@ func (x *ListPeersResponse) String() string {
 func (*ListPeersResponse) ProtoMessage() {}
 
 func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3362,7 +3427,7 @@ func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersResponse.ProtoReflect.Descriptor instead.
 func (*ListPeersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListPeersResponse) GetPeers() []*Peer {
@@ -3401,7 +3466,7 @@ type Peer struct {
 
 func (x *Peer) Reset() {
 	*x = Peer{}
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3413,7 +3478,7 @@ func (x *Peer) String() string {
 func (*Peer) ProtoMessage() {}
 
 func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3426,7 +3491,7 @@ func (x *Peer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peer.ProtoReflect.Descriptor instead.
 func (*Peer) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Peer) GetAddress() string {
@@ -3499,7 +3564,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3511,7 +3576,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3524,7 +3589,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Member) GetName() string {
@@ -3603,7 +3668,7 @@ type MemberFilter struct {
 
 func (x *MemberFilter) Reset() {
 	*x = MemberFilter{}
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3615,7 +3680,7 @@ func (x *MemberFilter) String() string {
 func (*MemberFilter) ProtoMessage() {}
 
 func (x *MemberFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3628,7 +3693,7 @@ func (x *MemberFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberFilter.ProtoReflect.Descriptor instead.
 func (*MemberFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *MemberFilter) GetStates() []MemberState {
@@ -3667,7 +3732,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3679,7 +3744,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3692,7 +3757,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListMembersRequest) GetPageSize() int32 {
@@ -3745,7 +3810,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3757,7 +3822,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3770,7 +3835,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListMembersResponse) GetMembers() []*Member {
@@ -3803,7 +3868,7 @@ type WatchMembersRequest struct {
 
 func (x *WatchMembersRequest) Reset() {
 	*x = WatchMembersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3815,7 +3880,7 @@ func (x *WatchMembersRequest) String() string {
 func (*WatchMembersRequest) ProtoMessage() {}
 
 func (x *WatchMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3828,7 +3893,7 @@ func (x *WatchMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMembersRequest.ProtoReflect.Descriptor instead.
 func (*WatchMembersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
 }
 
 // Response message for NodeService.WatchMembers.
@@ -3852,7 +3917,7 @@ type WatchMembersResponse struct {
 
 func (x *WatchMembersResponse) Reset() {
 	*x = WatchMembersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3864,7 +3929,7 @@ func (x *WatchMembersResponse) String() string {
 func (*WatchMembersResponse) ProtoMessage() {}
 
 func (x *WatchMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3877,7 +3942,7 @@ func (x *WatchMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMembersResponse.ProtoReflect.Descriptor instead.
 func (*WatchMembersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *WatchMembersResponse) GetEvent() isWatchMembersResponse_Event {
@@ -3968,7 +4033,7 @@ type MemberSnapshot struct {
 
 func (x *MemberSnapshot) Reset() {
 	*x = MemberSnapshot{}
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3980,7 +4045,7 @@ func (x *MemberSnapshot) String() string {
 func (*MemberSnapshot) ProtoMessage() {}
 
 func (x *MemberSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3993,7 +4058,7 @@ func (x *MemberSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberSnapshot.ProtoReflect.Descriptor instead.
 func (*MemberSnapshot) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *MemberSnapshot) GetMembers() []*Member {
@@ -4025,7 +4090,7 @@ type MemberChange struct {
 
 func (x *MemberChange) Reset() {
 	*x = MemberChange{}
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4037,7 +4102,7 @@ func (x *MemberChange) String() string {
 func (*MemberChange) ProtoMessage() {}
 
 func (x *MemberChange) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4050,7 +4115,7 @@ func (x *MemberChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberChange.ProtoReflect.Descriptor instead.
 func (*MemberChange) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *MemberChange) GetMember() *Member {
@@ -4090,7 +4155,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4102,7 +4167,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4115,7 +4180,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *JoinRequest) GetAddresses() []string {
@@ -4144,7 +4209,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4156,7 +4221,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4169,7 +4234,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *JoinResponse) GetReachedAddresses() []string {
@@ -4194,7 +4259,7 @@ type UpdateTagsRequest struct {
 
 func (x *UpdateTagsRequest) Reset() {
 	*x = UpdateTagsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4206,7 +4271,7 @@ func (x *UpdateTagsRequest) String() string {
 func (*UpdateTagsRequest) ProtoMessage() {}
 
 func (x *UpdateTagsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4219,7 +4284,7 @@ func (x *UpdateTagsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTagsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateTagsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *UpdateTagsRequest) GetTags() map[string]string {
@@ -4247,7 +4312,7 @@ type UpdateTagsResponse struct {
 
 func (x *UpdateTagsResponse) Reset() {
 	*x = UpdateTagsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4259,7 +4324,7 @@ func (x *UpdateTagsResponse) String() string {
 func (*UpdateTagsResponse) ProtoMessage() {}
 
 func (x *UpdateTagsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4272,7 +4337,7 @@ func (x *UpdateTagsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTagsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateTagsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *UpdateTagsResponse) GetTags() map[string]string {
@@ -4293,7 +4358,7 @@ type ForceLeaveRequest struct {
 
 func (x *ForceLeaveRequest) Reset() {
 	*x = ForceLeaveRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4305,7 +4370,7 @@ func (x *ForceLeaveRequest) String() string {
 func (*ForceLeaveRequest) ProtoMessage() {}
 
 func (x *ForceLeaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4318,7 +4383,7 @@ func (x *ForceLeaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceLeaveRequest.ProtoReflect.Descriptor instead.
 func (*ForceLeaveRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ForceLeaveRequest) GetName() string {
@@ -4337,7 +4402,7 @@ type ForceLeaveResponse struct {
 
 func (x *ForceLeaveResponse) Reset() {
 	*x = ForceLeaveResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4349,7 +4414,7 @@ func (x *ForceLeaveResponse) String() string {
 func (*ForceLeaveResponse) ProtoMessage() {}
 
 func (x *ForceLeaveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4362,7 +4427,7 @@ func (x *ForceLeaveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceLeaveResponse.ProtoReflect.Descriptor instead.
 func (*ForceLeaveResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
 }
 
 // Request message for NodeService.SearchFiles.
@@ -4384,7 +4449,7 @@ type SearchFilesRequest struct {
 
 func (x *SearchFilesRequest) Reset() {
 	*x = SearchFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4396,7 +4461,7 @@ func (x *SearchFilesRequest) String() string {
 func (*SearchFilesRequest) ProtoMessage() {}
 
 func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4409,7 +4474,7 @@ func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesRequest.ProtoReflect.Descriptor instead.
 func (*SearchFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SearchFilesRequest) GetKeywords() []string {
@@ -4451,7 +4516,7 @@ type SearchFilesResponse struct {
 
 func (x *SearchFilesResponse) Reset() {
 	*x = SearchFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4463,7 +4528,7 @@ func (x *SearchFilesResponse) String() string {
 func (*SearchFilesResponse) ProtoMessage() {}
 
 func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4476,7 +4541,7 @@ func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesResponse.ProtoReflect.Descriptor instead.
 func (*SearchFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SearchFilesResponse) GetEvent() isSearchFilesResponse_Event {
@@ -4566,7 +4631,7 @@ type SearchStarted struct {
 
 func (x *SearchStarted) Reset() {
 	*x = SearchStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4578,7 +4643,7 @@ func (x *SearchStarted) String() string {
 func (*SearchStarted) ProtoMessage() {}
 
 func (x *SearchStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4591,7 +4656,7 @@ func (x *SearchStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchStarted.ProtoReflect.Descriptor instead.
 func (*SearchStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SearchStarted) GetSearchId() uint32 {
@@ -4620,7 +4685,7 @@ type SearchMatch struct {
 
 func (x *SearchMatch) Reset() {
 	*x = SearchMatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4632,7 +4697,7 @@ func (x *SearchMatch) String() string {
 func (*SearchMatch) ProtoMessage() {}
 
 func (x *SearchMatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4645,7 +4710,7 @@ func (x *SearchMatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchMatch.ProtoReflect.Descriptor instead.
 func (*SearchMatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SearchMatch) GetFileName() string {
@@ -4697,7 +4762,7 @@ type SearchEnded struct {
 
 func (x *SearchEnded) Reset() {
 	*x = SearchEnded{}
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4709,7 +4774,7 @@ func (x *SearchEnded) String() string {
 func (*SearchEnded) ProtoMessage() {}
 
 func (x *SearchEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4722,7 +4787,7 @@ func (x *SearchEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchEnded.ProtoReflect.Descriptor instead.
 func (*SearchEnded) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SearchEnded) GetReason() SearchEndReason {
@@ -4750,7 +4815,7 @@ type CancelSearchRequest struct {
 
 func (x *CancelSearchRequest) Reset() {
 	*x = CancelSearchRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4762,7 +4827,7 @@ func (x *CancelSearchRequest) String() string {
 func (*CancelSearchRequest) ProtoMessage() {}
 
 func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4775,7 +4840,7 @@ func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchRequest.ProtoReflect.Descriptor instead.
 func (*CancelSearchRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *CancelSearchRequest) GetSearchId() uint32 {
@@ -4794,7 +4859,7 @@ type CancelSearchResponse struct {
 
 func (x *CancelSearchResponse) Reset() {
 	*x = CancelSearchResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4806,7 +4871,7 @@ func (x *CancelSearchResponse) String() string {
 func (*CancelSearchResponse) ProtoMessage() {}
 
 func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4819,7 +4884,7 @@ func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchResponse.ProtoReflect.Descriptor instead.
 func (*CancelSearchResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
 }
 
 // Request message for NodeService.ListRoutes.
@@ -4836,7 +4901,7 @@ type ListRoutesRequest struct {
 
 func (x *ListRoutesRequest) Reset() {
 	*x = ListRoutesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4848,7 +4913,7 @@ func (x *ListRoutesRequest) String() string {
 func (*ListRoutesRequest) ProtoMessage() {}
 
 func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4861,7 +4926,7 @@ func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesRequest.ProtoReflect.Descriptor instead.
 func (*ListRoutesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ListRoutesRequest) GetPageSize() int32 {
@@ -4891,7 +4956,7 @@ type ListRoutesResponse struct {
 
 func (x *ListRoutesResponse) Reset() {
 	*x = ListRoutesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4903,7 +4968,7 @@ func (x *ListRoutesResponse) String() string {
 func (*ListRoutesResponse) ProtoMessage() {}
 
 func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4916,7 +4981,7 @@ func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesResponse.ProtoReflect.Descriptor instead.
 func (*ListRoutesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ListRoutesResponse) GetRoutes() []*Route {
@@ -4942,7 +5007,7 @@ type AnnounceRouteRequest struct {
 
 func (x *AnnounceRouteRequest) Reset() {
 	*x = AnnounceRouteRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4954,7 +5019,7 @@ func (x *AnnounceRouteRequest) String() string {
 func (*AnnounceRouteRequest) ProtoMessage() {}
 
 func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4967,7 +5032,7 @@ func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
 }
 
 // Response message for NodeService.AnnounceRoute.
@@ -4979,7 +5044,7 @@ type AnnounceRouteResponse struct {
 
 func (x *AnnounceRouteResponse) Reset() {
 	*x = AnnounceRouteResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4991,7 +5056,7 @@ func (x *AnnounceRouteResponse) String() string {
 func (*AnnounceRouteResponse) ProtoMessage() {}
 
 func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5004,7 +5069,7 @@ func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
 }
 
 // An entry in a node's routing table.
@@ -5024,7 +5089,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5036,7 +5101,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5049,7 +5114,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Route) GetDestination() string {
@@ -5091,7 +5156,7 @@ type ShareFileRequest struct {
 
 func (x *ShareFileRequest) Reset() {
 	*x = ShareFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5103,7 +5168,7 @@ func (x *ShareFileRequest) String() string {
 func (*ShareFileRequest) ProtoMessage() {}
 
 func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5116,7 +5181,7 @@ func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileRequest.ProtoReflect.Descriptor instead.
 func (*ShareFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ShareFileRequest) GetContent() isShareFileRequest_Content {
@@ -5191,7 +5256,7 @@ type ShareFileResponse struct {
 
 func (x *ShareFileResponse) Reset() {
 	*x = ShareFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5203,7 +5268,7 @@ func (x *ShareFileResponse) String() string {
 func (*ShareFileResponse) ProtoMessage() {}
 
 func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5216,7 +5281,7 @@ func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileResponse.ProtoReflect.Descriptor instead.
 func (*ShareFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ShareFileResponse) GetFile() *NodeFile {
@@ -5246,7 +5311,7 @@ type NodeFile struct {
 
 func (x *NodeFile) Reset() {
 	*x = NodeFile{}
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5258,7 +5323,7 @@ func (x *NodeFile) String() string {
 func (*NodeFile) ProtoMessage() {}
 
 func (x *NodeFile) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5271,7 +5336,7 @@ func (x *NodeFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeFile.ProtoReflect.Descriptor instead.
 func (*NodeFile) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *NodeFile) GetName() string {
@@ -5323,7 +5388,7 @@ type ListFilesRequest struct {
 
 func (x *ListFilesRequest) Reset() {
 	*x = ListFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5335,7 +5400,7 @@ func (x *ListFilesRequest) String() string {
 func (*ListFilesRequest) ProtoMessage() {}
 
 func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5348,7 +5413,7 @@ func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesRequest.ProtoReflect.Descriptor instead.
 func (*ListFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ListFilesRequest) GetPageSize() int32 {
@@ -5378,7 +5443,7 @@ type ListFilesResponse struct {
 
 func (x *ListFilesResponse) Reset() {
 	*x = ListFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5390,7 +5455,7 @@ func (x *ListFilesResponse) String() string {
 func (*ListFilesResponse) ProtoMessage() {}
 
 func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5403,7 +5468,7 @@ func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesResponse.ProtoReflect.Descriptor instead.
 func (*ListFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ListFilesResponse) GetFiles() []*NodeFile {
@@ -5436,7 +5501,7 @@ type DownloadFileRequest struct {
 
 func (x *DownloadFileRequest) Reset() {
 	*x = DownloadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5448,7 +5513,7 @@ func (x *DownloadFileRequest) String() string {
 func (*DownloadFileRequest) ProtoMessage() {}
 
 func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5461,7 +5526,7 @@ func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileRequest.ProtoReflect.Descriptor instead.
 func (*DownloadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *DownloadFileRequest) GetMetahash() string {
@@ -5503,7 +5568,7 @@ type DownloadFileResponse struct {
 
 func (x *DownloadFileResponse) Reset() {
 	*x = DownloadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5515,7 +5580,7 @@ func (x *DownloadFileResponse) String() string {
 func (*DownloadFileResponse) ProtoMessage() {}
 
 func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5528,7 +5593,7 @@ func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileResponse.ProtoReflect.Descriptor instead.
 func (*DownloadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DownloadFileResponse) GetEvent() isDownloadFileResponse_Event {
@@ -5617,7 +5682,7 @@ type DownloadStarted struct {
 
 func (x *DownloadStarted) Reset() {
 	*x = DownloadStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5629,7 +5694,7 @@ func (x *DownloadStarted) String() string {
 func (*DownloadStarted) ProtoMessage() {}
 
 func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5642,7 +5707,7 @@ func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadStarted.ProtoReflect.Descriptor instead.
 func (*DownloadStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *DownloadStarted) GetName() string {
@@ -5671,7 +5736,7 @@ type DownloadProgress struct {
 
 func (x *DownloadProgress) Reset() {
 	*x = DownloadProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5683,7 +5748,7 @@ func (x *DownloadProgress) String() string {
 func (*DownloadProgress) ProtoMessage() {}
 
 func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5696,7 +5761,7 @@ func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadProgress.ProtoReflect.Descriptor instead.
 func (*DownloadProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DownloadProgress) GetStoredChunkCount() uint64 {
@@ -5749,7 +5814,7 @@ type DownloadSource struct {
 
 func (x *DownloadSource) Reset() {
 	*x = DownloadSource{}
-	mi := &file_peerster_v1_node_proto_msgTypes[69]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5761,7 +5826,7 @@ func (x *DownloadSource) String() string {
 func (*DownloadSource) ProtoMessage() {}
 
 func (x *DownloadSource) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[69]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5774,7 +5839,7 @@ func (x *DownloadSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadSource.ProtoReflect.Descriptor instead.
 func (*DownloadSource) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{69}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *DownloadSource) GetName() string {
@@ -5809,7 +5874,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[70]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5821,7 +5886,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[70]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5834,7 +5899,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{70}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ReadFileRequest) GetMetahash() string {
@@ -5855,7 +5920,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[71]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5867,7 +5932,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[71]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5880,7 +5945,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{71}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ReadFileResponse) GetData() []byte {
@@ -5901,7 +5966,7 @@ type CancelDownloadRequest struct {
 
 func (x *CancelDownloadRequest) Reset() {
 	*x = CancelDownloadRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[72]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5913,7 +5978,7 @@ func (x *CancelDownloadRequest) String() string {
 func (*CancelDownloadRequest) ProtoMessage() {}
 
 func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[72]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5926,7 +5991,7 @@ func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadRequest.ProtoReflect.Descriptor instead.
 func (*CancelDownloadRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{72}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *CancelDownloadRequest) GetMetahash() string {
@@ -5945,7 +6010,7 @@ type CancelDownloadResponse struct {
 
 func (x *CancelDownloadResponse) Reset() {
 	*x = CancelDownloadResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[73]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5957,7 +6022,7 @@ func (x *CancelDownloadResponse) String() string {
 func (*CancelDownloadResponse) ProtoMessage() {}
 
 func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[73]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5970,7 +6035,7 @@ func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadResponse.ProtoReflect.Descriptor instead.
 func (*CancelDownloadResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{73}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{74}
 }
 
 // Request message for NodeService.DeleteFile.
@@ -5987,7 +6052,7 @@ type DeleteFileRequest struct {
 
 func (x *DeleteFileRequest) Reset() {
 	*x = DeleteFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[74]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5999,7 +6064,7 @@ func (x *DeleteFileRequest) String() string {
 func (*DeleteFileRequest) ProtoMessage() {}
 
 func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[74]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6012,7 +6077,7 @@ func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileRequest.ProtoReflect.Descriptor instead.
 func (*DeleteFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{74}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *DeleteFileRequest) GetMetahash() string {
@@ -6038,7 +6103,7 @@ type DeleteFileResponse struct {
 
 func (x *DeleteFileResponse) Reset() {
 	*x = DeleteFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[75]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6050,7 +6115,7 @@ func (x *DeleteFileResponse) String() string {
 func (*DeleteFileResponse) ProtoMessage() {}
 
 func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[75]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6063,7 +6128,7 @@ func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileResponse.ProtoReflect.Descriptor instead.
 func (*DeleteFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{75}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{76}
 }
 
 // Request message for NodeService.GetVersionVector.
@@ -6075,7 +6140,7 @@ type GetVersionVectorRequest struct {
 
 func (x *GetVersionVectorRequest) Reset() {
 	*x = GetVersionVectorRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[76]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6087,7 +6152,7 @@ func (x *GetVersionVectorRequest) String() string {
 func (*GetVersionVectorRequest) ProtoMessage() {}
 
 func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[76]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6100,7 +6165,7 @@ func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorRequest.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{76}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{77}
 }
 
 // Response message for NodeService.GetVersionVector.
@@ -6114,7 +6179,7 @@ type GetVersionVectorResponse struct {
 
 func (x *GetVersionVectorResponse) Reset() {
 	*x = GetVersionVectorResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[77]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6126,7 +6191,7 @@ func (x *GetVersionVectorResponse) String() string {
 func (*GetVersionVectorResponse) ProtoMessage() {}
 
 func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[77]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6139,7 +6204,7 @@ func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorResponse.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{77}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *GetVersionVectorResponse) GetVersionVector() []*VersionVectorEntry {
@@ -6163,7 +6228,7 @@ type AwaitRumorsRequest struct {
 
 func (x *AwaitRumorsRequest) Reset() {
 	*x = AwaitRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[78]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6175,7 +6240,7 @@ func (x *AwaitRumorsRequest) String() string {
 func (*AwaitRumorsRequest) ProtoMessage() {}
 
 func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[78]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6188,7 +6253,7 @@ func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{78}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *AwaitRumorsRequest) GetVersionVector() []*VersionVectorEntry {
@@ -6216,7 +6281,7 @@ type AwaitRumorsResponse struct {
 
 func (x *AwaitRumorsResponse) Reset() {
 	*x = AwaitRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[79]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6228,7 +6293,7 @@ func (x *AwaitRumorsResponse) String() string {
 func (*AwaitRumorsResponse) ProtoMessage() {}
 
 func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[79]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6241,7 +6306,7 @@ func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{79}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *AwaitRumorsResponse) GetVersionVector() []*VersionVectorEntry {
@@ -6262,7 +6327,7 @@ type WatchEventsRequest struct {
 
 func (x *WatchEventsRequest) Reset() {
 	*x = WatchEventsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[80]
+	mi := &file_peerster_v1_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6274,7 +6339,7 @@ func (x *WatchEventsRequest) String() string {
 func (*WatchEventsRequest) ProtoMessage() {}
 
 func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[80]
+	mi := &file_peerster_v1_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6287,7 +6352,7 @@ func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsRequest.ProtoReflect.Descriptor instead.
 func (*WatchEventsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{80}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *WatchEventsRequest) GetKinds() []EventKind {
@@ -6315,7 +6380,7 @@ type WatchEventsResponse struct {
 
 func (x *WatchEventsResponse) Reset() {
 	*x = WatchEventsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[81]
+	mi := &file_peerster_v1_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6327,7 +6392,7 @@ func (x *WatchEventsResponse) String() string {
 func (*WatchEventsResponse) ProtoMessage() {}
 
 func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[81]
+	mi := &file_peerster_v1_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6340,7 +6405,7 @@ func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsResponse.ProtoReflect.Descriptor instead.
 func (*WatchEventsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{81}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *WatchEventsResponse) GetPayload() isWatchEventsResponse_Payload {
@@ -6483,7 +6548,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_peerster_v1_node_proto_msgTypes[82]
+	mi := &file_peerster_v1_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6495,7 +6560,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[82]
+	mi := &file_peerster_v1_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6508,7 +6573,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{82}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *TraceEvent) GetKind() EventKind {
@@ -6718,7 +6783,7 @@ type ShutdownRequest struct {
 
 func (x *ShutdownRequest) Reset() {
 	*x = ShutdownRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[83]
+	mi := &file_peerster_v1_node_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6730,7 +6795,7 @@ func (x *ShutdownRequest) String() string {
 func (*ShutdownRequest) ProtoMessage() {}
 
 func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[83]
+	mi := &file_peerster_v1_node_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6743,7 +6808,7 @@ func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownRequest.ProtoReflect.Descriptor instead.
 func (*ShutdownRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{83}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{84}
 }
 
 // Response message for NodeService.Shutdown.
@@ -6755,7 +6820,7 @@ type ShutdownResponse struct {
 
 func (x *ShutdownResponse) Reset() {
 	*x = ShutdownResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[84]
+	mi := &file_peerster_v1_node_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6767,7 +6832,7 @@ func (x *ShutdownResponse) String() string {
 func (*ShutdownResponse) ProtoMessage() {}
 
 func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[84]
+	mi := &file_peerster_v1_node_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6780,7 +6845,7 @@ func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownResponse.ProtoReflect.Descriptor instead.
 func (*ShutdownResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{84}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{85}
 }
 
 var File_peerster_v1_node_proto protoreflect.FileDescriptor
@@ -6842,7 +6907,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x0eGetNodeRequest\"N\n" +
 	"\x0fGetNodeResponse\x12%\n" +
 	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\x12\x14\n" +
-	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xc7\x06\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xb2\a\n" +
 	"\x04Node\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12%\n" +
@@ -6869,7 +6934,11 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\fcurrent_time\x18\x18 \x01(\v2\x1a.google.protobuf.TimestampR\vcurrentTime\x12#\n" +
 	"\rnewest_offset\x18\x19 \x01(\x04R\fnewestOffset\x12#\n" +
 	"\rbacklog_count\x18\x1a \x01(\rR\fbacklogCount\x12!\n" +
-	"\fbacklog_full\x18\x1b \x01(\bR\vbacklogFull\"\xac\x02\n" +
+	"\fbacklog_full\x18\x1b \x01(\bR\vbacklogFull\x12i\n" +
+	"\x1cunconfirmed_private_messages\x18\x1d \x01(\v2'.peerster.v1.UnconfirmedPrivateMessagesR\x1aunconfirmedPrivateMessages\"]\n" +
+	"\x1aUnconfirmedPrivateMessages\x12\x1b\n" +
+	"\tnext_hops\x18\x01 \x03(\tR\bnextHops\x12\"\n" +
+	"\fdestinations\x18\x02 \x03(\tR\fdestinations\"\xac\x02\n" +
 	"\x11MembershipSummary\x12\x16\n" +
 	"\x06joined\x18\x01 \x01(\bR\x06joined\x12\x1f\n" +
 	"\valive_count\x18\x02 \x01(\rR\n" +
@@ -7344,253 +7413,255 @@ func file_peerster_v1_node_proto_rawDescGZIP() []byte {
 }
 
 var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 90)
+var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 91)
 var file_peerster_v1_node_proto_goTypes = []any{
-	(MessageKind)(0),                  // 0: peerster.v1.MessageKind
-	(GapReason)(0),                    // 1: peerster.v1.GapReason
-	(SyncMode)(0),                     // 2: peerster.v1.SyncMode
-	(PeerDialect)(0),                  // 3: peerster.v1.PeerDialect
-	(PeerReachability)(0),             // 4: peerster.v1.PeerReachability
-	(MemberState)(0),                  // 5: peerster.v1.MemberState
-	(MemberChangeReason)(0),           // 6: peerster.v1.MemberChangeReason
-	(SearchEndReason)(0),              // 7: peerster.v1.SearchEndReason
-	(EventKind)(0),                    // 8: peerster.v1.EventKind
-	(*Gap)(nil),                       // 9: peerster.v1.Gap
-	(*NodeMessage)(nil),               // 10: peerster.v1.NodeMessage
-	(*VersionVectorEntry)(nil),        // 11: peerster.v1.VersionVectorEntry
-	(*PacketCount)(nil),               // 12: peerster.v1.PacketCount
-	(*DropCount)(nil),                 // 13: peerster.v1.DropCount
-	(*Counters)(nil),                  // 14: peerster.v1.Counters
-	(*Setting)(nil),                   // 15: peerster.v1.Setting
-	(*GetNodeRequest)(nil),            // 16: peerster.v1.GetNodeRequest
-	(*GetNodeResponse)(nil),           // 17: peerster.v1.GetNodeResponse
-	(*Node)(nil),                      // 18: peerster.v1.Node
-	(*MembershipSummary)(nil),         // 19: peerster.v1.MembershipSummary
-	(*ReplicationStall)(nil),          // 20: peerster.v1.ReplicationStall
-	(*NodeStorage)(nil),               // 21: peerster.v1.NodeStorage
-	(*SendMessageRequest)(nil),        // 22: peerster.v1.SendMessageRequest
-	(*SendMessageResponse)(nil),       // 23: peerster.v1.SendMessageResponse
-	(*BatchSendMessagesRequest)(nil),  // 24: peerster.v1.BatchSendMessagesRequest
-	(*BatchSendMessagesResponse)(nil), // 25: peerster.v1.BatchSendMessagesResponse
-	(*MessageFilter)(nil),             // 26: peerster.v1.MessageFilter
-	(*ListMessagesRequest)(nil),       // 27: peerster.v1.ListMessagesRequest
-	(*ListMessagesResponse)(nil),      // 28: peerster.v1.ListMessagesResponse
-	(*WatchRumorsRequest)(nil),        // 29: peerster.v1.WatchRumorsRequest
-	(*WatchRumorsResponse)(nil),       // 30: peerster.v1.WatchRumorsResponse
-	(*Subscribed)(nil),                // 31: peerster.v1.Subscribed
-	(*CaughtUp)(nil),                  // 32: peerster.v1.CaughtUp
-	(*MessageBatch)(nil),              // 33: peerster.v1.MessageBatch
-	(*Heartbeat)(nil),                 // 34: peerster.v1.Heartbeat
-	(*WatchProgress)(nil),             // 35: peerster.v1.WatchProgress
-	(*AddPeerRequest)(nil),            // 36: peerster.v1.AddPeerRequest
-	(*AddPeerResponse)(nil),           // 37: peerster.v1.AddPeerResponse
-	(*RemovePeerRequest)(nil),         // 38: peerster.v1.RemovePeerRequest
-	(*RemovePeerResponse)(nil),        // 39: peerster.v1.RemovePeerResponse
-	(*ListPeersRequest)(nil),          // 40: peerster.v1.ListPeersRequest
-	(*ListPeersResponse)(nil),         // 41: peerster.v1.ListPeersResponse
-	(*Peer)(nil),                      // 42: peerster.v1.Peer
-	(*Member)(nil),                    // 43: peerster.v1.Member
-	(*MemberFilter)(nil),              // 44: peerster.v1.MemberFilter
-	(*ListMembersRequest)(nil),        // 45: peerster.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),       // 46: peerster.v1.ListMembersResponse
-	(*WatchMembersRequest)(nil),       // 47: peerster.v1.WatchMembersRequest
-	(*WatchMembersResponse)(nil),      // 48: peerster.v1.WatchMembersResponse
-	(*MemberSnapshot)(nil),            // 49: peerster.v1.MemberSnapshot
-	(*MemberChange)(nil),              // 50: peerster.v1.MemberChange
-	(*JoinRequest)(nil),               // 51: peerster.v1.JoinRequest
-	(*JoinResponse)(nil),              // 52: peerster.v1.JoinResponse
-	(*UpdateTagsRequest)(nil),         // 53: peerster.v1.UpdateTagsRequest
-	(*UpdateTagsResponse)(nil),        // 54: peerster.v1.UpdateTagsResponse
-	(*ForceLeaveRequest)(nil),         // 55: peerster.v1.ForceLeaveRequest
-	(*ForceLeaveResponse)(nil),        // 56: peerster.v1.ForceLeaveResponse
-	(*SearchFilesRequest)(nil),        // 57: peerster.v1.SearchFilesRequest
-	(*SearchFilesResponse)(nil),       // 58: peerster.v1.SearchFilesResponse
-	(*SearchStarted)(nil),             // 59: peerster.v1.SearchStarted
-	(*SearchMatch)(nil),               // 60: peerster.v1.SearchMatch
-	(*SearchEnded)(nil),               // 61: peerster.v1.SearchEnded
-	(*CancelSearchRequest)(nil),       // 62: peerster.v1.CancelSearchRequest
-	(*CancelSearchResponse)(nil),      // 63: peerster.v1.CancelSearchResponse
-	(*ListRoutesRequest)(nil),         // 64: peerster.v1.ListRoutesRequest
-	(*ListRoutesResponse)(nil),        // 65: peerster.v1.ListRoutesResponse
-	(*AnnounceRouteRequest)(nil),      // 66: peerster.v1.AnnounceRouteRequest
-	(*AnnounceRouteResponse)(nil),     // 67: peerster.v1.AnnounceRouteResponse
-	(*Route)(nil),                     // 68: peerster.v1.Route
-	(*ShareFileRequest)(nil),          // 69: peerster.v1.ShareFileRequest
-	(*ShareFileResponse)(nil),         // 70: peerster.v1.ShareFileResponse
-	(*NodeFile)(nil),                  // 71: peerster.v1.NodeFile
-	(*ListFilesRequest)(nil),          // 72: peerster.v1.ListFilesRequest
-	(*ListFilesResponse)(nil),         // 73: peerster.v1.ListFilesResponse
-	(*DownloadFileRequest)(nil),       // 74: peerster.v1.DownloadFileRequest
-	(*DownloadFileResponse)(nil),      // 75: peerster.v1.DownloadFileResponse
-	(*DownloadStarted)(nil),           // 76: peerster.v1.DownloadStarted
-	(*DownloadProgress)(nil),          // 77: peerster.v1.DownloadProgress
-	(*DownloadSource)(nil),            // 78: peerster.v1.DownloadSource
-	(*ReadFileRequest)(nil),           // 79: peerster.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),          // 80: peerster.v1.ReadFileResponse
-	(*CancelDownloadRequest)(nil),     // 81: peerster.v1.CancelDownloadRequest
-	(*CancelDownloadResponse)(nil),    // 82: peerster.v1.CancelDownloadResponse
-	(*DeleteFileRequest)(nil),         // 83: peerster.v1.DeleteFileRequest
-	(*DeleteFileResponse)(nil),        // 84: peerster.v1.DeleteFileResponse
-	(*GetVersionVectorRequest)(nil),   // 85: peerster.v1.GetVersionVectorRequest
-	(*GetVersionVectorResponse)(nil),  // 86: peerster.v1.GetVersionVectorResponse
-	(*AwaitRumorsRequest)(nil),        // 87: peerster.v1.AwaitRumorsRequest
-	(*AwaitRumorsResponse)(nil),       // 88: peerster.v1.AwaitRumorsResponse
-	(*WatchEventsRequest)(nil),        // 89: peerster.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),       // 90: peerster.v1.WatchEventsResponse
-	(*TraceEvent)(nil),                // 91: peerster.v1.TraceEvent
-	(*ShutdownRequest)(nil),           // 92: peerster.v1.ShutdownRequest
-	(*ShutdownResponse)(nil),          // 93: peerster.v1.ShutdownResponse
-	nil,                               // 94: peerster.v1.MembershipSummary.TagsEntry
-	nil,                               // 95: peerster.v1.Member.TagsEntry
-	nil,                               // 96: peerster.v1.MemberFilter.TagsEntry
-	nil,                               // 97: peerster.v1.UpdateTagsRequest.TagsEntry
-	nil,                               // 98: peerster.v1.UpdateTagsResponse.TagsEntry
-	(*timestamppb.Timestamp)(nil),     // 99: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),       // 100: google.protobuf.Duration
+	(MessageKind)(0),                   // 0: peerster.v1.MessageKind
+	(GapReason)(0),                     // 1: peerster.v1.GapReason
+	(SyncMode)(0),                      // 2: peerster.v1.SyncMode
+	(PeerDialect)(0),                   // 3: peerster.v1.PeerDialect
+	(PeerReachability)(0),              // 4: peerster.v1.PeerReachability
+	(MemberState)(0),                   // 5: peerster.v1.MemberState
+	(MemberChangeReason)(0),            // 6: peerster.v1.MemberChangeReason
+	(SearchEndReason)(0),               // 7: peerster.v1.SearchEndReason
+	(EventKind)(0),                     // 8: peerster.v1.EventKind
+	(*Gap)(nil),                        // 9: peerster.v1.Gap
+	(*NodeMessage)(nil),                // 10: peerster.v1.NodeMessage
+	(*VersionVectorEntry)(nil),         // 11: peerster.v1.VersionVectorEntry
+	(*PacketCount)(nil),                // 12: peerster.v1.PacketCount
+	(*DropCount)(nil),                  // 13: peerster.v1.DropCount
+	(*Counters)(nil),                   // 14: peerster.v1.Counters
+	(*Setting)(nil),                    // 15: peerster.v1.Setting
+	(*GetNodeRequest)(nil),             // 16: peerster.v1.GetNodeRequest
+	(*GetNodeResponse)(nil),            // 17: peerster.v1.GetNodeResponse
+	(*Node)(nil),                       // 18: peerster.v1.Node
+	(*UnconfirmedPrivateMessages)(nil), // 19: peerster.v1.UnconfirmedPrivateMessages
+	(*MembershipSummary)(nil),          // 20: peerster.v1.MembershipSummary
+	(*ReplicationStall)(nil),           // 21: peerster.v1.ReplicationStall
+	(*NodeStorage)(nil),                // 22: peerster.v1.NodeStorage
+	(*SendMessageRequest)(nil),         // 23: peerster.v1.SendMessageRequest
+	(*SendMessageResponse)(nil),        // 24: peerster.v1.SendMessageResponse
+	(*BatchSendMessagesRequest)(nil),   // 25: peerster.v1.BatchSendMessagesRequest
+	(*BatchSendMessagesResponse)(nil),  // 26: peerster.v1.BatchSendMessagesResponse
+	(*MessageFilter)(nil),              // 27: peerster.v1.MessageFilter
+	(*ListMessagesRequest)(nil),        // 28: peerster.v1.ListMessagesRequest
+	(*ListMessagesResponse)(nil),       // 29: peerster.v1.ListMessagesResponse
+	(*WatchRumorsRequest)(nil),         // 30: peerster.v1.WatchRumorsRequest
+	(*WatchRumorsResponse)(nil),        // 31: peerster.v1.WatchRumorsResponse
+	(*Subscribed)(nil),                 // 32: peerster.v1.Subscribed
+	(*CaughtUp)(nil),                   // 33: peerster.v1.CaughtUp
+	(*MessageBatch)(nil),               // 34: peerster.v1.MessageBatch
+	(*Heartbeat)(nil),                  // 35: peerster.v1.Heartbeat
+	(*WatchProgress)(nil),              // 36: peerster.v1.WatchProgress
+	(*AddPeerRequest)(nil),             // 37: peerster.v1.AddPeerRequest
+	(*AddPeerResponse)(nil),            // 38: peerster.v1.AddPeerResponse
+	(*RemovePeerRequest)(nil),          // 39: peerster.v1.RemovePeerRequest
+	(*RemovePeerResponse)(nil),         // 40: peerster.v1.RemovePeerResponse
+	(*ListPeersRequest)(nil),           // 41: peerster.v1.ListPeersRequest
+	(*ListPeersResponse)(nil),          // 42: peerster.v1.ListPeersResponse
+	(*Peer)(nil),                       // 43: peerster.v1.Peer
+	(*Member)(nil),                     // 44: peerster.v1.Member
+	(*MemberFilter)(nil),               // 45: peerster.v1.MemberFilter
+	(*ListMembersRequest)(nil),         // 46: peerster.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),        // 47: peerster.v1.ListMembersResponse
+	(*WatchMembersRequest)(nil),        // 48: peerster.v1.WatchMembersRequest
+	(*WatchMembersResponse)(nil),       // 49: peerster.v1.WatchMembersResponse
+	(*MemberSnapshot)(nil),             // 50: peerster.v1.MemberSnapshot
+	(*MemberChange)(nil),               // 51: peerster.v1.MemberChange
+	(*JoinRequest)(nil),                // 52: peerster.v1.JoinRequest
+	(*JoinResponse)(nil),               // 53: peerster.v1.JoinResponse
+	(*UpdateTagsRequest)(nil),          // 54: peerster.v1.UpdateTagsRequest
+	(*UpdateTagsResponse)(nil),         // 55: peerster.v1.UpdateTagsResponse
+	(*ForceLeaveRequest)(nil),          // 56: peerster.v1.ForceLeaveRequest
+	(*ForceLeaveResponse)(nil),         // 57: peerster.v1.ForceLeaveResponse
+	(*SearchFilesRequest)(nil),         // 58: peerster.v1.SearchFilesRequest
+	(*SearchFilesResponse)(nil),        // 59: peerster.v1.SearchFilesResponse
+	(*SearchStarted)(nil),              // 60: peerster.v1.SearchStarted
+	(*SearchMatch)(nil),                // 61: peerster.v1.SearchMatch
+	(*SearchEnded)(nil),                // 62: peerster.v1.SearchEnded
+	(*CancelSearchRequest)(nil),        // 63: peerster.v1.CancelSearchRequest
+	(*CancelSearchResponse)(nil),       // 64: peerster.v1.CancelSearchResponse
+	(*ListRoutesRequest)(nil),          // 65: peerster.v1.ListRoutesRequest
+	(*ListRoutesResponse)(nil),         // 66: peerster.v1.ListRoutesResponse
+	(*AnnounceRouteRequest)(nil),       // 67: peerster.v1.AnnounceRouteRequest
+	(*AnnounceRouteResponse)(nil),      // 68: peerster.v1.AnnounceRouteResponse
+	(*Route)(nil),                      // 69: peerster.v1.Route
+	(*ShareFileRequest)(nil),           // 70: peerster.v1.ShareFileRequest
+	(*ShareFileResponse)(nil),          // 71: peerster.v1.ShareFileResponse
+	(*NodeFile)(nil),                   // 72: peerster.v1.NodeFile
+	(*ListFilesRequest)(nil),           // 73: peerster.v1.ListFilesRequest
+	(*ListFilesResponse)(nil),          // 74: peerster.v1.ListFilesResponse
+	(*DownloadFileRequest)(nil),        // 75: peerster.v1.DownloadFileRequest
+	(*DownloadFileResponse)(nil),       // 76: peerster.v1.DownloadFileResponse
+	(*DownloadStarted)(nil),            // 77: peerster.v1.DownloadStarted
+	(*DownloadProgress)(nil),           // 78: peerster.v1.DownloadProgress
+	(*DownloadSource)(nil),             // 79: peerster.v1.DownloadSource
+	(*ReadFileRequest)(nil),            // 80: peerster.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),           // 81: peerster.v1.ReadFileResponse
+	(*CancelDownloadRequest)(nil),      // 82: peerster.v1.CancelDownloadRequest
+	(*CancelDownloadResponse)(nil),     // 83: peerster.v1.CancelDownloadResponse
+	(*DeleteFileRequest)(nil),          // 84: peerster.v1.DeleteFileRequest
+	(*DeleteFileResponse)(nil),         // 85: peerster.v1.DeleteFileResponse
+	(*GetVersionVectorRequest)(nil),    // 86: peerster.v1.GetVersionVectorRequest
+	(*GetVersionVectorResponse)(nil),   // 87: peerster.v1.GetVersionVectorResponse
+	(*AwaitRumorsRequest)(nil),         // 88: peerster.v1.AwaitRumorsRequest
+	(*AwaitRumorsResponse)(nil),        // 89: peerster.v1.AwaitRumorsResponse
+	(*WatchEventsRequest)(nil),         // 90: peerster.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),        // 91: peerster.v1.WatchEventsResponse
+	(*TraceEvent)(nil),                 // 92: peerster.v1.TraceEvent
+	(*ShutdownRequest)(nil),            // 93: peerster.v1.ShutdownRequest
+	(*ShutdownResponse)(nil),           // 94: peerster.v1.ShutdownResponse
+	nil,                                // 95: peerster.v1.MembershipSummary.TagsEntry
+	nil,                                // 96: peerster.v1.Member.TagsEntry
+	nil,                                // 97: peerster.v1.MemberFilter.TagsEntry
+	nil,                                // 98: peerster.v1.UpdateTagsRequest.TagsEntry
+	nil,                                // 99: peerster.v1.UpdateTagsResponse.TagsEntry
+	(*timestamppb.Timestamp)(nil),      // 100: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 101: google.protobuf.Duration
 }
 var file_peerster_v1_node_proto_depIdxs = []int32{
 	1,   // 0: peerster.v1.Gap.reason:type_name -> peerster.v1.GapReason
 	0,   // 1: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
 	9,   // 2: peerster.v1.NodeMessage.gap:type_name -> peerster.v1.Gap
-	99,  // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
+	100, // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
 	12,  // 4: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
 	13,  // 5: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
 	18,  // 6: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
 	15,  // 7: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
-	99,  // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
+	100, // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
 	14,  // 9: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
-	21,  // 10: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
-	20,  // 11: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
-	19,  // 12: peerster.v1.Node.membership:type_name -> peerster.v1.MembershipSummary
-	99,  // 13: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
-	94,  // 14: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
-	100, // 15: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
-	2,   // 16: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
-	100, // 17: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
-	100, // 18: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
-	0,   // 19: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
-	26,  // 20: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	100, // 21: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
-	10,  // 22: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
-	26,  // 23: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
-	100, // 24: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
-	31,  // 25: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	33,  // 26: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
-	35,  // 27: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
-	32,  // 28: peerster.v1.WatchRumorsResponse.caught_up:type_name -> peerster.v1.CaughtUp
-	11,  // 29: peerster.v1.Subscribed.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	10,  // 30: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
-	100, // 31: peerster.v1.WatchProgress.stall_duration:type_name -> google.protobuf.Duration
-	42,  // 32: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
-	42,  // 33: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
-	99,  // 34: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
-	3,   // 35: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
-	4,   // 36: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
-	5,   // 37: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
-	6,   // 38: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
-	99,  // 39: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
-	95,  // 40: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
-	5,   // 41: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
-	96,  // 42: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
-	44,  // 43: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
-	100, // 44: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
-	43,  // 45: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
-	49,  // 46: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
-	50,  // 47: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
-	34,  // 48: peerster.v1.WatchMembersResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	43,  // 49: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
-	43,  // 50: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
-	6,   // 51: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
-	99,  // 52: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
-	100, // 53: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
-	97,  // 54: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
-	98,  // 55: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
-	59,  // 56: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
-	60,  // 57: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
-	61,  // 58: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
-	34,  // 59: peerster.v1.SearchFilesResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	7,   // 60: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
-	68,  // 61: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
-	71,  // 62: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
-	71,  // 63: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
-	76,  // 64: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
-	77,  // 65: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
-	71,  // 66: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
-	34,  // 67: peerster.v1.DownloadFileResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	78,  // 68: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
-	11,  // 69: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	11,  // 70: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	100, // 71: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
-	11,  // 72: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	8,   // 73: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
-	31,  // 74: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	91,  // 75: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
-	34,  // 76: peerster.v1.WatchEventsResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	8,   // 77: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	99,  // 78: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
-	9,   // 79: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
-	11,  // 80: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	60,  // 81: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
-	7,   // 82: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
-	16,  // 83: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
-	22,  // 84: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
-	24,  // 85: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
-	27,  // 86: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
-	29,  // 87: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
-	36,  // 88: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
-	38,  // 89: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
-	40,  // 90: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
-	45,  // 91: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
-	47,  // 92: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
-	51,  // 93: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
-	53,  // 94: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
-	55,  // 95: peerster.v1.NodeService.ForceLeave:input_type -> peerster.v1.ForceLeaveRequest
-	57,  // 96: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
-	62,  // 97: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
-	64,  // 98: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
-	66,  // 99: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
-	69,  // 100: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
-	72,  // 101: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
-	74,  // 102: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
-	79,  // 103: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
-	81,  // 104: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	83,  // 105: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
-	85,  // 106: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
-	87,  // 107: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
-	89,  // 108: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
-	92,  // 109: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	17,  // 110: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	23,  // 111: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	25,  // 112: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
-	28,  // 113: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	30,  // 114: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	37,  // 115: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	39,  // 116: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	41,  // 117: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
-	46,  // 118: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
-	48,  // 119: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
-	52,  // 120: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
-	54,  // 121: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
-	56,  // 122: peerster.v1.NodeService.ForceLeave:output_type -> peerster.v1.ForceLeaveResponse
-	58,  // 123: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
-	63,  // 124: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
-	65,  // 125: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
-	67,  // 126: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
-	70,  // 127: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
-	73,  // 128: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
-	75,  // 129: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
-	80,  // 130: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
-	82,  // 131: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	84,  // 132: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
-	86,  // 133: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
-	88,  // 134: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
-	90,  // 135: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
-	93,  // 136: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
-	110, // [110:137] is the sub-list for method output_type
-	83,  // [83:110] is the sub-list for method input_type
-	83,  // [83:83] is the sub-list for extension type_name
-	83,  // [83:83] is the sub-list for extension extendee
-	0,   // [0:83] is the sub-list for field type_name
+	22,  // 10: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
+	21,  // 11: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
+	20,  // 12: peerster.v1.Node.membership:type_name -> peerster.v1.MembershipSummary
+	100, // 13: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
+	19,  // 14: peerster.v1.Node.unconfirmed_private_messages:type_name -> peerster.v1.UnconfirmedPrivateMessages
+	95,  // 15: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
+	101, // 16: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
+	2,   // 17: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
+	101, // 18: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
+	101, // 19: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
+	0,   // 20: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
+	27,  // 21: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
+	101, // 22: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
+	10,  // 23: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
+	27,  // 24: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
+	101, // 25: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
+	32,  // 26: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	34,  // 27: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
+	36,  // 28: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
+	33,  // 29: peerster.v1.WatchRumorsResponse.caught_up:type_name -> peerster.v1.CaughtUp
+	11,  // 30: peerster.v1.Subscribed.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	10,  // 31: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
+	101, // 32: peerster.v1.WatchProgress.stall_duration:type_name -> google.protobuf.Duration
+	43,  // 33: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
+	43,  // 34: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
+	100, // 35: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	3,   // 36: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
+	4,   // 37: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
+	5,   // 38: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
+	6,   // 39: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
+	100, // 40: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
+	96,  // 41: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
+	5,   // 42: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
+	97,  // 43: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
+	45,  // 44: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
+	101, // 45: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
+	44,  // 46: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
+	50,  // 47: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
+	51,  // 48: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
+	35,  // 49: peerster.v1.WatchMembersResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	44,  // 50: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
+	44,  // 51: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
+	6,   // 52: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
+	100, // 53: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
+	101, // 54: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
+	98,  // 55: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
+	99,  // 56: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
+	60,  // 57: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
+	61,  // 58: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
+	62,  // 59: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
+	35,  // 60: peerster.v1.SearchFilesResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	7,   // 61: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
+	69,  // 62: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
+	72,  // 63: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
+	72,  // 64: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
+	77,  // 65: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
+	78,  // 66: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
+	72,  // 67: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
+	35,  // 68: peerster.v1.DownloadFileResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	79,  // 69: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
+	11,  // 70: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	11,  // 71: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	101, // 72: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	11,  // 73: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	8,   // 74: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
+	32,  // 75: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	92,  // 76: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
+	35,  // 77: peerster.v1.WatchEventsResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	8,   // 78: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
+	100, // 79: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	9,   // 80: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
+	11,  // 81: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	61,  // 82: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
+	7,   // 83: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
+	16,  // 84: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
+	23,  // 85: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
+	25,  // 86: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
+	28,  // 87: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
+	30,  // 88: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
+	37,  // 89: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
+	39,  // 90: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
+	41,  // 91: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
+	46,  // 92: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
+	48,  // 93: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
+	52,  // 94: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
+	54,  // 95: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
+	56,  // 96: peerster.v1.NodeService.ForceLeave:input_type -> peerster.v1.ForceLeaveRequest
+	58,  // 97: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
+	63,  // 98: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
+	65,  // 99: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
+	67,  // 100: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
+	70,  // 101: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
+	73,  // 102: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
+	75,  // 103: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
+	80,  // 104: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
+	82,  // 105: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
+	84,  // 106: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
+	86,  // 107: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
+	88,  // 108: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
+	90,  // 109: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
+	93,  // 110: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
+	17,  // 111: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	24,  // 112: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	26,  // 113: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
+	29,  // 114: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	31,  // 115: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	38,  // 116: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	40,  // 117: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	42,  // 118: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	47,  // 119: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
+	49,  // 120: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
+	53,  // 121: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
+	55,  // 122: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
+	57,  // 123: peerster.v1.NodeService.ForceLeave:output_type -> peerster.v1.ForceLeaveResponse
+	59,  // 124: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
+	64,  // 125: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
+	66,  // 126: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
+	68,  // 127: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
+	71,  // 128: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
+	74,  // 129: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
+	76,  // 130: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
+	81,  // 131: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
+	83,  // 132: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
+	85,  // 133: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
+	87,  // 134: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
+	89,  // 135: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
+	91,  // 136: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
+	94,  // 137: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
+	111, // [111:138] is the sub-list for method output_type
+	84,  // [84:111] is the sub-list for method input_type
+	84,  // [84:84] is the sub-list for extension type_name
+	84,  // [84:84] is the sub-list for extension extendee
+	0,   // [0:84] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1_node_proto_init() }
@@ -7604,51 +7675,51 @@ func file_peerster_v1_node_proto_init() {
 	}
 	file_peerster_v1_node_proto_msgTypes[2].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[5].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[11].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[13].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[12].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[14].OneofWrappers = []any{
 		(*SendMessageRequest_Text)(nil),
 		(*SendMessageRequest_Data)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[14].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[16].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[19].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[15].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[17].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[20].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[21].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[21].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[22].OneofWrappers = []any{
 		(*WatchRumorsResponse_Subscribed)(nil),
 		(*WatchRumorsResponse_Batch)(nil),
 		(*WatchRumorsResponse_Progress)(nil),
 		(*WatchRumorsResponse_CaughtUp)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[22].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[39].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[23].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[40].OneofWrappers = []any{
 		(*WatchMembersResponse_Snapshot)(nil),
 		(*WatchMembersResponse_Change)(nil),
 		(*WatchMembersResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[49].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[50].OneofWrappers = []any{
 		(*SearchFilesResponse_Started)(nil),
 		(*SearchFilesResponse_Found)(nil),
 		(*SearchFilesResponse_Ended)(nil),
 		(*SearchFilesResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[60].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[61].OneofWrappers = []any{
 		(*ShareFileRequest_Path)(nil),
 		(*ShareFileRequest_Name)(nil),
 		(*ShareFileRequest_Data)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[66].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[67].OneofWrappers = []any{
 		(*DownloadFileResponse_Started)(nil),
 		(*DownloadFileResponse_Progress)(nil),
 		(*DownloadFileResponse_File)(nil),
 		(*DownloadFileResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[81].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[82].OneofWrappers = []any{
 		(*WatchEventsResponse_Subscribed)(nil),
 		(*WatchEventsResponse_Event)(nil),
 		(*WatchEventsResponse_MissedEventCount)(nil),
 		(*WatchEventsResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[82].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[83].OneofWrappers = []any{
 		(*TraceEvent_Text)(nil),
 		(*TraceEvent_Data)(nil),
 	}
@@ -7658,7 +7729,7 @@ func file_peerster_v1_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1_node_proto_rawDesc), len(file_peerster_v1_node_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   90,
+			NumMessages:   91,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -16,6 +16,7 @@ import {
   type ReplicationStall,
   type Setting,
   SyncMode,
+  type UnconfirmedPrivateMessages,
 } from '../../gen/peerster/v1/node.js';
 import type { NodeControl, ReadonlyNodeControl, StorageControl } from '../../node/control/node-control.js';
 import { listVersionVector } from '../../node/control/version-vector.js';
@@ -45,9 +46,16 @@ export function describeNode(control: NodeControl, version: string): Node {
     stalls: describeStalls(control),
     backlogCount,
     backlogFull: hasFullBacklog,
+    unconfirmedPrivateMessages: describeUnconfirmedMessages(control),
     membership: describeMembership(control),
     encrypted: control.info.isEncrypted === true,
   };
+}
+
+function describeUnconfirmedMessages(control: NodeControl): UnconfirmedPrivateMessages | undefined {
+  const { nextHops, destinations } = control.query((node) => node.unconfirmedPrivateMessages);
+  if (nextHops.length + destinations.length === 0) return undefined;
+  return { nextHops: nextHops.map((peer) => formatAddress(peer)), destinations: [...destinations] };
 }
 
 function describeMembership(control: NodeControl): MembershipSummary | undefined {

@@ -202,6 +202,14 @@ export class RouteRepair implements PacketRouter, Timer {
     return [...this.held].filter(({ packet }) => packet.kind === 'private').length;
   }
 
+  /** The destinations of the held private messages that have an attempt left. */
+  get unconfirmedDestinations(): ReadonlySet<string> {
+    const destinations = new Set<string>();
+    for (const { packet, attempts } of this.held)
+      if (packet.kind === 'private' && attempts < MAX_ATTEMPTS) destinations.add(packet.destination);
+    return destinations;
+  }
+
   hasRoute(destination: string): boolean {
     return this.routes.nextHop(destination) !== undefined;
   }

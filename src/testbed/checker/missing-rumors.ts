@@ -342,7 +342,7 @@ interface HopDistances {
  * Computes each node's hop count from the nearest of `starts`, by breadth-first search over open links and nodes that
  * are up.
  */
-function hopsFrom(
+export function hopsFrom(
   engine: Engine,
   starts: readonly number[],
   isOpen: (from: number, to: number) => boolean,

@@ -5,10 +5,18 @@
 
 import { formatPercent } from '../../text/format.js';
 import type { Engine } from '../engines/engine.js';
-import type { Time } from '../engines/time.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import { type DeliveryObstacleFinder, formatFaults, formatObstacle, linkLoss } from './missing-rumors.js';
-import type { Exchange, Hop, PendingBlock, TracedDownload, TracedMessage, UnicastTracer } from './unicast-tracer.js';
+import {
+  type Exchange,
+  type Hop,
+  isOnLink,
+  isProcessing,
+  type PendingBlock,
+  type TracedDownload,
+  type TracedMessage,
+  type UnicastTracer,
+} from './unicast-tracer.js';
 
 export type DeliveryStatus =
   | 'arrived'
@@ -38,8 +46,6 @@ export interface Diagnosis {
 /** Returns how much of a file a node stores, or undefined if the node cannot report its files. */
 export type FileLookup = (node: string, metahash: string) => Promise<'all' | 'some' | 'none' | undefined>;
 
-/** Time that a node on real sockets may take to forward or answer a packet, in milliseconds. */
-const PROCESSING_TIME_MS = 250;
 /** Time after the last block for which a download without outstanding requests counts as active, in milliseconds. */
 const ACTIVE_TIME_MS = 1_000;
 
@@ -244,21 +250,6 @@ export class UnicastDiagnoser {
   private nameOf(node: number): string {
     return this.engine.names[node] as string;
   }
-}
-
-/** Reports whether a packet is in transit. Even on a link without delay, it arrives only when the simulator runs. */
-function isOnLink({ arrivesAt }: Hop, { now, isDue = false }: Time): boolean {
-  return now < arrivesAt || (now === arrivesAt && isDue);
-}
-
-/** Reports whether a packet is still on its link, or arrived too recently for the receiver to have reacted. */
-function isProcessing(hop: Hop, time: Time): boolean {
-  return time.isVirtual ? isOnLink(hop, time) : time.now < hop.arrivesAt + PROCESSING_TIME_MS;
-}
-
-/** Reports whether a running node is about to process a packet. */
-export function isInTransit(hop: Hop, time: Time): boolean {
-  return hop.fate === 'received' && isProcessing(hop, time);
 }
 
 function lastSentAt({ latest }: PendingBlock): number {

@@ -8,7 +8,7 @@
 // Best-effort messages are not recorded, because nothing waits for them and their loss needs no explanation.
 //
 // Invariants:
-// 1. Every collection has a fixed limit, and all collections stay empty in a network without unicast traffic.
+// 1. Every collection is bounded, and all collections stay empty in a network without unicast traffic.
 // 2. The hops of a packet are unique by sender, receiver and hop limit. A retransmission replaces the hops that
 //    followed from the earlier transmission, unless that transmission reached the destination.
 
@@ -20,6 +20,7 @@ import { decode, type WirePacket } from '../../wire/codec.js';
 import { type Fragment, Reassembler } from '../../wire/fragments.js';
 import type { Engine } from '../engines/engine.js';
 import type { NetworkObserver, SentPacket } from '../engines/network-observer.js';
+import type { Time } from '../engines/time.js';
 import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
 import { DROP } from '../scenario/links/link-rule.js';
 import { isSelfOrganizing } from '../scenario/membership.js';
@@ -33,6 +34,8 @@ const MAX_PENDING_BLOCKS = 4_096;
 const MAX_SOURCES_PER_BLOCK = 8;
 /** Maximum number of hops to retain per packet. Relays cap the hop limit at 255, and the rest allows for detours. */
 const MAX_HOPS = 300;
+/** Time that a node on real sockets may take to forward or answer a packet, in milliseconds. */
+const PROCESSING_TIME_MS = 250;
 
 /** One transmission of a packet over a link. Nodes are identified by index, and times are in milliseconds. */
 export interface Hop {
@@ -60,6 +63,8 @@ export interface TracedMessage {
   hops: readonly Hop[];
   /** The hops as they were before the latest retransmission. Empty if there was none. */
   previous: readonly Hop[];
+  /** The transmissions that were in transit when the last one began, including those that `hops` omits as redundant. */
+  copies: readonly Hop[];
 }
 
 /** One request for a block, and the reply. */
@@ -94,6 +99,10 @@ export interface TracedDownload {
 export class UnicastTracer implements NetworkObserver {
   /** The most recent private messages, oldest first. */
   readonly messages: TracedMessage[] = [];
+  /** The nodes that have sent or relayed a private message. */
+  readonly senders = new Set<number>();
+  /** Time at which a node last began to send a new private message, in milliseconds. */
+  lastMessageAt = Number.NEGATIVE_INFINITY;
   /** The latest download of each file at each node, oldest first. */
   readonly downloads = new Map<string, TracedDownload>();
   /** The requests for each missing block, one per source, keyed by the block's hash and the downloading node. */
@@ -119,7 +128,7 @@ export class UnicastTracer implements NetworkObserver {
   expectMessage(origin: string, destination: string, text: string, requestId: string): () => void {
     const isRetry = (each: TracedMessage) => each.requestId === requestId && each.origin === origin;
     if (requestId !== '' && this.messages.some(isRetry)) return () => {};
-    const message = this.addMessage({ origin, destination, text, requestId, id: 0, hops: [], previous: [] });
+    const message = this.addMessage({ origin, destination, text, requestId, id: 0 });
     return () => {
       const index = this.messages.indexOf(message);
       if (index >= 0 && message.hops.length === 0) this.messages.splice(index, 1);
@@ -211,7 +220,7 @@ export class UnicastTracer implements NetworkObserver {
   }
 
   private *allHops(): Iterable<Hop> {
-    for (const { hops } of this.messages) yield* hops;
+    for (const { hops, copies } of this.messages) yield* new Set([...hops, ...copies]);
     for (const blocks of this.pending.values())
       for (const { latest } of blocks) yield* [...latest.request, ...latest.reply];
   }
@@ -231,9 +240,10 @@ export class UnicastTracer implements NetworkObserver {
     const { origin, destination, id } = packet;
     const text = formatPayload(packet.data ?? packet.text);
     const message =
-      this.findMessage({ ...packet, text }, hop) ??
-      this.addMessage({ origin, destination, text, requestId: '', id, hops: [], previous: [] });
+      this.findMessage({ ...packet, text }, hop) ?? this.addMessage({ origin, destination, text, requestId: '', id });
     message.id ||= id;
+    message.copies = [...message.copies.filter((copy) => isInTransit(copy, this.engine.time)), hop].slice(-MAX_HOPS);
+    this.senders.add(hop.from);
     const isDelivered = ({ to, fate }: Hop) =>
       this.engine.names[to] === destination && (fate === 'received' || fate === 'buffered');
     const isRetransmission = message.hops.some((earlier) => isRepeatedBy(earlier, hop));
@@ -268,7 +278,11 @@ export class UnicastTracer implements NetworkObserver {
     return unsent ?? candidates.findLast(({ hops }) => hops[0]?.sentAt === hop.sentAt);
   }
 
-  private addMessage(message: TracedMessage): TracedMessage {
+  private addMessage(fields: Omit<TracedMessage, 'hops' | 'previous' | 'copies'>): TracedMessage {
+    const message = { ...fields, hops: [], previous: [], copies: [] };
+    const origin = this.engine.find(message.origin);
+    if (origin !== undefined) this.senders.add(origin);
+    this.lastMessageAt = this.engine.time.now;
     if (this.messages.push(message) > MAX_MESSAGES) this.messages.shift();
     return message;
   }
@@ -318,6 +332,21 @@ export class UnicastTracer implements NetworkObserver {
       setNewest(this.served, `${node}\n${source}`, block, MAX_DOWNLOADS);
     }
   }
+}
+
+/** Reports whether a packet is in transit. Even on a link without delay, it arrives only when the simulator runs. */
+export function isOnLink({ arrivesAt }: Hop, { now, isDue = false }: Time): boolean {
+  return now < arrivesAt || (now === arrivesAt && isDue);
+}
+
+/** Reports whether a packet is still on its link, or arrived too recently for the receiver to have reacted. */
+export function isProcessing(hop: Hop, time: Time): boolean {
+  return time.isVirtual ? isOnLink(hop, time) : time.now < hop.arrivesAt + PROCESSING_TIME_MS;
+}
+
+/** Reports whether a running node is about to process a packet. */
+export function isInTransit(hop: Hop, time: Time): boolean {
+  return hop.fate === 'received' && isProcessing(hop, time);
 }
 
 function newExchange(): Exchange {

@@ -13,6 +13,7 @@ import type { Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Member } from '../../core/protocol/member.js';
 import type { Want } from '../../core/protocol/packet.js';
+import type { UnconfirmedPrivateMessages } from '../../core/unicast-services.js';
 import type { NodeControl, PeerChange } from '../../node/control/node-control.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
 import type { NetworkMembership } from '../scenario/membership.js';
@@ -138,6 +139,8 @@ export interface Engine {
   node?(node: number): Node;
   /** Requests the member list of a node in another process. Rejects if the node does not respond. */
   fetchMembers?(node: number, signal: AbortSignal): Promise<readonly Member[] | undefined>;
+  /** Requests the unconfirmed private messages of a node in another process. Rejects if the node does not respond. */
+  fetchUnconfirmedMessages?(node: number, signal: AbortSignal): Promise<UnconfirmedPrivateMessages | undefined>;
   /** Reports whether a node has saved its whole log. Absent in real time, where disks progress without a wait. */
   hasSavedLog?(node: number): boolean;
   /** Returns the current instance of an external node, or undefined for a built-in node. */

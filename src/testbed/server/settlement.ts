@@ -1,21 +1,24 @@
 // The conditions of convergence other than having the same rumors: accurate member lists, completed shutdowns, saved
-// messages, and no private message in flight. AwaitConverged in network.proto describes them for users.
+// messages, and confirmed private messages. AwaitConverged in network.proto describes them for users.
 
 import type { Node } from '../../core/node.js';
 import type { Member } from '../../core/protocol/member.js';
+import type { UnconfirmedPrivateMessages } from '../../core/unicast-services.js';
 import { timeoutSignal } from '../../node/udp/system-clock.js';
-import { isInTransit } from '../checker/undelivered.js';
 import { createTrueForAllIndexesCheck, isRunning } from '../engines/convergence.js';
 import type { HostedNetwork } from './hosted-network.js';
 import { MemberAgreement, type MemberView } from './member-agreement.js';
+import { PrivateTraffic } from './private-traffic.js';
 
-/** Time to wait for the member list of a node in another process, in milliseconds. */
-const LIST_TIMEOUT_MS = 2_000;
+/** Time to wait for a response from a node in another process, in milliseconds. */
+const REQUEST_TIMEOUT_MS = 2_000;
 
 /** Finds what has not settled in a network. Repeated checks are cheap, so use one instance for a whole wait. */
 export class Settlement {
   private readonly agreement: MemberAgreement | undefined;
   private readonly remoteViews = new Map<number, MemberView>();
+  private readonly privateTraffic: PrivateTraffic;
+  private readonly remoteUnconfirmed = new Map<number, UnconfirmedPrivateMessages | undefined>();
   /** The nodes in other processes that refused the last request, because they are starting or exiting. */
   private readonly unavailable = new Set<number>();
   private readonly areAllSaved: () => boolean;
@@ -26,6 +29,10 @@ export class Settlement {
   constructor(private readonly hosted: HostedNetwork) {
     const { engine, network } = hosted;
     this.agreement = network.members && new MemberAgreement(hosted, network.members, (node) => this.viewOf(node));
+    this.privateTraffic = new PrivateTraffic(
+      hosted,
+      (node) => this.coreOf(node)?.unconfirmedPrivateMessages ?? this.remoteUnconfirmed.get(node),
+    );
     this.areAllSaved = createTrueForAllIndexesCheck(
       () => (network.scenario.storage === undefined ? 0 : engine.names.length),
       (node) => {
@@ -44,17 +51,30 @@ export class Settlement {
     return this.hosted.network.members?.describeInaccuracy() ?? this.describePending();
   }
 
-  /** Fetches the member lists of the nodes in other processes. Nodes that hang are left out of later checks. */
+  /** Fetches the state of the nodes in other processes. Nodes that hang are left out of later checks. */
   async refresh(signal: AbortSignal): Promise<void> {
     const { engine } = this.hosted;
-    if (engine.time.isVirtual || this.agreement === undefined) return;
-    const remote = [...engine.names.keys()].filter((node) => engine.state(node) === 'up' && !engine.control(node));
-    await Promise.all(remote.map((node) => this.fetchView(node, signal)));
+    if (engine.time.isVirtual) return;
+    const isRemote = (node: number): boolean => engine.state(node) === 'up' && !engine.control(node);
+    const members = this.agreement === undefined ? [] : [...engine.names.keys()];
+    await Promise.all([
+      ...members.filter(isRemote).map((node) => this.fetchView(node, signal)),
+      ...this.privateTraffic.candidates.filter(isRemote).map((node) => this.fetchUnconfirmed(node, signal)),
+    ]);
+  }
+
+  private async fetchUnconfirmed(node: number, signal: AbortSignal): Promise<void> {
+    const timeout = AbortSignal.any([signal, timeoutSignal(REQUEST_TIMEOUT_MS)]);
+    try {
+      this.remoteUnconfirmed.set(node, await this.hosted.engine.fetchUnconfirmedMessages?.(node, timeout));
+    } catch {
+      if (!signal.aborted) this.remoteUnconfirmed.delete(node);
+    }
   }
 
   private async fetchView(node: number, signal: AbortSignal): Promise<void> {
     const { engine, settings } = this.hosted;
-    const timeout = AbortSignal.any([signal, timeoutSignal(LIST_TIMEOUT_MS)]);
+    const timeout = AbortSignal.any([signal, timeoutSignal(REQUEST_TIMEOUT_MS)]);
     try {
       const members = (await engine.fetchMembers?.(node, timeout)) ?? [];
       const byName = new Map<string, Member>(members.map((member) => [member.name, member]));
@@ -69,7 +89,7 @@ export class Settlement {
   }
 
   private describePending(): string | undefined {
-    const { engine, tracer, stoppingNodes } = this.hosted;
+    const { engine, stoppingNodes } = this.hosted;
     const isUp = (node: number): boolean => engine.state(node) === 'up';
     if (this.areAllDown()) return 'all nodes are down; restart at least one node';
     const stopping = [...stoppingNodes].find(isUp);
@@ -77,11 +97,8 @@ export class Settlement {
     const unavailable = [...this.unavailable].find(isUp);
     if (unavailable !== undefined)
       return `${engine.names[unavailable]} does not respond to requests for its member list`;
-    const message = tracer.messages.findLast(({ hops }) => hops.some((hop) => isInTransit(hop, engine.time)));
-    if (message !== undefined) return `a private message from ${message.origin} to ${message.destination} is in flight`;
-    const senders = new Set(tracer.messages.flatMap(({ hops }) => hops.flatMap(({ from, to }) => [from, to])));
-    const queuing = [...senders].find((node) => isUp(node) && this.coreOf(node)?.hasQueuedPrivateMessages);
-    if (queuing !== undefined) return `private messages are queued at ${engine.names[queuing]}`;
+    const privateMessage = this.privateTraffic.describePending();
+    if (privateMessage !== undefined) return privateMessage;
     if (!this.areAllSaved()) return `${engine.names[this.lastCheckedDisk]} is still saving messages to its disk`;
     if (this.agreedAt === engine.time.now) return undefined;
     const difference = this.agreement?.describeDifference();

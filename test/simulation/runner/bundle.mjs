@@ -24,6 +24,7 @@ export async function bundleWorker(directory) {
     outfile,
     bundle: true,
     platform: 'node',
+    external: ['esbuild'], // The server loads it only for custom strategies, which no simulation uses.
     banner: STRICT_MODE,
     sourcemap: true,
     sourcesContent: false,

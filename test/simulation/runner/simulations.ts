@@ -5,6 +5,7 @@ import { runUnicastScenario } from '../../testbed/engines/emulated/unicast-scena
 import { setupOf } from '../cluster/seeds.js';
 import { type SwarmOptions, simulateSwarm } from '../cluster/swarm.js';
 import { checkPath, drawScenario } from '../congestion/paths.js';
+import { restartAfterConvergence } from '../convergence-scenario.js';
 import { runDepartureScenario } from '../departure-scenario.js';
 import { simulateDownloads } from '../download-scenario.js';
 
@@ -44,10 +45,10 @@ export const SIMULATIONS: Readonly<Record<string, (seed: number) => readonly Run
     },
   ],
   unicast: (seed) => [
-    ...MODE_NAMES.map((mode) => ({
-      mode,
-      simulate: () => toResult('routing', runUnicastScenario(seed, mode).failures),
-    })),
+    ...MODE_NAMES.flatMap((mode) => [
+      { mode, simulate: () => toResult('routing', runUnicastScenario(seed, mode).failures) },
+      { mode, simulate: async () => toResult('convergence', await restartAfterConvergence(seed, mode)) },
+    ]),
     { mode: 'default', simulate: () => toResult('departed peers', runDepartureScenario(seed)) },
   ],
   'faulty-downloads': (seed) =>

@@ -283,6 +283,11 @@ export abstract class Link {
     return false;
   }
 
+  /** Whether the link may still send or resend a private message. */
+  get hasUnconfirmedMessages(): boolean {
+    return false;
+  }
+
   /** See `Delivery.sendImmediately`. */
   sendImmediately(origin: Origin, rumor: Rumor): boolean {
     this.nextIds[origin.slot] ??= rumor.id;

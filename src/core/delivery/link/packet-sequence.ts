@@ -142,6 +142,11 @@ export class PacketSequence {
     return this.queues.size === 0;
   }
 
+  /** Returns whether packets of a kind are waiting for the window or for a report. */
+  has(kind: QueueKind): boolean {
+    return this.queues.has(kind);
+  }
+
   /** Returns whether packets of a kind are waiting for the window. */
   hasUnsent(kind: QueueKind): boolean {
     return (this.queues.get(kind)?.unsent.length ?? 0) > 0;

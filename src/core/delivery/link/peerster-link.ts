@@ -325,6 +325,10 @@ export class PeersterLink extends Link implements Timer {
     return this.traffic?.packets.hasUnsent('private') === true;
   }
 
+  override get hasUnconfirmedMessages(): boolean {
+    return this.traffic?.packets.has('private') === true;
+  }
+
   /**
    * Holds a query until the rumors that it asks about have been sent. If a query is already being held, the new query
    * replaces it and is sent at once, because the neighbor may keep refusing the rumors.

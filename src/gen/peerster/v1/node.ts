@@ -980,6 +980,19 @@ export interface Node {
   backlogCount: number;
   /** True while SendMessage and BatchSendMessages wait because the backlog has reached its limit. */
   backlogFull: boolean;
+  /**
+   * The private messages that the node may still send or retransmit, including those that it relays. Unset if there are
+   * none. Best-effort messages do not count.
+   */
+  unconfirmedPrivateMessages: UnconfirmedPrivateMessages | undefined;
+}
+
+/** The confirmations that a node is waiting for. Without them, the node sends its private messages again. */
+export interface UnconfirmedPrivateMessages {
+  /** The addresses (`ip:port`) of the neighbors that have yet to confirm a message as its next hop. */
+  nextHops: string[];
+  /** The names of the nodes that have yet to confirm a message as its destination. */
+  destinations: string[];
 }
 
 /** A summary of a node's view of its cluster. The member counts include the node itself. */
@@ -3247,6 +3260,7 @@ function createBaseNode(): Node {
     newestOffset: 0n,
     backlogCount: 0,
     backlogFull: false,
+    unconfirmedPrivateMessages: undefined,
   };
 }
 
@@ -3320,6 +3334,9 @@ export const Node: MessageFns<Node> = {
     }
     if (message.backlogFull !== false) {
       writer.uint32(216).bool(message.backlogFull);
+    }
+    if (message.unconfirmedPrivateMessages !== undefined) {
+      UnconfirmedPrivateMessages.encode(message.unconfirmedPrivateMessages, writer.uint32(234).fork()).join();
     }
     return writer;
   },
@@ -3505,6 +3522,14 @@ export const Node: MessageFns<Node> = {
             message.backlogFull = reader.bool();
             continue;
           }
+          case 29: {
+            if (tag !== 234) {
+              break;
+            }
+
+            message.unconfirmedPrivateMessages = UnconfirmedPrivateMessages.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3578,6 +3603,11 @@ export const Node: MessageFns<Node> = {
         : isSet(object.backlog_full)
         ? globalThis.Boolean(object.backlog_full)
         : false,
+      unconfirmedPrivateMessages: isSet(object.unconfirmedPrivateMessages)
+        ? UnconfirmedPrivateMessages.fromJSON(object.unconfirmedPrivateMessages)
+        : isSet(object.unconfirmed_private_messages)
+        ? UnconfirmedPrivateMessages.fromJSON(object.unconfirmed_private_messages)
+        : undefined,
     };
   },
 
@@ -3646,6 +3676,9 @@ export const Node: MessageFns<Node> = {
     if (message.backlogFull !== false) {
       obj.backlogFull = message.backlogFull;
     }
+    if (message.unconfirmedPrivateMessages !== undefined) {
+      obj.unconfirmedPrivateMessages = UnconfirmedPrivateMessages.toJSON(message.unconfirmedPrivateMessages);
+    }
     return obj;
   },
 
@@ -3689,6 +3722,101 @@ export const Node: MessageFns<Node> = {
       : 0n;
     message.backlogCount = object.backlogCount ?? 0;
     message.backlogFull = object.backlogFull ?? false;
+    message.unconfirmedPrivateMessages =
+      (object.unconfirmedPrivateMessages !== undefined && object.unconfirmedPrivateMessages !== null)
+        ? UnconfirmedPrivateMessages.fromPartial(object.unconfirmedPrivateMessages)
+        : undefined;
+    return message;
+  },
+};
+
+function createBaseUnconfirmedPrivateMessages(): UnconfirmedPrivateMessages {
+  return { nextHops: [], destinations: [] };
+}
+
+export const UnconfirmedPrivateMessages: MessageFns<UnconfirmedPrivateMessages> = {
+  encode(message: UnconfirmedPrivateMessages, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.nextHops) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.destinations) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UnconfirmedPrivateMessages {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUnconfirmedPrivateMessages();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.nextHops.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.destinations.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): UnconfirmedPrivateMessages {
+    return {
+      nextHops: globalThis.Array.isArray(object?.nextHops)
+        ? object.nextHops.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.next_hops)
+        ? object.next_hops.map((e: any) => globalThis.String(e))
+        : [],
+      destinations: globalThis.Array.isArray(object?.destinations)
+        ? object.destinations.map((e: any) => globalThis.String(e))
+        : [],
+    };
+  },
+
+  toJSON(message: UnconfirmedPrivateMessages): unknown {
+    const obj: any = {};
+    if (message.nextHops?.length) {
+      obj.nextHops = message.nextHops;
+    }
+    if (message.destinations?.length) {
+      obj.destinations = message.destinations;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<UnconfirmedPrivateMessages>): UnconfirmedPrivateMessages {
+    return UnconfirmedPrivateMessages.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UnconfirmedPrivateMessages>): UnconfirmedPrivateMessages {
+    const message = createBaseUnconfirmedPrivateMessages();
+    message.nextHops = object.nextHops?.map((e) => e) || [];
+    message.destinations = object.destinations?.map((e) => e) || [];
     return message;
   },
 };
@@ -12700,13 +12828,15 @@ export const NodeServiceDefinition = {
      * does not stop the download. Use CancelDownload to stop the download, or repeat the request to follow its progress
      * again. The node keeps the chunks of a failed download, so a retry resumes the download.
      *
+     * The download replaces a file with the same name only when it is complete. Until then, ListFiles returns both files.
+     *
      * Errors:
      *
      * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
      * - INVALID_ARGUMENT (INVALID_FILE): The file name is invalid.
      * - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
      * - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
-     * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads.
+     * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads, or has 65,536 files.
      * - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived for at least the `downloadIdleTimeout` setting.
      * - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
      * - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
@@ -13197,13 +13327,15 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * does not stop the download. Use CancelDownload to stop the download, or repeat the request to follow its progress
    * again. The node keeps the chunks of a failed download, so a retry resumes the download.
    *
+   * The download replaces a file with the same name only when it is complete. Until then, ListFiles returns both files.
+   *
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
    * - INVALID_ARGUMENT (INVALID_FILE): The file name is invalid.
    * - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
    * - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
-   * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads.
+   * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads, or has 65,536 files.
    * - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived for at least the `downloadIdleTimeout` setting.
    * - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
    * - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
@@ -13658,13 +13790,15 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * does not stop the download. Use CancelDownload to stop the download, or repeat the request to follow its progress
    * again. The node keeps the chunks of a failed download, so a retry resumes the download.
    *
+   * The download replaces a file with the same name only when it is complete. Until then, ListFiles returns both files.
+   *
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
    * - INVALID_ARGUMENT (INVALID_FILE): The file name is invalid.
    * - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
    * - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
-   * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads.
+   * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads, or has 65,536 files.
    * - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived for at least the `downloadIdleTimeout` setting.
    * - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
    * - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.

@@ -33,6 +33,7 @@ import {
 } from '../../../core/protocol/packet.js';
 import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
+import type { UnconfirmedPrivateMessages } from '../../../core/unicast-services.js';
 import {
   type EventKind as ApiKind,
   type Member as ApiMember,
@@ -130,6 +131,12 @@ export abstract class RemoteInstance implements NodeInstance {
       pageToken = page.nextPageToken;
     } while (pageToken !== '');
     return members;
+  }
+
+  async fetchUnconfirmedMessages(signal: AbortSignal): Promise<UnconfirmedPrivateMessages> {
+    const { node } = await this.connection.node.getNode({}, { signal });
+    const { nextHops = [], destinations = [] } = node?.unconfirmedPrivateMessages ?? {};
+    return { nextHops: nextHops.map((address) => parseAddress(address, 'peer')), destinations };
   }
 
   /**

@@ -2,12 +2,14 @@
 //
 // A subclass receives a `NodeInit` and returns a `NodeInstance`. A `NodeSlot` holds the state that outlives instances,
 // and `NodeCommandQueue` serializes the commands for each node.
+
 import type { Content } from '../../../core/protocol/content.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
 import type { Member, MemberChangeReason } from '../../../core/protocol/member.js';
 import type { Want } from '../../../core/protocol/packet.js';
+import type { UnconfirmedPrivateMessages } from '../../../core/unicast-services.js';
 import type { NodeControl } from '../../../node/control/node-control.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
 import type { Engine } from '../engine.js';
@@ -87,6 +89,8 @@ export interface NodeInstance {
   listPeers?(): Promise<readonly string[]>;
   /** Requests the node's member list. Present only for built-in nodes in other processes. */
   fetchMembers?(signal: AbortSignal): Promise<readonly Member[]>;
+  /** Requests the node's unconfirmed private messages. Present only for built-in nodes in other processes. */
+  fetchUnconfirmedMessages?(signal: AbortSignal): Promise<UnconfirmedPrivateMessages>;
   /** Replaces the set of event kinds that the node reports. Resolves when the subscription is active. */
   subscribe(kinds: ReadonlySet<EventKind>): Promise<void>;
   pause(): Promise<void>;

@@ -15,6 +15,7 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind } from '../../../core/protocol/events.js';
 import type { Member } from '../../../core/protocol/member.js';
 import type { Want } from '../../../core/protocol/packet.js';
+import type { UnconfirmedPrivateMessages } from '../../../core/unicast-services.js';
 import { createClusterKeyFile } from '../../../node/cluster-key-file.js';
 import type { NodeControl, PeerChange } from '../../../node/control/node-control.js';
 import { makeTemporaryDirectory, toDirectoryName } from '../../../node/storage/partial-files.js';
@@ -380,6 +381,10 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   async fetchMembers(node: number, signal: AbortSignal): Promise<readonly Member[] | undefined> {
     return this.slotOf(node).instance?.fetchMembers?.(signal);
+  }
+
+  async fetchUnconfirmedMessages(node: number, signal: AbortSignal): Promise<UnconfirmedPrivateMessages | undefined> {
+    return this.slotOf(node).instance?.fetchUnconfirmedMessages?.(signal);
   }
 
   externalNode(node: number): ExternalNode | undefined {

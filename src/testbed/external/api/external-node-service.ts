@@ -107,6 +107,7 @@ function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServ
     stalls: [],
     backlogCount: 0,
     backlogFull: false,
+    unconfirmedPrivateMessages: undefined,
     membership: undefined,
     encrypted: false,
     newestOffset: BigInt(log.end),

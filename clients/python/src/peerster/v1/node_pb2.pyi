@@ -823,6 +823,7 @@ class Node(google.protobuf.message.Message):
     NEWEST_OFFSET_FIELD_NUMBER: builtins.int
     BACKLOG_COUNT_FIELD_NUMBER: builtins.int
     BACKLOG_FULL_FIELD_NUMBER: builtins.int
+    UNCONFIRMED_PRIVATE_MESSAGES_FIELD_NUMBER: builtins.int
     name: builtins.str
     """The name of the node, which is also the origin of the messages that it publishes."""
     incarnation: builtins.str
@@ -893,6 +894,12 @@ class Node(google.protobuf.message.Message):
         counters, and ages from the node's other timestamps.
         """
 
+    @property
+    def unconfirmed_private_messages(self) -> global___UnconfirmedPrivateMessages:
+        """The private messages that the node may still send or retransmit, including those that it relays. Unset if there are
+        none. Best-effort messages do not count.
+        """
+
     def __init__(
         self,
         *,
@@ -917,11 +924,38 @@ class Node(google.protobuf.message.Message):
         newest_offset: builtins.int = ...,
         backlog_count: builtins.int = ...,
         backlog_full: builtins.bool = ...,
+        unconfirmed_private_messages: global___UnconfirmedPrivateMessages | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["counters", b"counters", "current_time", b"current_time", "membership", b"membership", "start_time", b"start_time", "storage", b"storage"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["backlog_count", b"backlog_count", "backlog_full", b"backlog_full", "cluster", b"cluster", "counters", b"counters", "course", b"course", "current_time", b"current_time", "encrypted", b"encrypted", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "membership", b"membership", "name", b"name", "newest_offset", b"newest_offset", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["counters", b"counters", "current_time", b"current_time", "membership", b"membership", "start_time", b"start_time", "storage", b"storage", "unconfirmed_private_messages", b"unconfirmed_private_messages"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["backlog_count", b"backlog_count", "backlog_full", b"backlog_full", "cluster", b"cluster", "counters", b"counters", "course", b"course", "current_time", b"current_time", "encrypted", b"encrypted", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "membership", b"membership", "name", b"name", "newest_offset", b"newest_offset", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "unconfirmed_private_messages", b"unconfirmed_private_messages", "version", b"version"]) -> None: ...
 
 global___Node = Node
+
+@typing.final
+class UnconfirmedPrivateMessages(google.protobuf.message.Message):
+    """The confirmations that a node is waiting for. Without them, the node sends its private messages again."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NEXT_HOPS_FIELD_NUMBER: builtins.int
+    DESTINATIONS_FIELD_NUMBER: builtins.int
+    @property
+    def next_hops(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """The addresses (`ip:port`) of the neighbors that have yet to confirm a message as its next hop."""
+
+    @property
+    def destinations(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """The names of the nodes that have yet to confirm a message as its destination."""
+
+    def __init__(
+        self,
+        *,
+        next_hops: collections.abc.Iterable[builtins.str] | None = ...,
+        destinations: collections.abc.Iterable[builtins.str] | None = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["destinations", b"destinations", "next_hops", b"next_hops"]) -> None: ...
+
+global___UnconfirmedPrivateMessages = UnconfirmedPrivateMessages
 
 @typing.final
 class MembershipSummary(google.protobuf.message.Message):

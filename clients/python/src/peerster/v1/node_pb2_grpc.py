@@ -542,13 +542,15 @@ class NodeServiceServicer(object):
         does not stop the download. Use CancelDownload to stop the download, or repeat the request to follow its progress
         again. The node keeps the chunks of a failed download, so a retry resumes the download.
 
+        The download replaces a file with the same name only when it is complete. Until then, ListFiles returns both files.
+
         Errors:
 
         - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
         - INVALID_ARGUMENT (INVALID_FILE): The file name is invalid.
         - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
         - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
-        - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads.
+        - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads, or has 65,536 files.
         - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived for at least the `downloadIdleTimeout` setting.
         - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
         - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
