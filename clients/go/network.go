@@ -316,7 +316,7 @@ func (n *Network) Partition(ctx context.Context, groups ...[]string) (string, er
 // In virtual time with an open event loop, a third of the seeds aim at races instead, if delays and crashes are
 // allowed. These seeds delay every packet, and often restart a node just after its application has sent a reply.
 //
-// Without storage, the messages that a node publishes before and after a crash often arrive interleaved. If their order
+// Without storage, these faults can interleave the messages that a node publishes before and after a crash. If their order
 // matters, create the network with [WithStorage], or put a version in the payload.
 //
 //	err := network.InjectRandomFaults(ctx, 10*time.Second, peerster.WithFaultNodes("n1..n3"))

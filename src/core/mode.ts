@@ -25,6 +25,8 @@ export interface Mode extends OriginPolicy {
 
   /** Undefined if no earlier run of this node can have used the next IDs. */
   readonly recovery?: IdRecovery | undefined;
+  /** Undefined if the node's next message need not wait for the node's earlier runs. */
+  readonly earlierRuns?: EarlierRunsWait | undefined;
   /** Throws INVALID_STATE if the other nodes cannot carry a content. */
   checkContent?(content: Content): void;
   /** Creates and accepts this node's next rumors. `request` belongs to the first one. See `RumorStore.issue`. */
@@ -40,6 +42,8 @@ export interface Mode extends OriginPolicy {
   isHoldingNext?(origin: string): boolean;
   /** Returns the first `count` epochs of the same node that were stored after `origin`, and probably follow it. */
   listLaterEpochs?(origin: Origin, count: number): readonly Origin[];
+  /** Returns the last epochs of the named node of which this node retains messages. */
+  listRuns?(name: string): readonly Origin[];
   /** Called for a run that this node has accepted, or for one rumor that collides with a stored rumor. */
   onReceived(run: RumorRun, from: Peer, isCollision: boolean): void;
   /** Called for each packet that a course node would read as a Status. */
@@ -88,6 +92,15 @@ export interface IdRecovery {
   onOffer(ranges: readonly HistoryRange[], from: Peer): void;
   /** Called before the node skips rumors of its own origin. */
   onSkipping(): void;
+}
+
+/** The wait of a run's first message for the messages of the node's earlier runs (modes/earlier-runs.ts). */
+export interface EarlierRunsWait {
+  /** Whether the message should wait. */
+  readonly isPending: boolean;
+  /** Starts the time limits, after which `isPending` is false. Later calls have no effect. */
+  beginWait(): void;
+  onPeerAdded(peer: Peer): void;
 }
 
 /** Identifies a message within the client request that published it. */

@@ -124,6 +124,7 @@ export class Node {
       throw new PeersterError('UNSUPPORTED', 'cannot enable membership: this node cannot contact new peers');
     const onLinked = (peer: Peer): void => {
       this.broadcast.join?.onPeerAdded();
+      this.parts.mode.earlierRuns?.onPeerAdded(peer);
       this.broadcast.antiEntropy?.sendVector(peer);
     };
     return new Membership(this.parts, connections, options, { peers, vector, onLinked });
@@ -348,7 +349,8 @@ export class Node {
 
   /**
    * Publishes a message to all nodes. Call this method only when `isSettled` is true, and start a request only
-   * when `hasFullBacklog` and `isWaitingForDisk` are false.
+   * when `hasFullBacklog` and `isWaitingForDisk` are false. A message that is published while `isMissingEarlierRuns`
+   * is true can be delivered before the node's earlier messages.
    *
    * @param message A text, or the result of `createContent`.
    * @param request The client request, which travels with the message in the default mode so that nodes recognize a
@@ -382,6 +384,11 @@ export class Node {
     if (this.simpleMode === undefined) this.broadcast.publish(contents, request);
     else for (const content of contents) this.simpleMode.publish(content);
     return position;
+  }
+
+  /** Asks the peers for this node's earlier runs until `isMissingEarlierRuns` is false, which takes a bounded time. */
+  fetchEarlierRuns(): void {
+    this.parts.mode.earlierRuns?.beginWait();
   }
 
   /**
@@ -472,7 +479,9 @@ export class Node {
   addPeer(peer: Peer): PeerInfo | undefined {
     this.broadcast.join?.onPeerAdded();
     this.membership?.overlay.wake();
-    return this.parts.peers.add(peer);
+    const info = this.parts.peers.add(peer);
+    if (info !== undefined) this.parts.mode.earlierRuns?.onPeerAdded(peer);
+    return info;
   }
 
   removePeer(peer: Peer): boolean {
@@ -600,6 +609,11 @@ export class Node {
   /** Whether the node has finished waiting for its peers after startup and may assign rumor IDs. */
   get isSettled(): boolean {
     return this.parts.mode.recovery?.isSettled ?? true;
+  }
+
+  /** Whether the peers may have messages of this node's earlier runs, for which its first message should wait. */
+  get isMissingEarlierRuns(): boolean {
+    return this.parts.mode.earlierRuns?.isPending === true;
   }
 
   /**

@@ -101,7 +101,11 @@ describe('the link handshake', () => {
   test('validates the neighbor and sends it the version vector', () => {
     const node = member(['1']).wait(0);
     answer(node, a, HandshakeType.accept);
-    expect(node.takeStatuses().map(({ to }) => to)).toEqual([a]);
+    // The poll asks for the node's earlier runs.
+    expect(node.takeStatuses()).toMatchObject([
+      { to: a, status: { want: [{ identifier: node.node.name }] } },
+      { to: a, status: { scope: { kind: 'all' } } },
+    ]);
     expect([node.node.peers.isValidated(a), node.node.membership?.hasJoined]).toEqual([true, true]);
   });
 

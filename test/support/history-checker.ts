@@ -60,7 +60,7 @@ export class HistoryChecker {
     this.checkIdentity(message);
   }
 
-  /** Records the last message that a node had published, according to its disk, when it started `epoch`. */
+  /** Records the last message that a node had published, according to its log, before it published in `epoch`. */
   onEpochStarted(epoch: EpochName, predecessor: Identity): void {
     this.predecessors.set(keyOf(epoch), predecessor);
   }

@@ -107,6 +107,10 @@ type NodeServiceClient interface {
 	// of its reachable peers. Any message waits in the same way while too much data is waiting for the disk. Without
 	// `timeout` and without a deadline, this wait has no time limit.
 	//
+	// The first rumor of a node that has no record of its own messages on disk waits until the peers have returned the
+	// node's messages from before a restart, so that all nodes deliver those messages first. The rumor is published anyway
+	// after 0.5 seconds without progress, after 5 seconds in total, or at the timeout.
+	//
 	// If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
 	// the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
 	// While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
@@ -801,6 +805,10 @@ type NodeServiceServer interface {
 	// A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
 	// of its reachable peers. Any message waits in the same way while too much data is waiting for the disk. Without
 	// `timeout` and without a deadline, this wait has no time limit.
+	//
+	// The first rumor of a node that has no record of its own messages on disk waits until the peers have returned the
+	// node's messages from before a restart, so that all nodes deliver those messages first. The rumor is published anyway
+	// after 0.5 seconds without progress, after 5 seconds in total, or at the timeout.
 	//
 	// If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
 	// the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.

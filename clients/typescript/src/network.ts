@@ -368,7 +368,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    * In virtual time with an open event loop, a third of the seeds aim at races instead, if delays and crashes are
    * allowed. These seeds delay every packet, and often restart a node just after its application has sent a reply.
    *
-   * Without storage, the messages that a node publishes before and after a crash often arrive interleaved. If their
+   * Without storage, these faults can interleave the messages that a node publishes before and after a crash. If their
    * order matters, create the network with `storage: true`, or put a version in the payload.
    *
    * @throws {PeersterError} `INVALID_REQUEST` if a kind is unknown, a list is empty or the duration is not positive.

@@ -1,7 +1,7 @@
 // The default mode, which plain nodes and the nodes of named clusters share (sections N and T of
 // docs/reference/protocol.md). Each run of a node publishes under a new epoch, so its IDs cannot be in use. This mode
-// keeps a node's epochs in order (epoch-order.ts), finds its latest epoch (epoch-index.ts), removes old epochs
-// (origin-expiry.ts), and hides retried requests (retry-filter.ts).
+// keeps a node's epochs in order (epoch-order.ts, earlier-runs.ts), finds its latest epoch (epoch-index.ts), removes old
+// epochs (origin-expiry.ts), and hides retried requests (retry-filter.ts).
 
 import type { NodeComponents } from '../delivery/components.js';
 import { fingerprint } from '../hashing/fingerprint.js';
@@ -31,6 +31,7 @@ import type { RumorRun } from '../protocol/rumor-run.js';
 import { hasValidOrigins } from '../protocol/validation.js';
 import type { RestoredState } from '../rumors/log.js';
 import type { Origin } from '../rumors/origin.js';
+import { EarlierRuns, MAX_LISTED_RUNS } from './earlier-runs.js';
 import { EpochIndex } from './epoch-index.js';
 import { EpochOrder, type EpochOrderHost } from './epoch-order.js';
 import { OriginExpiry } from './origin-expiry.js';
@@ -48,13 +49,15 @@ export class DefaultMode implements Mode {
   readonly needsPublicationTimes = true;
   readonly assumedCapabilities = STANDARD_CAPABILITIES;
   readonly detectsDepartures = true;
+  earlierRuns: EarlierRuns | undefined;
   private readonly epochs: EpochIndex;
   /** Undefined if the `originExpiry` setting is 0. */
   private readonly expiry: OriginExpiry | undefined;
   private order: EpochOrder | undefined;
   private hasReceivedFingerprints = false;
   private retryFilter: RetryFilter | undefined;
-  /** The origin of the node's last message on disk. Undefined once the node has published a message in this run. */
+  private hasPublished = false;
+  /** The origin of the node's last message on disk. */
   private previousOrigin: string | undefined;
   /** Publication time of that message, in Unix milliseconds. */
   private previousPublishedAt = 0;
@@ -80,13 +83,21 @@ export class DefaultMode implements Mode {
       if (origin.name === this.previousOrigin) this.previousPublishedAt = publishedAt;
       this.epochs.update(origin, publishedAt);
     }
+    if (this.previousOrigin === undefined && this.parts.settings.idRecoveryTimeout > 0)
+      this.earlierRuns = new EarlierRuns(this.parts, this.host);
   }
 
   // Epochs and their order.
 
   issue(contents: readonly (Content | undefined)[], request: PublishedRequest | undefined): RumorRun {
     const { rumors, wallTime: publishedAt } = this.parts;
-    const previous = contents[0] && this.takePreviousEpoch();
+    const isFirst = !this.hasPublished && contents[0] !== undefined;
+    const previous = isFirst ? this.describePreviousEpoch() : undefined;
+    if (isFirst) {
+      this.hasPublished = true;
+      this.earlierRuns?.end();
+      this.earlierRuns = undefined;
+    }
     return rumors.issue(contents, (index) => ({
       publishedAt,
       requestId: request?.requestId ?? '',
@@ -95,10 +106,10 @@ export class DefaultMode implements Mode {
     }));
   }
 
-  /** Describes the epoch of the node's last message before the restart. Only the first call can return an epoch. */
-  private takePreviousEpoch(): PreviousEpoch | undefined {
-    const { previousOrigin: name, parts } = this;
-    this.previousOrigin = undefined;
+  /** Describes the epoch of the node's last message before the restart, according to its disk or else its log. */
+  private describePreviousEpoch(): PreviousEpoch | undefined {
+    const { parts } = this;
+    const name = this.previousOrigin ?? this.epochs.findLastPublisher(parts.context.name)?.name;
     if (name === undefined || name === this.origin) return undefined;
     const origin = parts.rumors.find(name);
     if (origin === undefined) {
@@ -140,6 +151,7 @@ export class DefaultMode implements Mode {
   onStatus(packet: StatusContent, from: Peer): void {
     if (packet.kind === 'fingerprints') this.hasReceivedFingerprints = true;
     if (packet.kind === 'pollReply') this.order?.onPollReply(packet.status.want, from);
+    this.earlierRuns?.onStatus(packet, from);
   }
 
   endIteration(): void {
@@ -149,6 +161,7 @@ export class DefaultMode implements Mode {
   /** Reports a name conflict if another epoch of this node's name has published since this node started. */
   onReceived(run: RumorRun, from: Peer): void {
     const { name, outbox } = this.parts.context;
+    this.earlierRuns?.onReceived(run[0]);
     if (nodeNameOf(run[0].origin) !== name || !outbox.wants('name-conflict')) return;
     for (const rumor of run)
       if (rumor.origin === this.origin || (rumor.cluster?.publishedAt ?? 0) > this.parts.wallStartTime)
@@ -161,6 +174,13 @@ export class DefaultMode implements Mode {
 
   listLaterEpochs(origin: Origin, count: number): readonly Origin[] {
     return this.epochs.listLater(origin, count);
+  }
+
+  listRuns(name: string): readonly Origin[] {
+    return this.epochs
+      .list(name)
+      .filter(({ hasMessages }) => hasMessages)
+      .slice(-MAX_LISTED_RUNS);
   }
 
   findLatest(name: string): Origin | undefined {
@@ -242,5 +262,6 @@ export class DefaultMode implements Mode {
 
   checkInvariants(): void {
     this.order?.checkInvariants();
+    this.earlierRuns?.checkInvariants();
   }
 }

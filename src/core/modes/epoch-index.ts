@@ -40,15 +40,29 @@ export class EpochIndex {
     return this.byName.get(name)?.latest;
   }
 
+  /** Returns the origins of the named node in order of first appearance. */
+  list(name: string): readonly Origin[] {
+    return this.byName.get(name)?.origins ?? [];
+  }
+
+  /** Returns the named node's latest epoch among those with a message or a gap. Other epochs have only route rumors. */
+  findLastPublisher(name: string): Origin | undefined {
+    const publishers = this.list(name).filter((origin) => Math.max(origin.nextMessageId, origin.firstRetainedId) > 1);
+    const latest = this.findLatest(name);
+    if (latest === undefined || publishers.includes(latest)) return latest;
+    const timeOf = (origin: Origin): number => this.parts.mode.publishedAtOf?.(origin) ?? 0;
+    return publishers.sort((a, b) => timeOf(a) - timeOf(b)).at(-1);
+  }
+
   /** See `Mode.listLaterEpochs`. */
   listLater(origin: Origin, count: number): readonly Origin[] {
-    const { origins } = this.byName.get(nodeNameOf(origin.name)) as NodeEpochs;
+    const origins = this.list(nodeNameOf(origin.name));
     const start = origins.indexOf(origin) + 1;
     return origins.slice(start, start + count);
   }
 
   hasSeveral(name: string): boolean {
-    return (this.byName.get(name)?.origins.length ?? 0) > 1;
+    return this.list(name).length > 1;
   }
 
   add(origin: Origin): void {

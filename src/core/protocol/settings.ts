@@ -220,13 +220,14 @@ export const SETTING_DEFINITIONS = {
   idRecoveryTimeout: {
     type: 'duration',
     description:
-      'Time that a node waits at startup for a Status from a peer before assigning its first rumor ID. ' +
-      'Applies only in the course mode. ' +
-      'The Status shows which IDs the node used before it restarted. ' +
+      'Time that a node waits for its peers to report what it has published before a restart. ' +
       'A node without peers does not wait. ' +
-      'The node waits up to 25 times as long if its log may have lost data. ' +
+      'In the default mode, the first message of a node without a record on disk waits until the earlier messages have arrived. ' +
+      'That wait ends after 2.5 times this value without progress, and after 25 times this value at the latest. ' +
+      'In the course mode, a node waits this long at startup for a Status, which shows the IDs that the node has used. ' +
+      'It waits up to 25 times as long if its log may have lost data. ' +
       'If a peer has earlier rumors of the node, it waits until they have arrived, or none has arrived for 25 times this value. ' +
-      'Higher values make ID reuse less likely, but delay the first message if no peer replies. ' +
+      'Higher values make interleaved runs and ID reuse less likely, but delay the first message if no peer replies. ' +
       'Set to 0 to disable the wait.',
     default: 200,
     min: 0,

@@ -1,4 +1,5 @@
-// Makes publishers wait while the node's backlog is full (see core/delivery/backlog.ts), or its disk is behind.
+// Makes publishers wait while the node's backlog is full (see core/delivery/backlog.ts), or its disk is behind. The
+// first message of a run also waits for the node's earlier runs (see core/modes/earlier-runs.ts).
 
 import type { Node } from '../../core/node.js';
 import { PeersterError } from '../../core/protocol/errors.js';
@@ -13,7 +14,8 @@ const RETRY_AFTER_SECONDS = 1;
  * Calls `publish` as soon as the backlog is below its limit. The check and the call happen at the same instant, so
  * concurrent publishers cannot exceed the limit together. In an emulated network, virtual time advances during the wait.
  *
- * @param wait The conditions that end the wait early. By default, the wait has no time limit.
+ * @param wait The conditions that end the wait early. By default, the wait has no time limit. A timeout during the wait
+ *   for earlier runs is no error, because that wait only improves the order.
  * @param destination The recipient of a private message, which waits for earlier private messages instead of the
  *   backlog.
  * @throws BACKLOG_FULL if the wait times out or is canceled, CLOSED if the node is stopping, or the error of `publish`.
@@ -26,7 +28,11 @@ export async function withBackpressure<T>(
 ): Promise<T> {
   // A draining node ends the wait too, so that `publish` refuses the message at once.
   const mayProceed = (node: Node): boolean => node.isDraining || (!node.isWaitingForDisk && hasRoom(node, destination));
-  if (control.query(mayProceed)) return publish();
+  const awaitsEarlierRuns = (node: Node): boolean =>
+    destination === undefined && node.isMissingEarlierRuns && !node.isDraining;
+  const isReady = (node: Node): boolean => mayProceed(node) && !awaitsEarlierRuns(node);
+  if (control.query(isReady)) return publish();
+  if (control.query(awaitsEarlierRuns)) control.command((node) => node.fetchEarlierRuns());
   const { clock } = control;
   const expired = new AbortController();
   const expire = (): void => {
@@ -37,11 +43,11 @@ export async function withBackpressure<T>(
   const watch = control.command(({ progress }) => progress.watch('own'));
   const cleanups = [clock.after(timeout, expire), armDeadline?.(expire), clock.beginWait(), () => watch.cancel()];
   try {
-    while (!control.query(mayProceed)) await control.until(mayProceed, ended);
+    while (!control.query(isReady)) await control.until(isReady, ended);
   } catch (error) {
-    throw ended.aborted && error === ended.reason
-      ? control.query((node) => backlogFullError(node, destination))
-      : error;
+    if (!ended.aborted || error !== ended.reason) throw error;
+    if (signal?.aborted === true || !control.query(mayProceed))
+      throw control.query((node) => backlogFullError(node, destination));
   } finally {
     for (const cleanup of cleanups) cleanup?.();
   }
@@ -52,11 +58,13 @@ function hasRoom(node: Node, destination: string | undefined): boolean {
   return destination === undefined ? !node.hasFullBacklog : node.services.hasRoomFor(destination);
 }
 
-function backlogFullError({ backlogCount, isWaitingForDisk }: Node, destination: string | undefined): PeersterError {
+function backlogFullError(node: Node, destination: string | undefined): PeersterError {
+  const { backlogCount, isWaitingForDisk, isMissingEarlierRuns } = node;
   if (destination !== undefined && !isWaitingForDisk) return privateBacklogError(destination);
-  const cause = isWaitingForDisk
-    ? "this node's disk is not keeping up"
+  const networkCause = isMissingEarlierRuns
+    ? 'this node was still asking its peers for its earlier messages'
     : `no neighbor has received this node's last ${backlogCount} messages yet`;
+  const cause = isWaitingForDisk ? "this node's disk is not keeping up" : networkCause;
   return new PeersterError(
     'BACKLOG_FULL',
     `nothing was published because ${cause}; retry later, or publish more slowly`,

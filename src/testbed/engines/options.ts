@@ -117,6 +117,20 @@ export function resolveNodeSettings(scenarioNode: ScenarioNode, defaults: Settin
   return scenarioNode.settings === undefined ? defaults : settings({ ...defaults, ...scenarioNode.settings });
 }
 
+/** The results of `resolveInstanceSettings`, so that the nodes of a large network share one object. */
+const firstInstanceSettings = new WeakMap<Settings, Settings>();
+
+/**
+ * Returns the settings for one instance of a node. Names are unique in a network, so the first instance (0) has no
+ * earlier runs to wait for. The course mode keeps its wait, which course nodes can observe.
+ */
+export function resolveInstanceSettings(nodeSettings: Settings, mode: NodeMode, instance: number): Settings {
+  if (instance > 0 || mode.kind === 'course') return nodeSettings;
+  const resolved = firstInstanceSettings.get(nodeSettings) ?? { ...nodeSettings, idRecoveryTimeout: 0 };
+  firstInstanceSettings.set(nodeSettings, resolved);
+  return resolved;
+}
+
 /**
  * Returns the node's own dissemination strategy, or else the network's. Throws UNSUPPORTED for a custom strategy that
  * was not loaded.
@@ -209,7 +223,7 @@ export function resolveNodeConfig(
     name,
     mode: network.mode,
     membership: resolveNodeMembership(scenarioNode, network),
-    settings: resolveNodeSettings(scenarioNode, network.settings),
+    settings: resolveInstanceSettings(resolveNodeSettings(scenarioNode, network.settings), network.mode, instance),
     strategy: resolveNodeStrategy(scenarioNode, network),
     program,
     seed,

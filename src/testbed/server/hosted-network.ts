@@ -247,27 +247,30 @@ class NodeRoutes {
 
   private createDirectRoute(location: NodeControl | string, node: number): NodeRoute {
     if (typeof location === 'string') return new RemoteNodeRoute(this.engine, node, location);
-    return this.createLocalRoute(location.info.name, location.closing, (shutdownSignal, onPublish) =>
-      createNodeService(new ServiceContext(location, VERSION, shutdownSignal), onPublish),
+    return this.createLocalRoute(
+      { name: location.info.name, isMissingEarlierRuns: () => location.query((core) => core.isMissingEarlierRuns) },
+      location.closing,
+      (shutdownSignal, onPublish) =>
+        createNodeService(new ServiceContext(location, VERSION, shutdownSignal), onPublish),
     );
   }
 
   /** Creates a route that emulates the API of an external node from its client program and observed behavior. */
   private createExternalRoute(node: ExternalNode): NodeRoute {
     const control = createExternalNodeControl(this.engine, node);
-    return this.createLocalRoute(node.name, node.ending, (shutdownSignal, onPublish) =>
+    return this.createLocalRoute({ name: node.name }, node.ending, (shutdownSignal, onPublish) =>
       createExternalNodeService(node, new ServiceContext(control, VERSION, shutdownSignal), onPublish),
     );
   }
 
   private createLocalRoute(
-    name: string,
+    node: RecordedNode,
     closing: AbortSignal,
     create: (shutdownSignal: AbortSignal, onPublish: PublishListener) => NodeService,
   ): NodeRoute {
     return new LocalNodeRoute(closing, (shutdownSignal) =>
       createNodeMethods(
-        recordCommands(name, this.commands, this.mode, (onPublish) => create(shutdownSignal, onPublish)),
+        recordCommands(node, this.commands, this.mode, (onPublish) => create(shutdownSignal, onPublish)),
         shutdownSignal,
       ),
     );
@@ -390,6 +393,8 @@ interface RecordedCommand {
   readonly command: TimelineCommand;
 }
 
+type Moment = Pick<RecordedCommand, 'at' | 'rounds'>;
+
 const SETTLE: TimelineCommand = { $case: 'settle', value: true };
 
 /** Records the commands that an emulated network has received, from which GetReplay builds a replay. */
@@ -411,12 +416,18 @@ class CommandHistory {
     this.commands.length = 0;
   }
 
-  /** Records a command at the current network time. */
-  add(command: TimelineCommand): void {
-    const { now: at, rounds, isVirtual, isInterrupted } = this.time;
+  get now(): Moment {
+    return { at: this.time.now, rounds: this.time.rounds };
+  }
+
+  /** Records a command after all commands up to the given moment. */
+  add(command: TimelineCommand, { at, rounds } = this.now): void {
+    const { isVirtual, isInterrupted } = this.time;
     if (isInterrupted === true)
       this.omit(`the exact timing of a "${command.$case}" command (it is replayed at the end of the same millisecond)`);
-    if (isVirtual && this.commands.length <= MAX_COMMANDS) this.commands.push({ at, rounds, command });
+    if (!isVirtual || this.commands.length > MAX_COMMANDS) return;
+    const previous = this.commands.findLastIndex((each) => each.at < at || (each.at === at && each.rounds <= rounds));
+    this.commands.splice(previous + 1, 0, { at, rounds, command });
   }
 
   omit(command: string): void {
@@ -476,20 +487,29 @@ const UNREPLAYABLE_METHODS = [
   'shutdown',
 ] as const satisfies (keyof NodeService)[];
 
+interface RecordedNode {
+  readonly name: string;
+  /** See `Node.isMissingEarlierRuns`. Undefined for an external node. */
+  readonly isMissingEarlierRuns?: () => boolean;
+}
+
 /** Creates a node's service, wrapped so that its commands are recorded for a replay. */
 function recordCommands(
-  node: string,
+  { name: node, isMissingEarlierRuns }: RecordedNode,
   history: CommandHistory,
   mode: NodeMode,
   createService: (onPublish: PublishListener) => NodeService,
 ): NodeService {
+  /** Start of the wait for the node's earlier runs. The wait sends packets, so a replay must begin it at that moment. */
+  let waitStart: Moment | undefined;
   const service = createService(({ messages, destination, minReplicas, requestId }) => {
     if (destination !== '' || minReplicas > 1) return;
     // The request ID travels with the rumor, so the replay's packets differ without it.
     if (requestId !== '' && mode.kind !== 'course') history.omit(`the request ID of a message from ${node}`);
     if (messages.every(isPlainText))
-      for (const { payload: text } of messages) history.add({ $case: 'publish', value: { node, text } });
+      for (const { payload: text } of messages) history.add({ $case: 'publish', value: { node, text } }, waitStart);
     else history.omit(`a message with a topic or a binary payload from ${node}`);
+    waitStart = undefined;
   });
   return {
     ...service,
@@ -499,13 +519,22 @@ function recordCommands(
   } as NodeService;
 
   function sending(name: 'sendMessage' | 'batchSendMessages') {
-    return (request: { minReplicas: number; destination?: string }, call: CallContext): unknown => {
+    return (
+      request: { minReplicas: number; destination?: string; bestEffort?: boolean },
+      call: CallContext,
+    ): unknown => {
       // A replay cannot reproduce `min_replicas`, which makes the node send extra packets even before it publishes the
       // message.
       if (request.minReplicas > 1) history.omit(`a message with min_replicas from ${node}`);
       // Even a private message that fails sends packets, because the node searches for a route.
       if (request.destination) history.omit(`a private message from ${node}`);
-      return service[name](request as never, call);
+      const beginsWait = !request.destination && !request.bestEffort && waitStart === undefined;
+      if (!beginsWait || isMissingEarlierRuns?.() !== true) return service[name](request as never, call);
+      const start = (waitStart = history.now);
+      return Promise.resolve<unknown>(service[name](request as never, call)).finally(() => {
+        if (waitStart === start && history.now.at > start.at) history.omit(`a failed message from ${node}`);
+        waitStart = undefined;
+      });
     };
   }
 

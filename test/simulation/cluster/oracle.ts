@@ -6,6 +6,7 @@
 // - `needless gap`: no gap covers a message that a reachable member retained throughout, unless the node declined it.
 // - `false failure`: the load that features.ts draws causes no failure report by itself.
 // - `history`: identity, order and the absence of duplicates (see `HistoryChecker`), and durability.
+// - `run order`: a node without a record on disk fetches its earlier runs from responsive neighbors before it publishes.
 // - `ID recovery`: in the course mode, a node reuses no ID that its neighbors report in time (see also id-reuse.ts).
 // - `reading`: clients can read every entry that a node retains, unchanged. Only a damaged record may turn into a gap.
 //
@@ -40,6 +41,8 @@ const CONFIRMATION_MS = 1_000;
 const MAX_TRANSIT_MS = 100;
 /** Time within which a node that reuses IDs must catch up with a reachable neighbor, in milliseconds. */
 const MAX_RECOVERY_MS = 20_000;
+/** Round-trip time below which answers arrive before the wait for earlier runs ends, in milliseconds. */
+const MAX_TIMELY_ROUND_TRIP_MS = 200;
 /** The features that can delay the first response of a neighbor beyond `idRecoveryTimeout`. */
 const DELAYING_FEATURES = ['packet loss', 'bandwidth limit', 'slow processors', 'slow disks'] as const;
 
@@ -167,15 +170,53 @@ export class Oracle {
       this.report.fail('history', `${name} lost durable entries in a restart`);
     const predecessor = log.entries.findLast(({ message, isOwn }) => isOwn && message !== undefined)?.message;
     if (this.features.has('course mode')) this.observeIds(node, entries !== undefined);
-    else if (predecessor !== undefined && epochOf(origin) !== '')
-      this.checker.onEpochStarted(toEpochName(origin), predecessor);
+    else if (predecessor !== undefined) this.checker.onEpochStarted(toEpochName(origin), predecessor);
+    const startedAt = this.network.now;
+    let needsPredecessor = predecessor === undefined && !this.features.has('course mode');
     this.readFromBeginning(node);
     // Intercept the entries, because a log may evict them in the step that appends them.
     const append = live.append.bind(live);
     live.append = (entry) => {
-      this.onAppended(node, entry, summarize(entry).origin === origin && entry.receivedFrom === undefined);
+      const isOwn = summarize(entry).origin === origin && entry.receivedFrom === undefined;
+      if (isOwn && needsPredecessor && summarize(entry).kind === 'rumor') {
+        needsPredecessor = false;
+        this.checkEarlierRuns(node, startedAt);
+        this.findPredecessor(node, toEpochName(origin));
+      }
+      this.onAppended(node, entry, isOwn);
       return append(entry);
     };
+  }
+
+  /** Checks that a node has the messages of its earlier runs that all of its neighbors could have returned in time. */
+  private checkEarlierRuns(node: number, startedAt: number): void {
+    const { features, network } = this;
+    if (DELAYING_FEATURES.some((feature) => features.has(feature))) return;
+    if (this.delays.maxRoundTripMs >= MAX_TIMELY_ROUND_TRIP_MS) return;
+    const [first, ...others] = this.reachability.listNeighborsSince(node, startedAt);
+    if (first === undefined || 1 + others.length < [...network.neighbors(node)].length) return;
+    const listEarlier = (neighbor: number): readonly Message[] =>
+      this.listRetained(neighbor)
+        .filter(({ message, at }) => message.origin === `n${node}` && at < startedAt && !this.mayExpire(message))
+        .map(({ message }) => message);
+    const missing = listEarlier(first).find(
+      (message) =>
+        !hasPassed(this.logOf(node), message) && others.every((other) => listEarlier(other).includes(message)),
+    );
+    if (missing !== undefined)
+      this.report.fail('run order', `n${node} published before it had fetched ${describe(missing)}`);
+  }
+
+  /** Requires a run's first message to follow the newest message of the same node that is in the node's own log. */
+  private findPredecessor(node: number, epoch: EpochName): void {
+    const entries = this.logOf(node).entries.filter(({ message, gap }) => (message ?? gap)?.origin === epoch.origin);
+    const messages = entries.flatMap(({ message }) => message ?? []);
+    const newest = messages.toSorted((a, b) => a.publishedAt - b.publishedAt).at(-1);
+    if (newest === undefined || this.mayExpire(newest)) return;
+    // The node cannot order several runs if a clock has jumped, and the oracle does not know the age of a gap.
+    const hasOneRun = entries.every(({ message, gap }) => (message ?? gap)?.epoch === newest.epoch);
+    if (hasOneRun || (messages.length === entries.length && !this.features.has('clock steps')))
+      this.checker.onEpochStarted(epoch, newest);
   }
 
   /** Checks that a restarted node assigns an offset that clients have seen only in a new incarnation. */

@@ -7,6 +7,7 @@ export type Property =
   | 'false failure'
   | 'false conflict'
   | 'history'
+  | 'run order'
   | 'ID recovery'
   | 'route rumors'
   | 'reading'

@@ -124,6 +124,18 @@ test('a replay includes a message with a request ID, and lists the request ID as
   });
 });
 
+test.each([0, 0.3, 1])('a replay reproduces the wait of a restarted publisher at a loss rate of %d', async (loss) => {
+  const { networks, node } = await startTestNetwork('ring', 4, { digest: true, defaultJitter: true });
+  await node('n1').sendMessage({ text: 'before' });
+  await networks.awaitConverged({});
+  await networks.addFaults({ faults: [{ kind: { $case: 'loss', value: loss } }] });
+  await networks.restartNodes({ nodes: { names: ['n1'] }, memory: NodeMemory.NODE_MEMORY_LOST });
+  await node('n1').batchSendMessages({ texts: ['first', 'second'] });
+  await node('n1').sendMessage({ text: 'third' });
+  await networks.advance({ duration: toDuration(2_000) });
+  await expectReplayMatches(networks);
+});
+
 test.each([1, 2, 3])('a replay reproduces random faults and the default jitter (seed %i)', async (seed) => {
   const { networks, node } = await startTestNetwork('ring', 4, {
     seed: BigInt(seed),

@@ -38,7 +38,13 @@ import type {
   ObservedNodeInfo,
   PacketObserver,
 } from '../network-observer.js';
-import { checkClusterNode, deriveNodeRandom, resolveNodeMembership, resolveNodeStrategy } from '../options.js';
+import {
+  checkClusterNode,
+  deriveNodeRandom,
+  resolveInstanceSettings,
+  resolveNodeMembership,
+  resolveNodeStrategy,
+} from '../options.js';
 import { EVENT_LOOP } from '../time-slicing.js';
 import { type EmulatedControlHost, EmulatedNodeControl } from './emulated-control.js';
 import { MemoryDisk } from './memory-disk.js';
@@ -241,7 +247,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   /** Creates and starts a new instance of a node. */
   private *create(index: number): Incremental<void> {
     const node = this.nodes.at(index);
-    const { scenarioNode, settings, instance } = node;
+    const { scenarioNode, instance } = node;
+    const settings = resolveInstanceSettings(node.settings, this.options.mode, instance);
     const { name } = scenarioNode;
     const strategy = resolveNodeStrategy(scenarioNode, this.options);
     const isMonitored =
@@ -468,8 +475,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     if (!this.node(index).isSettled) await wait(() => this.control(index)?.ready());
     const publish = (): number => this.act(index, (node) => summarize(node.log.at(node.publish(text))).id);
     // Create a control only if the call must wait, because most nodes of a large network never need one.
-    const { hasFullBacklog, isWaitingForDisk } = this.node(index);
-    const control = hasFullBacklog || isWaitingForDisk ? this.control(index) : undefined;
+    const { hasFullBacklog, isWaitingForDisk, isMissingEarlierRuns } = this.node(index);
+    const control = hasFullBacklog || isWaitingForDisk || isMissingEarlierRuns ? this.control(index) : undefined;
     const id = control === undefined ? publish() : await wait(() => withBackpressure(control, publish));
     if (this.logDisks !== undefined) await wait(() => this.control(index)?.storage?.saved());
     return id;

@@ -1,0 +1,177 @@
+// Fetches the earlier runs of a node that has no record of them, before the node publishes its first message (T19 in
+// docs/reference/protocol.md). That message can then name its predecessor, which keeps the runs in order at every node.
+//
+// The node polls its peers for its own name as soon as it has peers, so the answers usually precede the first message. A
+// peer's second answer is its *report*. The additional round trip gives a peer that has restarted at the same moment a
+// chance to fetch the runs itself. The first message waits until one peer has reported and the node has all runs that
+// any peer has listed. If no peer has listed a run, the peers that have not answered yet get a short grace period.
+// Availability matters more than the order of the runs, so the wait has time limits.
+
+import type { NodeComponents } from '../delivery/components.js';
+import { historyRequest, sendHistory } from '../delivery/statuses.js';
+import { countWanted } from '../history/catch-up.js';
+import { nodeNameOf } from '../protocol/epoch.js';
+import { invariant } from '../protocol/invariant.js';
+import { MAX_HISTORY_RANGES, type Rumor, type StatusContent, type Want, want } from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
+import type { Timer } from '../protocol/timers.js';
+
+/** Maximum number of runs in an answer. Each run names its predecessor, so the last runs imply the others. */
+export const MAX_LISTED_RUNS = MAX_HISTORY_RANGES;
+
+/** Time without progress after which the wait ends, as a multiple of `idRecoveryTimeout`. */
+const IDLE_TIMEOUT_FACTOR = 2.5;
+/** Maximum duration of the wait, as a multiple of `idRecoveryTimeout`. */
+const MAX_WAIT_FACTOR = 25;
+/** Interval between repeated polls, and length of the grace period, as a multiple of `idRecoveryTimeout`. */
+const RETRY_FACTOR = 0.25;
+/** Maximum number of peers that one round polls. Later rounds poll the other peers. */
+const MAX_POLLED_PEERS = 8;
+
+/** The part of `Broadcast` that `EarlierRuns` uses. */
+export interface EarlierRunsHost {
+  readonly membership: { readonly isJoining: boolean } | undefined;
+}
+
+/** The exchange with one peer. */
+interface Inquiry {
+  answerCount: number;
+  /** The runs in the peer's last answer. */
+  runs: readonly Want[];
+}
+
+/** The search for a node's earlier runs. It exists from the start of the node until the node's first message. */
+export class EarlierRuns implements Timer {
+  /** Whether the first message has yet to arrive, is waiting, or may be published. */
+  private state: 'idle' | 'waiting' | 'ended' = 'idle';
+  private readonly inquiries = new Map<Peer, Inquiry>();
+  /** Time of the first report in monotonic milliseconds, or undefined if no peer has reported. */
+  private reportedAt: number | undefined;
+  private isRequested = false;
+  /** Index of the first peer to poll in the next round. */
+  private nextPeer = 0;
+  /** In monotonic milliseconds. */
+  private startedAt = 0;
+  private progressedAt = 0;
+
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly host: EarlierRunsHost,
+  ) {
+    this.pollRound(parts.settings.startupStatusPeers);
+  }
+
+  /** Whether the first message would have to wait. */
+  get isPending(): boolean {
+    if (this.state === 'ended') return false;
+    if (this.parts.peers.count === 0) return this.host.membership?.isJoining === true;
+    if (this.reportedAt === undefined) return true;
+    const inquiries = [...this.inquiries];
+    if (inquiries.some(([, { runs }]) => runs.length > 0))
+      return inquiries.some(([peer]) => this.listMissing(peer).length > 0);
+    const isInGracePeriod = this.parts.context.now < this.reportedAt + this.timeoutOf(RETRY_FACTOR);
+    return isInGracePeriod && inquiries.some(([, { answerCount }]) => answerCount === 0);
+  }
+
+  /** Starts the time limits and the retries, because a message is waiting. Later calls have no effect. */
+  beginWait(): void {
+    if (this.state !== 'idle' || !this.isPending) return;
+    this.state = 'waiting';
+    this.startedAt = this.progressedAt = this.parts.context.now;
+    this.pollRound(MAX_POLLED_PEERS);
+    this.parts.context.timers.arm(this, this.startedAt + this.timeoutOf(RETRY_FACTOR));
+  }
+
+  end(): void {
+    this.state = 'ended';
+    this.inquiries.clear();
+    this.parts.context.timers.disarm(this);
+  }
+
+  fire(now: number): void {
+    const interval = this.timeoutOf(RETRY_FACTOR);
+    const deadline = Math.min(
+      this.progressedAt + this.timeoutOf(IDLE_TIMEOUT_FACTOR),
+      this.startedAt + this.timeoutOf(MAX_WAIT_FACTOR),
+    );
+    if (now >= deadline || !this.isPending) return this.end();
+    if (now - this.progressedAt >= interval) this.pollRound(MAX_POLLED_PEERS);
+    this.parts.context.timers.arm(this, Math.min(now + interval, deadline));
+  }
+
+  /** A new peer may have runs that the other peers do not have, so the node waits for another report. */
+  onPeerAdded(peer: Peer): void {
+    if (this.state === 'ended') return;
+    for (const each of this.inquiries.keys()) if (!this.parts.peers.has(each)) this.inquiries.delete(each);
+    if (this.state === 'idle') this.reportedAt = undefined;
+    this.recordProgress();
+    this.poll(peer);
+  }
+
+  onStatus(packet: StatusContent, from: Peer): void {
+    const inquiry = this.inquiries.get(from);
+    if (inquiry === undefined) return;
+    // The peer's amplification limit may have blocked its answer. This node has just responded to the challenge.
+    if (packet.kind === 'challenge' && inquiry.answerCount === 0) {
+      this.recordProgress();
+      return this.poll(from);
+    }
+    const { name } = this.parts.context;
+    if (packet.kind !== 'pollReply' || packet.status.want[0]?.identifier !== name) return;
+    const listed = packet.status.want.slice(1, 1 + MAX_LISTED_RUNS);
+    inquiry.runs = listed.filter(({ identifier }) => nodeNameOf(identifier) === name);
+    if (++inquiry.answerCount <= 2) this.recordProgress();
+    if (inquiry.answerCount === 1) return this.poll(from);
+    this.reportedAt ??= this.parts.context.now;
+    // Each request makes the peer send a window of rumors, so only one peer gets a request.
+    this.isRequested ||= this.request(from);
+  }
+
+  /** The earlier runs may be queued behind other history, so any rumor from before the start counts as progress. */
+  onReceived({ origin, cluster }: Rumor): void {
+    if (this.state !== 'waiting' || !this.isRequested) return;
+    const { context, wallStartTime } = this.parts;
+    if (nodeNameOf(origin) === context.name || (cluster?.publishedAt ?? 0) < wallStartTime) this.recordProgress();
+  }
+
+  private pollRound(maxPeers: number): void {
+    const { validated } = this.parts.peers;
+    for (let left = Math.min(maxPeers, validated.length); left > 0; left--)
+      this.poll(validated.at(this.nextPeer++ % validated.length) as Peer);
+  }
+
+  private poll(peer: Peer): void {
+    const { context, vector } = this.parts;
+    if (!this.inquiries.has(peer)) this.inquiries.set(peer, { answerCount: 0, runs: [] });
+    context.outbox.send({ kind: 'poll', status: vector.withEntry(want(context.name, 1)) }, peer);
+  }
+
+  /** Asks a peer to send the missing runs ahead of the rest of its history. Returns false if there are none. */
+  private request(peer: Peer): boolean {
+    const { rumors } = this.parts;
+    const ranges = this.listMissing(peer).map(({ identifier }) =>
+      historyRequest(identifier, rumors.nextIdOf(identifier)),
+    );
+    sendHistory(this.parts, 'query', ranges, peer);
+    return ranges.length > 0;
+  }
+
+  private listMissing(peer: Peer): readonly Want[] {
+    const { runs = [] } = this.inquiries.get(peer) ?? {};
+    return runs.filter(({ identifier, nextId }) => countWanted(this.parts.rumors, identifier, nextId, peer) > 0);
+  }
+
+  private recordProgress(): void {
+    this.progressedAt = this.parts.context.now;
+  }
+
+  private timeoutOf(factor: number): number {
+    return Math.ceil(factor * this.parts.settings.idRecoveryTimeout);
+  }
+
+  checkInvariants(): void {
+    const { state } = this;
+    const isArmed = Number.isFinite(this.parts.context.timers.deadlineOf(this));
+    invariant(isArmed === (state === 'waiting'), 'the wait for earlier runs has a timeout', { state, isArmed });
+  }
+}
