@@ -97,6 +97,8 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'start.help.ratio': { atMost: 2.5 },
   'start.client.ratio': { atMost: 5 },
   'start.ready.ratio': { atMost: 5 },
+  // This guard is an absolute time, because it separates a few round trips from the 50 ms after which a node asks again.
+  'first-message.default': { atMost: 25 },
 
   // The web UI has no baseline. These limits are what a user would notice.
   'page.script.p95': { atMost: 8 },

@@ -5,6 +5,7 @@ import { encryption } from './encryption.js';
 import { loopEvents, loopSeeds } from './event-loop.js';
 import { failures } from './failures.js';
 import { files } from './files.js';
+import { firstMessage } from './first-message.js';
 import { fixtures, fixturesMemory } from './fixtures.js';
 import { gossip } from './gossip.js';
 import { jetstream } from './jetstream.js';
@@ -30,6 +31,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   stalled,
   log,
   start,
+  firstMessage,
   emulated,
   fixtures,
   fixturesMemory,
