@@ -553,7 +553,7 @@ export class Node {
   /** What the node has learned about each peer. */
   get peers(): Pick<
     Peers,
-    'dialect' | 'find' | 'hasCapability' | 'isLinked' | 'onHeard' | 'isUnvalidated' | 'isValidated'
+    'dialect' | 'find' | 'hasCapability' | 'hasStopped' | 'isLinked' | 'onHeard' | 'isUnvalidated' | 'isValidated'
   > {
     return this.parts.peers;
   }

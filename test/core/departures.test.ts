@@ -7,6 +7,7 @@ import type { Peer } from '../../src/core/protocol/peer.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { cut } from '../support/cut.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
+import { FakeDurableLog } from './fake-durable-log.js';
 import {
   CourseHarness,
   courseVector,
@@ -53,6 +54,14 @@ describe('a peer that has finished its stop', () => {
     expect(isListed(node.wait(1), a)).toBe(false);
   });
 
+  test('is set aside after a restart of this node, and forgotten ten minutes later', () => {
+    const storage = new FakeDurableLog({ peers: [b], stoppedPeers: [a] });
+    const node = new NodeHarness({ storage, arePeersUnknown: true }).publish('hello');
+    storage.sync();
+    expect(rumorsOf(node)).toEqual(['Me 1 to 2']);
+    expect(Array.from(node.wait(10 * MINUTE_MS).node.neighbors)).toEqual([b]);
+  });
+
   test('is not forgotten if a node at its address has sent a Status since', () => {
     const node = new NodeHarness({ settings: EVERY_SECOND }).meet(a).receive(a, STOPPED).receive(a, vector());
     expect(isListed(node.wait(HOUR_MS), a)).toBe(true);
@@ -96,7 +105,7 @@ describe('a peer that has stopped answering', () => {
     expect(countRequests('second')).toBe(0);
   });
 
-  test('shares one probe per period with all others, and is never forgotten', () => {
+  test('shares one probe per period with all others, and is never forgotten', { tags: ['slow'] }, () => {
     const node = new NodeHarness({ settings: EVERY_SECOND }).meet(...peers(100)).wait(25_000);
     const recipients = recipientsOf(node.clear().wait(110_000));
     expect([recipients.length, new Set(recipients).size]).toEqual([110, 100]);

@@ -85,8 +85,9 @@ export class Broadcast {
     if (rumors.log.next > 0) this.ownBacklog ??= new Backlog(this.parts, this.progress);
     this.beginCatchUp(context.now);
     this.antiEntropy = new AntiEntropy(this.parts, this);
-    for (let at = 0; at < Math.min(settings.startupStatusPeers, peers.count); at++)
-      this.antiEntropy.sendVector(peers.at(at));
+    // A peer that had stopped may have restarted while this node was down.
+    for (let at = 0; at < Math.min(settings.startupStatusPeers, peers.known.length); at++)
+      this.antiEntropy.sendVector(peers.known.at(at) as Peer);
     this.strategy.start?.();
     if (settings.routeRumorInterval > 0)
       this.routeRumors = new RouteRumorTimer(context, settings.routeRumorInterval, this);

@@ -79,6 +79,13 @@ export class Departures implements Timer {
     this.pollBy(watch, this.context.now + this.idleTimeoutOf(watch));
   }
 
+  /** Sets aside a peer that had stopped during this node's previous run. The delay until it is forgotten starts again. */
+  restoreStopped(peer: Peer): void {
+    const watch = this.watches.get(peer) as Watch;
+    watch.forgetAt = this.context.now + FORGET_DELAY_MS;
+    this.depart(watch);
+  }
+
   /** Stops watching a peer that has been removed, configured or linked. */
   delete(peer: Peer): void {
     this.watches.delete(peer);
@@ -99,7 +106,7 @@ export class Departures implements Timer {
         return this.host.onPeerStopped(from);
       }
     }
-    if (this.queue.delete(from)) this.restore(watch);
+    if (this.queue.delete(from)) this.readmit(watch);
     else if (watch.pollCount > 0 && now - (watch.neighbor.heardAt ?? now) >= this.idleTimeoutOf(watch))
       watch.idleFactor = Math.min(2 * watch.idleFactor, MAX_IDLE_FACTOR);
     const previous = watch.pollAt;
@@ -208,7 +215,7 @@ export class Departures implements Timer {
     this.table.setDeparted(peer, true);
   }
 
-  private restore(watch: Watch): void {
+  private readmit(watch: Watch): void {
     watch.idleFactor = 1;
     // A restarted peer ignores fingerprints until it has validated this node's address, which takes a round trip.
     watch.syncAt = this.context.now + this.pollIntervalOf(watch);

@@ -74,12 +74,20 @@ export class Peers extends PeerTable {
   /**
    * Restores the discovered peers of a previous run. They count as validated because they were validated in that run.
    */
-  restore(discovered: readonly Peer[]): void {
-    for (const peer of discovered) {
+  restore(discovered: readonly Peer[], stopped: readonly Peer[]): void {
+    for (const [at, peer] of [...discovered, ...stopped].entries()) {
       if (this.has(peer) || this.isSelf(peer)) continue;
       this.insert(this.list.length, peer);
-      this.addDiscovered(peer);
+      const neighbor = this.addDiscovered(peer);
+      if (at < discovered.length) continue;
+      neighbor.capabilities |= Capability.draining;
+      this.departures?.restoreStopped(peer);
     }
+  }
+
+  /** Returns whether a peer has departed after announcing its stop. */
+  hasStopped(peer: Peer): boolean {
+    return this.isDeparted(peer) && this.hasCapability(peer, Capability.draining);
   }
 
   private addDiscovered(peer: Peer): Neighbor {

@@ -370,6 +370,8 @@ export interface RestoredState {
   readonly horizon?: number | undefined;
   /** The discovered peers whose addresses had been validated. */
   readonly peers: readonly Peer[];
+  /** Like `peers`, but these peers had departed after announcing their stop. */
+  readonly stoppedPeers?: readonly Peer[];
   /** The addresses that `Membership.listRejoinAddresses` returned in the previous run. */
   readonly members?: readonly RejoinAddress[];
   /**

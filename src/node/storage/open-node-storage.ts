@@ -51,6 +51,7 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions, onOp
     requests: { seed: loadOrStoreRequestSeed(store, options), keys: requestKeys },
     origins,
     peers: peerStore.peersOf('discovered').map(peerOf),
+    stoppedPeers: peerStore.peersOf('stopped').map(peerOf),
     horizon: peerStore.horizon,
     members: peerStore.members,
     nextOwnId: progress?.nextOwnId,

@@ -27,7 +27,7 @@ const MIN_RECORDED_ID_ADVANCE = 256;
 const MIN_RECORDED_AGE_FRACTION = 1 / 16;
 
 /** These values are part of the on-disk log format. */
-type PeerKind = 'configured' | 'discovered';
+type PeerKind = 'configured' | 'discovered' | 'stopped';
 
 type PeerNames = Pick<StorageHost, 'nameOf' | 'hostnames'>;
 
@@ -144,7 +144,7 @@ export class PeerStore {
         !node.peers.isLinked(peer) &&
         (heardAt !== undefined || this.peers.has(address))
       )
-        known.set(address, 'discovered');
+        known.set(address, node.peers.hasStopped(peer) ? 'stopped' : 'discovered');
     }
     return known;
   }

@@ -136,6 +136,18 @@ test('a restarted node restores its peers and routes unless forgetPeers is set',
   expect(third.query((core) => [core.listPeers(), core.routes.list()])).toEqual([[], []]);
 });
 
+test('a restarted node remembers that a peer has stopped', async () => {
+  const first = await start();
+  const bob = await startBob({ peers: [first.info.gossipAddress] });
+  await publish(bob, 'I am leaving');
+  await waitForMessages(first, 1);
+  await bob.leave();
+  const listPeers = (node: UdpNode) => node.query((core) => core.listPeers());
+  await expect.poll(() => listPeers(first)).toMatchObject([{ reachability: 'unreachable' }]);
+  await close(first);
+  expect(listPeers(await start())).toMatchObject([{ configured: false, reachability: 'unreachable' }]);
+});
+
 test('a restarted member does not restore its links as peers', async () => {
   const bob = await startBob({ cluster: 'red' });
   const first = await start({ cluster: 'red' });
