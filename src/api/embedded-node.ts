@@ -159,7 +159,7 @@ export interface PeerSummary {
   readonly configured: boolean;
   /** Time of the last packet from the peer. Undefined if there was none. */
   readonly lastHeard: Date | undefined;
-  /** Whether the peer responds, as far as the existing traffic shows. The node sends no probes. */
+  /** Whether the peer responds, as far as the node's traffic shows. Only silent discovered peers are polled. */
   readonly reachability: 'reachable' | 'unreachable' | 'unknown';
 }
 

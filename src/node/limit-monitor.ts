@@ -38,7 +38,7 @@ export const LIMIT_EFFECTS: Readonly<Partial<Record<LimitName, string>>> = {
   historyWaits: 'postponed catching up with an origin because too many origins are missing discarded messages',
   lostAddresses: 'stopped trying to reach a failed member because too many members have failed',
   configuredPeers: 'refused to add a peer (TOO_MANY_PEERS)',
-  discoveredPeers: 'evicted the discovered peer that was silent the longest',
+  discoveredPeers: 'evicted a discovered peer that had stopped or was silent the longest',
   maxRumorId: 'refused a message because the node has run out of rumor IDs (IDS_EXHAUSTED)',
   linkQueueBytes: 'refused a packet because the link to its next hop is not keeping up',
   totalLinkQueueBytes: 'refused a packet because too much data is queued for the neighbors',

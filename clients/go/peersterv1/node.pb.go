@@ -306,7 +306,7 @@ func (PeerDialect) EnumDescriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{3}
 }
 
-// Whether a peer responds. A node estimates this from its existing traffic and sends no probes.
+// Whether a peer responds. A node estimates this from its traffic, and polls only discovered peers that are silent.
 type PeerReachability int32
 
 const (
@@ -314,7 +314,8 @@ const (
 	PeerReachability_PEER_REACHABILITY_UNSPECIFIED PeerReachability = 0
 	// The peer has sent a packet, and its silence since then is not unusual.
 	PeerReachability_PEER_REACHABILITY_REACHABLE PeerReachability = 1
-	// The peer has not responded to a rumor, or has been silent for much longer than usual.
+	// The peer has not responded to a rumor, or has been silent for much longer than usual. In the default mode, a
+	// discovered peer is also unreachable once it has finished a graceful stop or has ignored the node's polls.
 	PeerReachability_PEER_REACHABILITY_UNREACHABLE PeerReachability = 2
 	// There is not enough traffic to decide. For example, no rumor has been sent to the peer and no packet has arrived.
 	PeerReachability_PEER_REACHABILITY_UNKNOWN PeerReachability = 3

@@ -63,7 +63,7 @@ export interface StrategyContext<Parameters = StrategyParameters> {
    * Random number generator that is determined by the run's seed. Use `fork(name)` to create independent generators.
    */
   readonly random: Random;
-  /** The node's current neighbors. */
+  /** The node's current neighbors. In the default mode, discovered peers that have departed are left out. */
   readonly peers: PeerList;
   /** Returns a random neighbor other than `except`, or undefined if there is none. */
   randomPeer(except?: Peer): Peer | undefined;

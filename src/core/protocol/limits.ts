@@ -105,8 +105,8 @@ export const LIMITS = {
   /** Maximum number of configured peers. */
   configuredPeers: 65_536,
   /**
-   * Maximum number of discovered peers. The peer that has been idle the longest is evicted first. Configured peers do
-   * not count toward this limit.
+   * Maximum number of discovered peers. A peer that has stopped is evicted first, and otherwise the peer that has been
+   * idle the longest. Configured peers do not count toward this limit.
    */
   discoveredPeers: 1_024,
   /**

@@ -100,6 +100,7 @@ export const SETTING_DEFINITIONS = {
     description:
       'Number of anti-entropy intervals that a discovered peer can stay silent before it is considered idle. ' +
       'The longer a peer is idle, the less often the node selects it. ' +
+      'In the default mode, the node also polls an idle peer to find out whether it has departed. ' +
       'With a lower value, the node wastes fewer packets on peers that have left, but may neglect quiet peers that are still running.',
     default: 10,
     min: 1,

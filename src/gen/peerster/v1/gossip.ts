@@ -428,6 +428,7 @@ export interface StatusPacket {
    * - 0x80 (draining): the sender is about to stop, so other nodes must not rely on it to keep their messages.
    * - 0x7fff00: a number that identifies the sender's custom dissemination strategy, or 0 if it has none.
    * - 0x800000 (gaps): the sender has skipped rumors, so its next IDs do not prove that it has the earlier rumors.
+   * - 0x1000000 (stopped): the sender has finished draining, so its peers need not send it anything more.
    */
   capabilities?:
     | number

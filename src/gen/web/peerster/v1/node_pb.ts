@@ -3568,7 +3568,7 @@ export const PeerDialectSchema: GenEnum<PeerDialect> = /*@__PURE__*/
   enumDesc(file_peerster_v1_node, 3);
 
 /**
- * Whether a peer responds. A node estimates this from its existing traffic and sends no probes.
+ * Whether a peer responds. A node estimates this from its traffic, and polls only discovered peers that are silent.
  *
  * @generated from enum peerster.v1.PeerReachability
  */
@@ -3588,7 +3588,8 @@ export enum PeerReachability {
   REACHABLE = 1,
 
   /**
-   * The peer has not responded to a rumor, or has been silent for much longer than usual.
+   * The peer has not responded to a rumor, or has been silent for much longer than usual. In the default mode, a
+   * discovered peer is also unreachable once it has finished a graceful stop or has ignored the node's polls.
    *
    * @generated from enum value: PEER_REACHABILITY_UNREACHABLE = 2;
    */
