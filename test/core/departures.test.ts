@@ -2,9 +2,12 @@
 
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
+import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import { Capability, LISTED_ORIGINS, status } from '../../src/core/protocol/packet.js';
 import type { Peer } from '../../src/core/protocol/peer.js';
+import { Random } from '../../src/core/protocol/random.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
+import { emulateEncryption } from '../../src/testbed/engines/emulated/emulated-cipher.js';
 import { cut } from '../support/cut.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { FakeDurableLog } from './fake-durable-log.js';
@@ -197,6 +200,27 @@ describe('a hub with discovered peers', () => {
     }
     network.run(3_000);
     expect(reaches([network.spawn({ name: 'leaf100', index: 101, start: 1 })], 'hello', 8_000)).toBe(true);
+  });
+
+  test('sends one hello per probe in an encrypted cluster, and finds a peer that restarts', () => {
+    const network = new MemoryNetwork(1, {}, clusterMode('red'));
+    const spawn = (index: number, configured: readonly number[], start = 0): MemoryNode => {
+      const encryption = emulateEncryption(new Random(start, index));
+      return network.spawn({ name: `n${index}`, index, peers: configured, start, encryption });
+    };
+    const hub = spawn(0, []);
+    const leaves = Array.from({ length: 10 }, (_, at) => spawn(1 + at, [0]));
+    hub.publish('hello');
+    network.run(1_000);
+    for (const leaf of leaves) leaf.stop();
+    network.run(5 * MINUTE_MS);
+    let count = 0;
+    for (const { address } of leaves) network.attach(address, () => count++);
+    network.run(100_000);
+    expect(count).toBeLessThan(110);
+    const restarted = spawn(1, [], 1);
+    network.run(15_000);
+    expect(restarted.texts()).toEqual(['hello']);
   });
 
   test('serves a new node that reuses the address of a stopped peer', () => {

@@ -179,7 +179,9 @@ export class EncryptionLayer implements Timer {
     this.sendOrQueue(channel, packet, bytes, this.context.now);
     // A member repeats its link hellos at its own pace, which is slow for an address that is probably down.
     const isLinkHello = packet.kind === 'handshake' && packet.type === HandshakeType.hello;
-    if (this.needsHandshake(channel)) this.requestHandshake(channel, isLinkHello ? 0 : RETRY_PERIOD_MS);
+    // The same holds for the probes to departed peers, which are the polls without entries (P12).
+    const isProbe = packet.kind === 'poll' && packet.status.want.length === 0 && packet.status.scope.kind === 'listed';
+    if (this.needsHandshake(channel)) this.requestHandshake(channel, isLinkHello || isProbe ? 0 : RETRY_PERIOD_MS);
     this.schedule(channel);
   }
 
