@@ -31,6 +31,11 @@ export interface Mode extends OriginPolicy {
   checkContent?(content: Content): void;
   /** Creates and accepts this node's next rumors. `request` belongs to the first one. See `RumorStore.issue`. */
   issue(contents: readonly (Content | undefined)[], request: PublishedRequest | undefined): RumorRun;
+  /**
+   * Whether a graceful stop must hand over the messages that are not on disk, or else fail. If false, the stop gives up
+   * on silent peers early, and only reports the remaining messages.
+   */
+  readonly requiresHandover: boolean;
 
   // Receiving.
 

@@ -55,6 +55,7 @@ import { lastOf, type RumorRun } from './protocol/rumor-run.js';
 import type { Settings } from './protocol/settings.js';
 import { validateAttributes, validatePacket, validatePayload } from './protocol/validation.js';
 import type { MessageLog } from './rumors/log.js';
+import type { Origin } from './rumors/origin.js';
 import type { RumorStore } from './rumors/rumor-store.js';
 import { type Auditor, type NodeOptions, NodeRuntime } from './runtime/runtime.js';
 import { RouteDiscovery } from './unicast/route-discovery.js';
@@ -92,6 +93,8 @@ export class Node {
   readonly membership: Membership | undefined;
   /** The handover before a graceful stop. Undefined until `drain` is called. */
   private handover: Drain | undefined;
+  /** The latest time at which a draining neighbor delivered a new rumor of each origin. Created on first use to save memory. */
+  private handedOver: WeakMap<Origin, number> | undefined;
   /** Undefined until the host calls `checkStartup`. */
   private startupCheck: StartupCheck | undefined;
 
@@ -271,13 +274,22 @@ export class Node {
       return this.broadcast.history.dropForgotten(run, from);
     const { version } = this.parts.rumors;
     const reason = this.broadcast.receiver.receive(run, from);
-    if (this.parts.rumors.version > version) {
+    const isNew = this.parts.rumors.version > version;
+    if (isNew) {
       this.parts.peers.departures?.onMissed();
       if (this.broadcast.catchUps !== undefined)
         for (const catchUp of this.broadcast.catchUps) catchUp.onAccepted(run[0], from);
     }
-    this.handover?.onRumor(lastOf(run), from);
+    if (this.parts.peers.hasCapability(from, Capability.draining)) this.onHandedOver(lastOf(run), isNew);
     return reason;
+  }
+
+  /** Takes responsibility for a rumor from a draining neighbor, which may be relying on this node. */
+  private onHandedOver({ origin: name, id }: Rumor, isNew: boolean): void {
+    const origin = this.parts.rumors.find(name);
+    if (origin === undefined) return;
+    if (isNew) (this.handedOver ??= new WeakMap()).set(origin, this.parts.now);
+    this.handover?.extend(origin, id + 1);
   }
 
   /**
@@ -431,8 +443,13 @@ export class Node {
    * membership, until the node has left.
    */
   drain(): void {
-    const { progress, membership } = this;
-    this.handover ??= new Drain(this.parts, { progress, membership, router: () => this.unicastServices?.router });
+    this.handover ??= new Drain(this.parts, {
+      progress: this.progress,
+      membership: this.membership,
+      strategy: this.broadcast.strategy,
+      handedOverAt: (origin) => this.handedOver?.get(origin),
+      router: () => this.unicastServices?.router,
+    });
   }
 
   /** Stops waiting for the handover that `drain` has started, and sets `drainReport`. */

@@ -99,23 +99,45 @@ test('Shutdown fails with DATA_LOSS if the node never reached its cluster', asyn
   expect(await node.exited).toBe(1);
 });
 
-test('close fails for remaining messages in memory, and only warns about remaining messages on disk', async () => {
-  const warnings: string[] = [];
+test('close fails for remaining messages in memory, and does not warn about remaining messages on disk', async () => {
+  const entries: string[] = [];
   const open = async (directories = {}): Promise<EmbeddedNode> => {
     const node = await EmbeddedNode.open({
       name: 'alice',
-      cluster: 'test',
-      join: [SILENT_SEED],
+      peers: [SILENT_SEED],
       settings: { drainTimeout: 100 },
       directories,
-      onDiagnostic: (_, message) => void (message.startsWith('stopped') && warnings.push(message)),
+      onDiagnostic: (level, message) => void (message.startsWith('stopped') && entries.push(`${level}: ${message}`)),
     });
     await node.send('hello');
     return node;
   };
   await expect((await open()).close()).rejects.toMatchObject({ reason: 'HANDOVER_FAILED' });
   await (await open({ data: newDirectory() })).close();
-  expect(warnings).toEqual([expect.stringMatching(/^stopped with 1 message .*; unconfirmed messages are on disk/)]);
+  expect(entries).toEqual([
+    expect.stringMatching(/^info: stopped with 1 message .*; unconfirmed messages are on disk/),
+  ]);
+});
+
+test.each(['SIGTERM', 'SIGINT'] as const)(
+  'on %s, a plain node whose peer is silent exits with status 1',
+  async (signal) => {
+    const node = await programs.node(`-peers=${SILENT_SEED}`, '-set=drainTimeout=300');
+    await clientOf(node).sendMessage({ text: 'hello' });
+    expect(await node.stop(signal)).toBe(1);
+    expect(node.stderr).toContain('stopped with 1 message');
+  },
+);
+
+test('a healthy pair stops without a warning, and a lone node warns about its message', async () => {
+  const alice = await programs.localNode('-name=alice');
+  const bob = await programs.localNode('-name=bob', `-peers=${alice.info.gossipAddress}`);
+  const loner = await programs.localNode('-name=loner');
+  await clientOf(bob).sendMessage({ text: 'hello', minReplicas: 2 });
+  await clientOf(loner).sendMessage({ text: 'hello' });
+  expect([await bob.stop(), await alice.stop(), await loner.stop()]).toEqual([0, 0, 0]);
+  expect(bob.stderr + alice.stderr).not.toMatch(/warn/i);
+  expect(loner.stderr).toMatch(/warn.*stopped with 1 message/i);
 });
 
 test('a node in simple mode stops without a handover', async () => {

@@ -190,6 +190,13 @@ export const MUTANTS = [
     testFile: 'test/simulation/swarm.test.ts',
   },
   {
+    name: 'handover-stop-hides-the-loss',
+    file: 'src/core/modes/default-mode.ts',
+    find: 'readonly requiresHandover = true;',
+    replace: 'readonly requiresHandover = false;',
+    testFile: 'test/simulation/swarm.test.ts',
+  },
+  {
     name: 'history-plain-nodes-reuse-ids',
     file: 'src/testbed/scenario/scenario.ts',
     find: 'isCourseImplied ? COURSE_MODE : PLAIN_MODE',

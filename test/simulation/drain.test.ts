@@ -11,6 +11,8 @@ import { EmulatedCluster } from './membership/emulated-cluster.js';
 
 const COMPLETE: DrainReport = { remainingMessages: 0, messagesOnDisk: 0, isFailure: false };
 const BURST = 1_000;
+/** A number of long messages that exceeds the initial window of a link. */
+const LONG_MESSAGES = 50;
 
 const MODES = { plain: PLAIN_MODE, course: COURSE_MODE, cluster: clusterMode('test'), membership: clusterMode('test') };
 type Setup = keyof typeof MODES;
@@ -19,12 +21,14 @@ const SETUPS = Object.keys(MODES) as Setup[];
 interface Options {
   readonly seed?: number;
   readonly loss?: number;
+  /** Maximum delay in addition to 20 ms. It can reorder datagrams. */
+  readonly jitter?: number;
   readonly settings?: Partial<Settings>;
 }
 
-/** Starts nodes whose datagrams take 20 to 30 ms. Without membership, all nodes are peers of each other. */
-function start(setup: Setup, count: number, { seed = 1, loss = 0, settings = {} }: Options = {}) {
-  const conditions = { loss, duplication: 0, delay: { min: 20, max: 30 } };
+/** Starts nodes whose datagrams take 20 to 30 ms by default. Without membership, all nodes are peers of each other. */
+function start(setup: Setup, count: number, { seed = 1, loss = 0, jitter = 10, settings = {} }: Options = {}) {
+  const conditions = { loss, duplication: 0, delay: { min: 20, max: 20 + jitter } };
   const network = new MemoryNetwork(seed, conditions, MODES[setup]);
   const indexes = Array.from({ length: count }, (_, index) => index);
   const spawn = (index: number, changes: Partial<Settings> = {}): MemoryNode =>
@@ -107,13 +111,14 @@ describe.each(SETUPS)('a graceful stop (%s)', (setup) => {
     }
   });
 
-  test('counts the remaining messages without a failure if all peers have crashed', () => {
+  test('fails after the stall timeout if all peers have crashed, except in the course mode', () => {
     const { network, nodes } = start(setup, 2);
     nodes[0].stop();
     publish(nodes[1], 7);
     const { reports, duration } = stop(network, nodes[1]);
-    expect(reports).toEqual([{ remainingMessages: 7, messagesOnDisk: 0, isFailure: false }]);
-    expect(duration).toBeLessThanOrEqual(setup === 'membership' ? 4_000 : 1_100);
+    expect(reports).toEqual([{ remainingMessages: 7, messagesOnDisk: 0, isFailure: setup !== 'course' }]);
+    expect(duration).toBeLessThanOrEqual(setup === 'course' ? 1_100 : 5_300);
+    expect(duration).toBeGreaterThanOrEqual(setup === 'course' ? 0 : 5_000);
   });
 
   test('does not wait on a lone node', () => {
@@ -125,11 +130,11 @@ describe.each(SETUPS)('a graceful stop (%s)', (setup) => {
     });
   });
 
-  test('gives up after drainTimeout, which is a failure only in a cluster', () => {
+  test('gives up after drainTimeout, which is a failure except in the course mode', () => {
     const { network, nodes } = start(setup, 2, { settings: { drainTimeout: 100 } });
     publish(nodes[1], 5 * BURST);
     const { reports, duration } = stop(network, nodes[1]);
-    expect(reports[0]?.isFailure).toBe(MODES[setup].kind === 'cluster');
+    expect(reports[0]?.isFailure).toBe(setup !== 'course');
     expect(reports[0]?.remainingMessages).toBeGreaterThanOrEqual(5 * BURST - nodes[0].texts().length);
     expect(nodes[0].texts().length).toBeLessThan(5 * BURST);
     expect(duration).toBeLessThan(700);
@@ -156,6 +161,125 @@ describe.each(SETUPS)('a graceful stop (%s)', (setup) => {
       'the node is stopping',
     );
   });
+});
+
+/** Drops all datagrams to and from a node for `ms` milliseconds. */
+function isolate(network: MemoryNetwork, index: number, ms = Number.POSITIVE_INFINITY): void {
+  const [send, peer, endsAt] = [network.send.bind(network), network.peer(index), network.now + ms];
+  network.send = (bytes, from, to) => {
+    if (network.now >= endsAt || (from !== peer && to !== peer)) send(bytes, from, to);
+  };
+}
+
+/** Publishes a burst and stops the node. Unlike `stop`, lets no time pass afterward. */
+function handOverBurst(network: MemoryNetwork, source: MemoryNode): void {
+  for (let id = 1; id <= LONG_MESSAGES; id++) source.publish(`${id} ${'x'.repeat(900)}`);
+  source.command((node) => node.drain());
+  network.runUntil(() => source.node.drainReport !== undefined, 2_000);
+  source.stop();
+  expect(source.node.drainReport).toEqual(COMPLETE);
+}
+
+describe.each(SETUPS.filter((setup) => setup !== 'course'))('a graceful stop in the default mode (%s)', (setup) => {
+  test('waits for a neighbor that is silent for three seconds', () => {
+    const { network, nodes } = start(setup, 2);
+    isolate(network, 0, 3_000);
+    publish(nodes[1], 7);
+    expect(stop(network, nodes[1]).reports).toEqual([COMPLETE]);
+    expect(nodes[0].texts()).toHaveLength(7);
+  });
+
+  test('waits for a peer that has long been unreachable, and then fails', () => {
+    const { network, nodes } = start(setup, 2);
+    isolate(network, 0);
+    publish(nodes[1], 7);
+    network.run(20_000);
+    const { reports, duration } = stop(network, nodes[1]);
+    expect(reports).toEqual([{ remainingMessages: 7, messagesOnDisk: 0, isFailure: true }]);
+    expect(duration).toBeGreaterThanOrEqual(5_000);
+  });
+
+  test('waits for a silent neighbor to take the messages that a stopped node has handed over', () => {
+    const { network, nodes } = start(setup, 3);
+    isolate(network, 0, 3_000);
+    handOverBurst(network, nodes[2]);
+    expect(stop(network, nodes[1]).reports).toEqual([COMPLETE]);
+    expect(nodes[0].texts()).toHaveLength(LONG_MESSAGES);
+  });
+
+  test.each(['together', 'in turn'])('reports nothing if a healthy pair stops %s', (order) => {
+    const { network, nodes } = start(setup, 2);
+    for (const node of nodes) publish(node, 7);
+    network.run(1_000);
+    const stops = order === 'together' ? [stop(network, ...nodes)] : nodes.map((node) => stop(network, node));
+    expect(stops.flatMap(({ reports }) => reports)).toEqual([COMPLETE, COMPLETE]);
+    for (const { duration } of stops) expect(duration).toBeLessThan(300);
+  });
+
+  test('acknowledges a message that arrived just before the stop, so that its publisher reports nothing', () => {
+    const { network, nodes } = start(setup, 2, { jitter: 0 });
+    publish(nodes[1], 1);
+    network.run(1_000);
+    nodes[1].publish('last');
+    network.runUntil(() => nodes[0].texts().includes('last'), 1_000);
+    nodes[0].command((node) => node.drain());
+    nodes[0].command((node) => node.endDrain());
+    network.queue.put(network.now + 1, () => nodes[0].stop());
+    network.run(10_000);
+    expect(stop(network, nodes[1]).reports).toEqual([COMPLETE]);
+  });
+
+  test('succeeds at once, but counts its new messages, if its only peer has stopped', () => {
+    const { network, nodes } = start(setup, 2);
+    publish(nodes[1], 7);
+    network.run(1_000);
+    stop(network, nodes[0]);
+    publish(nodes[1], 2);
+    expect(stop(network, nodes[1])).toEqual({
+      reports: [{ remainingMessages: 2, messagesOnDisk: 0, isFailure: false }],
+      duration: 0,
+    });
+  });
+
+  test.each([2, 3])('does not fail or wait longer for a crashed peer that had every message (%i nodes)', (count) => {
+    const { network, nodes } = start(setup, count);
+    for (const node of nodes) publish(node, 7);
+    network.run(1_000);
+    nodes[0].stop();
+    const { reports, duration } = stop(network, ...nodes.slice(1));
+    expect(reports.map((report) => report?.isFailure)).toEqual(Array(count - 1).fill(false));
+    // A member waits until the crashed member is reported as failed.
+    expect(duration).toBeLessThanOrEqual(setup === 'membership' ? 4_000 : 1_100);
+  });
+});
+
+test('a new node hands over its messages to a peer that has not had time to respond', () => {
+  const network = new MemoryNetwork(1, { loss: 0, duplication: 0, delay: { min: 400, max: 400 } }, PLAIN_MODE);
+  const hub = network.spawn({ name: 'hub', index: 0, peers: [] });
+  const job = network.spawn({ name: 'job', index: 1, peers: [0] });
+  publish(job, 50);
+  expect(stop(network, job).reports).toEqual([COMPLETE]);
+  expect(hub.texts()).toHaveLength(50);
+});
+
+test('a plain relay fails if its source has stopped and its other neighbor stays silent', () => {
+  const { network, nodes } = start('plain', 3);
+  isolate(network, 0);
+  handOverBurst(network, nodes[2]);
+  expect(stop(network, nodes[1]).reports).toEqual([
+    { remainingMessages: LONG_MESSAGES, messagesOnDisk: 0, isFailure: true },
+  ]);
+});
+
+test('a plain relay only warns about a message that its source had delivered before it stopped', () => {
+  const { network, nodes } = start('plain', 3);
+  nodes[0].stop();
+  publish(nodes[2], 1);
+  network.run(1_000);
+  const { reports, duration } = stop(network, nodes[1], nodes[2]);
+  const warning = { remainingMessages: 1, messagesOnDisk: 0, isFailure: false };
+  expect(reports).toEqual([warning, warning]);
+  expect(duration).toBeLessThanOrEqual(1_100);
 });
 
 describe.each(SETUPS)('a neighbor that has declined the history (%s)', (setup) => {
@@ -225,13 +349,13 @@ describe('a member that is still joining', () => {
     expect(nodes[0].texts()).toHaveLength(5);
   });
 
-  test('fails after a short time if it never reaches a seed', () => {
+  test('fails after the stall timeout if it never reaches a seed', () => {
     const { network, spawn } = start('membership', 0);
     const joiner = spawn(1);
     publish(joiner, 5);
     expect(stop(network, joiner)).toEqual({
       reports: [{ remainingMessages: 5, messagesOnDisk: 0, isFailure: true }],
-      duration: 2_000,
+      duration: 5_000,
     });
   });
 });
@@ -240,7 +364,7 @@ test('a graceful stop counts the messages beyond the log limit if the last neigh
   const { network, nodes } = start('membership', 2, { settings: { maxLogEntries: 8 } });
   nodes[0].stop();
   publish(nodes[1], 20);
-  expect(stop(network, nodes[1]).reports).toEqual([{ remainingMessages: 20, messagesOnDisk: 0, isFailure: false }]);
+  expect(stop(network, nodes[1]).reports).toEqual([{ remainingMessages: 20, messagesOnDisk: 0, isFailure: true }]);
 });
 
 test('a graceful stop ends before drainTimeout if a responsive neighbor takes no messages', () => {

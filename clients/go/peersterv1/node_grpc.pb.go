@@ -447,8 +447,8 @@ type NodeServiceClient interface {
 	//
 	// Errors:
 	//
-	//   - DATA_LOSS (HANDOVER_FAILED): Messages remain that are not on disk, and the node's cluster has other live members
-	//     or was never reached. Metadata: `remainingMessages`.
+	//   - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
+	//     announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
 	Shutdown(ctx context.Context, in *ShutdownRequest, opts ...grpc.CallOption) (*ShutdownResponse, error)
 }
 
@@ -1146,8 +1146,8 @@ type NodeServiceServer interface {
 	//
 	// Errors:
 	//
-	//   - DATA_LOSS (HANDOVER_FAILED): Messages remain that are not on disk, and the node's cluster has other live members
-	//     or was never reached. Metadata: `remainingMessages`.
+	//   - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
+	//     announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
 	Shutdown(context.Context, *ShutdownRequest) (*ShutdownResponse, error)
 	mustEmbedUnimplementedNodeServiceServer()
 }

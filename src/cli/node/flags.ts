@@ -223,7 +223,7 @@ Examples:
 
 Exit status: 0 after SIGTERM, Ctrl-C or a Shutdown call; 1 if the node cannot
 start (for example, because a port or its name is in use), or stops with
-messages that its cluster is missing and that are not on disk; 2 for invalid
+messages that its peers did not take and that are not on disk; 2 for invalid
 flags.`;
 
 /** Creates the parser of `peerster node`, without an action. */

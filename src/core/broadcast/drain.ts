@@ -5,6 +5,13 @@
 // nodes send later, and the private messages that await an acknowledgment. It ends when none of them remains, when no
 // node is left that could take them, when the handover stalls, or after `drainTimeout`.
 //
+// A node cannot tell a crashed peer from a slow one, so its patience with silent peers depends on what is at stake:
+// - For an *unconfirmed* message, which no other node has had, it waits for every peer that has not announced a stop.
+// - For a *last copy*, which is not on disk and whose other known copies were on nodes that are gone, it waits for the
+//   peers that respond. If a stopping node has handed the message over, it also waits for silent peers that are behind.
+// - For any other message, and in the course mode, it waits for at most about one acknowledgment timeout.
+// In the first two cases, the stop fails if the wait is in vain and the message is not on disk.
+//
 // Invariants:
 // 1. Two nodes never rely on each other. A Peerster neighbor counts as remaining only after it has echoed this drain's
 //    challenge without the `draining` bit. If that neighbor drains too, it has therefore started later.
@@ -12,8 +19,9 @@
 
 import type { NodeComponents } from '../delivery/components.js';
 import type { ProgressTracker, ProgressWatch } from '../delivery/progress-tracker.js';
+import type { Dissemination } from '../dissemination/dissemination.js';
 import type { Membership } from '../membership/membership.js';
-import { Capability, MIN_CHALLENGE, type Rumor, type StatusPacket, withoutIntroduction } from '../protocol/packet.js';
+import { Capability, MIN_CHALLENGE, type StatusPacket, withoutIntroduction } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
@@ -21,14 +29,14 @@ import type { RouteRepair } from '../unicast/route-repair.js';
 
 /** The outcome of a graceful stop. */
 export interface DrainReport {
-  /** Number of messages that no remaining neighbor has confirmed, including private messages. */
+  /**
+   * Number of messages that no remaining neighbor has confirmed, including private messages. If all peers have announced
+   * their stop, the default mode omits the messages that one of them had.
+   */
   readonly remainingMessages: number;
   /** Number of the remaining messages that are on disk, from where a restarted node sends them again. */
   readonly messagesOnDisk: number;
-  /**
-   * Whether the stop has failed. That is the case if this node may have the only copy of a message that is not on disk
-   * and that a neighbor could accept, and the node's cluster has other live members or was never reached.
-   */
+  /** Whether the node has waited in vain for a peer to take an unconfirmed message or a last copy that is not on disk. */
   readonly isFailure: boolean;
 }
 
@@ -36,9 +44,15 @@ export interface DrainReport {
 export interface DrainHost {
   readonly progress: ProgressTracker;
   readonly membership: Membership | undefined;
+  readonly strategy: Dissemination;
+  /** Returns the latest time at which the node accepted a rumor of an origin from a draining neighbor, if any. */
+  readonly handedOverAt: (origin: Origin) => number | undefined;
   /** The node's router, or undefined if the node has never handled a unicast packet. */
   router(): RouteRepair | undefined;
 }
+
+/** Returns the number of an origin's messages below `endId` that meet some condition. */
+type MessageCounter = (origin: Origin, endId: number) => number;
 
 /** One node's handover of its messages. Creating the object starts the drain. */
 export class Drain implements Timer {
@@ -48,6 +62,8 @@ export class Drain implements Timer {
   private readonly endIds: Map<Origin, number>;
   /** The neighbors that have echoed `challenge` while they were not draining. */
   private readonly confirmed = new Set<Peer>();
+  /** The neighbors that had yet to acknowledge some data when the drain started. */
+  private readonly awaitedAtStart: ReadonlySet<Peer>;
   private readonly challenge: number;
   private readonly watch: ProgressWatch;
   private readonly startedAt: number;
@@ -63,9 +79,14 @@ export class Drain implements Timer {
     const { context, rumors, vector } = parts;
     this.startedAt = this.progressAt = context.now;
     this.endIds = new Map(rumors.origins.map((origin) => [origin, origin.nextId]));
+    this.awaitedAtStart = new Set(
+      host.strategy.delivery.links.all.filter((link) => link.awaitsAcknowledgment).map(({ peer }) => peer),
+    );
     this.challenge = MIN_CHALLENGE + context.secureRandom('drain').below(2 ** 31);
     this.undeliveredAtStart = host.router()?.undeliveredCount ?? 0;
     this.watch = host.progress.watch('all', (peer) => this.isRemaining(peer));
+    // Otherwise, a neighbor would take the messages that this node has just received for unconfirmed.
+    if (parts.mode.requiresHandover) host.strategy.flushAcknowledgments?.();
     vector.setStateBit(Capability.draining, true);
     host.membership?.setDraining(true);
     this.fire(context.now);
@@ -73,17 +94,15 @@ export class Drain implements Timer {
 
   /** Returns the number of messages that have yet to be handed over. */
   countRemaining(): number {
-    const rumors = this.sumOverOrigins((origin, endId) => this.countPending(origin, endId));
+    const rumors = this.sumOverOrigins(this.countPending);
     return rumors + (this.host.router()?.heldMessageCount ?? 0);
   }
 
-  /** Adds a rumor to the handover if its sender is draining, because the sender may be relying on this node. */
-  onRumor(rumor: Rumor, from: Peer): void {
-    const origin = this.parts.rumors.find(rumor.origin);
-    if (origin === undefined || !this.isDraining(from)) return;
-    const added = rumor.id + 1 - (this.endIds.get(origin) ?? 1);
+  /** Adds an origin's rumors below `endId` to the handover. */
+  extend(origin: Origin, endId: number): void {
+    const added = endId - (this.endIds.get(origin) ?? 1);
     if (added <= 0) return;
-    this.endIds.set(origin, rumor.id + 1);
+    this.endIds.set(origin, endId);
     this.fewestRemaining += added;
   }
 
@@ -155,85 +174,145 @@ export class Drain implements Timer {
 
   private createReport(): DrainReport {
     const { progress } = this.host;
-    const { log } = this.parts.rumors;
+    const { requiresHandover } = this.parts.mode;
     const router = this.host.router();
-    // Unless the disk is full, the node saves its pending writes before it exits.
-    const unsavedIds = log.durable?.full === undefined ? undefined : log.findFirstUnsavedIds();
-    const savedEnd = ({ name }: Origin, endId: number): number =>
-      log.durable === undefined ? 1 : Math.min(endId, unsavedIds?.get(name) ?? endId);
-    // The count includes the messages that all neighbors have skipped, although the drain does not wait for them.
-    const countBelow = (origin: Origin, to: number): number => progress.countUnreplicated(origin, { from: 1, to });
-    const endangeredRumors = this.sumOverOrigins((origin, endId) =>
-      this.hasSilentSource(origin)
-        ? 0
-        : this.countPending(origin, endId) - this.countPending(origin, savedEnd(origin, endId)),
-    );
     // A restarted node sends the rumors on its disk again, but not its private messages.
     const privateMessages = router ? router.heldMessageCount + router.undeliveredCount - this.undeliveredAtStart : 0;
+    const hasStayingPeer = this.hasStayingPeer();
+    // The count includes the messages that all neighbors have skipped, although the drain does not wait for them. If all
+    // peers have stopped, no node misses the messages that those peers had.
+    const countBelow: MessageCounter = (origin, to) =>
+      progress.countUnreplicated(origin, {
+        from: hasStayingPeer || !requiresHandover ? 1 : progress.confirmedEnd(origin),
+        to,
+      });
+    const losesUnconfirmed = hasStayingPeer && this.countUnsaved(this.countUnconfirmed) + privateMessages > 0;
+    const remainingRumors = this.sumOverOrigins(countBelow);
     return {
-      remainingMessages: this.sumOverOrigins(countBelow) + privateMessages,
-      messagesOnDisk: this.sumOverOrigins((origin, endId) => countBelow(origin, savedEnd(origin, endId))),
-      isFailure: endangeredRumors + privateMessages > 0 && this.doesClusterContinue(),
+      remainingMessages: remainingRumors + privateMessages,
+      messagesOnDisk: remainingRumors - this.countUnsaved(countBelow),
+      isFailure: requiresHandover && (losesUnconfirmed || this.owesLastCopies()),
     };
   }
 
-  private sumOverOrigins(count: (origin: Origin, endId: number) => number): number {
+  /** Applies a counter to the messages that will not be on disk when the node exits. */
+  private countUnsaved(count: MessageCounter): number {
+    const { log } = this.parts.rumors;
+    if (log.durable === undefined) return this.sumOverOrigins(count);
+    // Unless the disk is full, the node saves its pending writes before it exits.
+    if (log.durable.full === undefined) return 0;
+    const unsavedIds = log.findFirstUnsavedIds();
+    return this.sumOverOrigins(
+      (origin, endId) => count(origin, endId) - count(origin, Math.min(endId, unsavedIds.get(origin.name) ?? endId)),
+    );
+  }
+
+  private sumOverOrigins(count: MessageCounter): number {
     let sum = 0;
     for (const [origin, endId] of this.endIds)
       if (this.parts.rumors.find(origin.name) === origin) sum += count(origin, endId); // Skip removed origins.
     return sum;
   }
 
-  /** Returns the number of an origin's messages below `endId` that no remaining neighbor has, but one could accept. */
-  private countPending(origin: Origin, endId: number): number {
+  /** Counts the messages that no remaining neighbor has, but one could accept. */
+  private readonly countPending = (origin: Origin, endId: number, firstId = 1): number => {
     const { progress } = this.host;
-    return progress.countUnreplicated(origin, { from: progress.replicatedEnd(origin), to: endId });
+    return progress.countUnreplicated(origin, { from: Math.max(firstId, progress.replicatedEnd(origin)), to: endId });
+  };
+
+  /** Counts the pending messages that no other node has ever confirmed. */
+  private readonly countUnconfirmed: MessageCounter = (origin, endId) => {
+    const copiesEnd = this.findCopiesEnd(origin, (peer) => this.isDraining(peer));
+    return this.countPending(origin, endId, Math.max(copiesEnd, this.host.progress.confirmedEnd(origin)));
+  };
+
+  /** Counts the pending messages of which no copy is known on a peer that may still be running. */
+  private readonly countLastCopies: MessageCounter = (origin, endId) => {
+    if (this.hasSilentSource(origin)) return 0;
+    const copiesEnd = this.findCopiesEnd(origin, (peer) => this.isSilent(peer));
+    return this.countPending(origin, endId, copiesEnd);
+  };
+
+  /** Returns the ID below which one of the selected neighbors has confirmed all of an origin's rumors. */
+  private findCopiesEnd(origin: Origin, isSelected: (peer: Peer) => boolean): number {
+    let end = 1;
+    for (const { peer, progress } of this.parts.peers.neighbors) {
+      const range = progress?.received.get(origin);
+      if (range?.from === 1 && isSelected(peer)) end = Math.max(end, range.to);
+    }
+    return end;
   }
 
-  /**
-   * Returns whether the neighbor that delivered an origin's newest rumor still counts as reachable, but has not
-   * responded to the drain. That neighbor had the origin's messages, so they are unconfirmed rather than lost.
-   */
+  /** Returns whether the neighbor that delivered an origin's newest rumor is silent. It had the origin's messages. */
   private hasSilentSource({ name, nextHop: source }: Origin): boolean {
     const { context, peers } = this.parts;
-    if (source === undefined || name === context.origin || this.isRemaining(source)) return false;
-    if (peers.hasCapability(source, Capability.draining | Capability.gaps)) return false;
-    return peers.reachability(peers.find(source), context.now) === 'reachable';
+    if (source === undefined || name === context.origin) return false;
+    return this.isSilent(source) && !peers.hasCapability(source, Capability.gaps);
+  }
+
+  /** Returns whether a peer still counts as reachable, but has neither answered the drain nor announced its own. */
+  private isSilent(peer: Peer): boolean {
+    return !this.isRemaining(peer) && !this.isDraining(peer) && this.parts.peers.isReachable(peer);
   }
 
   /** Returns whether some node may still take the remaining messages. */
   private mayFindRecipient(): boolean {
-    const { context, peers } = this.parts;
+    const { context, mode, peers } = this.parts;
     const { membership } = this.host;
     if (membership?.isLeaving === true) return false;
     if (membership?.hasRemainingMembers === true) return true;
     if (membership?.isJoining === true && context.now < this.startedAt + JOIN_TIMEOUT_MS) return true;
     // A draining neighbor still accepts and forwards private messages.
     const hasPrivateMessages = (this.host.router()?.heldMessageCount ?? 0) > 0;
-    return Array.from(peers.known).some(
-      (peer) => this.isAwaited(peer) && (hasPrivateMessages || !this.isDraining(peer)),
-    );
+    if (Array.from(peers.known).some((peer) => this.isAwaited(peer) && (hasPrivateMessages || !this.isDraining(peer))))
+      return true;
+    if (!mode.requiresHandover) return false;
+    // A silent peer may be slow, paused or cut off for a moment, so it gets more time if messages depend on it.
+    if (this.hasStayingPeer() && (hasPrivateMessages || this.sumOverOrigins(this.countUnconfirmed) > 0)) return true;
+    return this.owesLastCopies();
   }
 
-  /** Returns whether a peer has responded recently or has not had enough time to respond. */
-  private isAwaited(peer: Peer): boolean {
-    const { context, peers, settings } = this.parts;
-    const neighbor = peers.find(peer);
-    const isResponsive = peers.reachability(neighbor, context.now) === 'reachable';
-    const timeout = isResponsive ? settings.ackTimeout + 2 * peers.lagOf(peer) : SILENT_PEER_TIMEOUT_MS;
-    return context.now < Math.max(this.startedAt, neighbor?.heardAt ?? 0) + timeout;
-  }
-
-  /** Returns whether the node's cluster has other live members that are not draining, or was never reached. */
-  private doesClusterContinue(): boolean {
-    const { mode, peers } = this.parts;
-    const { membership } = this.host;
+  /** Returns whether this node has last copies that are not on disk, and that some node may be waiting for. */
+  private owesLastCopies(): boolean {
+    const { membership, handedOverAt } = this.host;
+    if (this.countUnsaved(this.countLastCopies) === 0) return false;
     if (membership !== undefined) return !membership.hasJoined || membership.hasRemainingMembers;
-    if (mode.kind !== 'cluster') return false;
-    const all = Array.from(peers.known);
-    const reached = all.filter((peer) => peers.lastHeard(peer) !== undefined);
-    if (reached.length === 0) return all.length > 0;
-    return reached.some((peer) => this.isAwaited(peer) && !this.isDraining(peer));
+    const { context, peers } = this.parts;
+    const candidates = Array.from(peers.known).filter(
+      (peer) => !this.isDraining(peer) && peers.reachability(peers.find(peer), context.now) !== 'unreachable',
+    );
+    if (candidates.some((peer) => this.confirmed.has(peer) || this.isAwaited(peer, true))) return true;
+    const isOwed = (origin: Origin): boolean => {
+      const at = handedOverAt(origin);
+      return at !== undefined && candidates.some((peer) => this.mayBeBehind(peer, at));
+    };
+    return this.countUnsaved((origin, endId) => (isOwed(origin) ? this.countLastCopies(origin, endId) : 0)) > 0;
+  }
+
+  /**
+   * Returns whether a silent peer may be missing a rumor that arrived at the time `at`. A node does not track which
+   * relayed rumors its peers have, so it suspects a peer that has been silent ever since, or that owes it a response.
+   */
+  private mayBeBehind(peer: Peer, at: number): boolean {
+    const { heardAt = at, awaitedSince } = this.parts.peers.find(peer) ?? {};
+    return heardAt <= at || awaitedSince !== undefined || this.awaitedAtStart.has(peer);
+  }
+
+  /** Returns whether a peer has responded recently or has not had enough time. An expected response gets more time. */
+  private isAwaited(peer: Peer, isExpected = this.parts.peers.isReachable(peer)): boolean {
+    const { context, peers, settings } = this.parts;
+    const timeout = isExpected ? settings.ackTimeout + 2 * peers.lagOf(peer) : SILENT_PEER_TIMEOUT_MS;
+    return context.now < Math.max(this.startedAt, peers.lastHeard(peer) ?? 0) + timeout;
+  }
+
+  /** Returns whether some peer, member or seed has not announced a stop, whether or not it responds. */
+  private hasStayingPeer(): boolean {
+    const { peers } = this.parts;
+    const { membership } = this.host;
+    if (membership === undefined) return Array.from(peers.known).some((peer) => !this.isDraining(peer));
+    if (membership.isJoining || membership.listStayingMembers().length > 0) return true;
+    // The member list covers every peer that has responded.
+    return Array.from(peers.known).some((peer) => peers.lastHeard(peer) === undefined);
   }
 
   private isRemaining(peer: Peer): boolean {

@@ -91,6 +91,11 @@ export class ProgressTracker implements Timer {
   private counts: PeerFilter | undefined;
   /** The names of this node's current origin and of the earlier epochs that it has restored from its disk. */
   private readonly ownNames: Set<string>;
+  /**
+   * The ID below which every rumor of this run has been confirmed by a neighbor that was not draining. Unlike
+   * a `Progress` record, the ID never decreases, and outlives the neighbor.
+   */
+  private ownConfirmedEnd = 1;
 
   constructor(
     private readonly parts: NodeComponents,
@@ -133,6 +138,14 @@ export class ProgressTracker implements Timer {
       next = Math.max(next, to);
     }
     return count + countBetween(next, endId);
+  }
+
+  /**
+   * Returns the first ID of an origin that no staying neighbor has ever confirmed. Only this run's origin has such IDs. The
+   * other rumors came from another node or from the disk.
+   */
+  confirmedEnd({ name }: Origin): number {
+    return name === this.parts.context.origin ? this.ownConfirmedEnd : Number.POSITIVE_INFINITY;
   }
 
   /** Returns whether a reachable neighbor can receive an origin's retained rumors. */
@@ -304,6 +317,14 @@ export class ProgressTracker implements Timer {
   private update(neighbor: Neighbor, origin: Origin, range: ReceivedRange): void {
     if (range.to > this.receivedBy(neighbor, origin).to) this.onProgress(neighbor);
     progressOf(neighbor).received.set(origin, range);
+    const end = this.confirmedEnd(origin);
+    // A draining neighbor does not hand over what it receives from a node that stays.
+    if (
+      range.to > end &&
+      range.from <= Math.max(end, origin.firstRetainedId) &&
+      !neighbor.supports(Capability.draining)
+    )
+      this.ownConfirmedEnd = range.to;
   }
 
   private onProgress(neighbor: Neighbor): void {
@@ -413,7 +434,7 @@ export class ProgressTracker implements Timer {
       (this.statusWaitCount > 0 && !progress.hasReported) || (ranges.length > 0 && !peers.areCapabilitiesKnown(peer));
     const needsReport = origins.length + ranges.length > 0;
     if (!needsStatus && !needsReport) return progress.rest(context.now + RENEWAL_AGE_MS);
-    // A drain gives up on a neighbor after a silence of about `ackTimeout`, so several attempts must fit in that time.
+    // A drain may give up on a neighbor after a silence of about `ackTimeout`, so several attempts must fit in that time.
     const maxTimeout = settings.ackTimeout / (this.isDraining ? 5 : 1) + neighbor.lag;
     progress.onQuery(context.now, queryTimeoutOf(neighbor), maxTimeout);
     if (needsStatus) this.requestStatus(neighbor);

@@ -51,6 +51,8 @@ export interface Dissemination extends DeliveryListener {
   onPeerRemoved?(peer: Peer, neighbor: Neighbor | undefined): void;
   /** Called before an origin is removed. The strategy must discard all state that it stores under the origin's slot. */
   onOriginRemoved?(origin: Origin): void;
+  /** Sends the acknowledgments that the strategy has delayed, because the node is about to stop. */
+  flushAcknowledgments?(): void;
   /** Called at the end of an event-loop iteration. */
   endIteration?(): void;
   /**

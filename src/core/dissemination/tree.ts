@@ -143,6 +143,10 @@ export class Tree implements Dissemination, StatusPolicy {
     this.announcements.endIteration();
   }
 
+  flushAcknowledgments(): void {
+    this.announcements.acknowledgeNow();
+  }
+
   /** Acknowledges a rumor with a tree entry. The entry prunes the link unless the sender is one of the parents. */
   private acknowledge(rumor: Rumor, origin: Origin, link: TreeLink): void {
     if (origin.name !== this.parts.context.origin) this.branchOf(origin).addExtra(link.peer, this.extraParents);

@@ -156,9 +156,14 @@ export class Membership {
 
   /** Whether another member is alive and is not draining. */
   get hasRemainingMembers(): boolean {
+    return this.listStayingMembers().some(({ state }) => state === 'alive');
+  }
+
+  /** Returns the other members that have not announced a stop. A failed member may only be cut off from this node. */
+  listStayingMembers(): readonly Member[] {
     const { table } = this;
-    return this.list().some(
-      ({ epoch, state }) => state === 'alive' && epoch !== table.self.epoch && !table.recordOf(epoch)?.isDraining,
+    return this.list().filter(
+      ({ epoch, state }) => state !== 'left' && epoch !== table.self.epoch && !table.recordOf(epoch)?.isDraining,
     );
   }
 

@@ -51,6 +51,7 @@ export class CourseMode implements Mode {
   readonly assumedCapabilities = 0;
   readonly detectsDepartures = false;
   readonly prefersFingerprint = false;
+  readonly requiresHandover = false;
   /** Undefined once the node knows which IDs it has used. */
   recovery: SequenceRecovery | undefined;
   /** Time at which the first Status arrived from any peer, in milliseconds. */

@@ -47,6 +47,7 @@ export class DefaultMode implements Mode {
   readonly origin: string;
   readonly mayRecoverOwnRumors = false;
   readonly needsPublicationTimes = true;
+  readonly requiresHandover = true;
   readonly assumedCapabilities = STANDARD_CAPABILITIES;
   readonly detectsDepartures = true;
   earlierRuns: EarlierRuns | undefined;

@@ -21,7 +21,7 @@ export function checkDrainReport(report: DrainReport | undefined): void {
   if (report?.isFailure !== true) return;
   throw new PeersterError(
     'HANDOVER_FAILED',
-    `${describeRemainingMessages(report)}, so publish them again on another node; check that this node could reach its cluster, and consider --data or a higher drainTimeout`,
+    `${describeRemainingMessages(report)}, so publish them again on another node; check that this node could reach its peers, and consider --data or a higher drainTimeout`,
     { remainingMessages: String(report.remainingMessages) },
   );
 }

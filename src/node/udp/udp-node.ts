@@ -216,8 +216,9 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       report('warn', 'handing over messages before stopping', { remaining: this.node.countRemainingMessages() });
     const timer = setInterval(logProgress, DRAIN_LOG_INTERVAL_MS);
     const outcome = await super.handOver().finally(() => clearInterval(timer));
-    if (outcome !== undefined && outcome.remainingMessages > 0 && !outcome.isFailure)
-      report('warn', describeRemainingMessages(outcome), { remaining: outcome.remainingMessages });
+    if (outcome === undefined || outcome.remainingMessages === 0 || outcome.isFailure) return outcome;
+    const level = outcome.remainingMessages > outcome.messagesOnDisk ? 'warn' : 'info';
+    report(level, describeRemainingMessages(outcome), { remaining: outcome.remainingMessages });
     return outcome;
   }
 

@@ -2,6 +2,8 @@
 //
 // - `delivery`: every acknowledged message reaches every surviving member, unless all nodes that had it crashed, a stop
 //   reported the loss, or retention removed it and a gap says so.
+// - `handover`: outside the course mode, a graceful stop fails if it discards the only copy of a message although a peer
+//   has not stopped, or the last copy although a neighbor is reachable.
 // - `only copy`: a publisher with a reachable neighbor never evicts the only copy of a message.
 // - `needless gap`: no gap covers a message that a reachable member retained throughout, unless the node declined it.
 // - `false failure`: the load that features.ts draws causes no failure report by itself.
@@ -14,6 +16,7 @@
 // deletes, which evicted messages a node can still send, what a client of each node reads, the bytes on the disks, and
 // the announcements of stops. It does not read version vectors, acknowledgments or backlogs.
 
+import type { DrainReport } from '../../../src/core/broadcast/drain.js';
 import type { Node } from '../../../src/core/node.js';
 import { epochOf, nodeNameOf } from '../../../src/core/protocol/epoch.js';
 import type { Member } from '../../../src/core/protocol/member.js';
@@ -25,7 +28,7 @@ import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emula
 import { type CheckedGap, type CheckedMessage, type EpochName, HistoryChecker } from '../../support/history-checker.js';
 import { textOf } from '../../support/messages.js';
 import type { Delays } from './delays.js';
-import { type Features, MAX_OFFSET_WITH_EXPIRY_MS } from './features.js';
+import { type Features, MAX_OFFSET_WITH_EXPIRY_MS, SEED_NODE } from './features.js';
 import { IdReuse } from './id-reuse.js';
 import { LogClient } from './log-client.js';
 import { labelOf, listStoredLabels } from './payloads.js';
@@ -84,6 +87,15 @@ export interface Entry {
 type Copy = Entry & { readonly message: Message };
 type IdRange = Pick<CheckedGap, 'epoch' | 'firstId' | 'lastId'>;
 
+/** The situation in which a graceful stop began. */
+export interface Stop {
+  readonly node: number;
+  readonly startedAt: number;
+  readonly peers: readonly number[];
+  /** The neighbors that the node had been able to reach for a while. */
+  readonly reachable: readonly number[];
+}
+
 /** One log, including the entries that it has evicted. A restart continues the log only if the disk is intact. */
 interface Log {
   readonly node: number;
@@ -119,6 +131,8 @@ export class Oracle {
   /** The latest log of each node. */
   private readonly logs: Log[] = [];
   private readonly allLogs: Log[] = [];
+  /** The nodes that have ever begun a graceful stop. Their peers may not have noticed a later restart. */
+  private readonly announcers = new Set<number>();
   /** The messages that left their publisher's log before any other node had them. */
   private readonly evictions: { readonly message: Message; readonly publisher: number; readonly at: number }[] = [];
 
@@ -531,13 +545,23 @@ export class Oracle {
     }
   }
 
-  /**
-   * Checks a graceful stop that has just ended.
-   *
-   * @param reportedCount Number of messages that the node has reported as not handed over.
-   */
-  onStopped(node: number, startedAt: number, reportedCount: number): void {
+  /** Records that a node is about to begin a graceful stop. Pass the result to `onStopped`. */
+  onStopping(node: number): Stop {
+    const { now } = this.network;
+    this.announcers.add(node);
+    return { node, startedAt: now, peers: this.listPeers(node), reachable: this.reachability.listNeighbors(node, now) };
+  }
+
+  /** Returns the nodes that a node is configured to contact. */
+  private listPeers(node: number): readonly number[] {
+    return this.features.has('self-organization') ? [SEED_NODE] : [...this.network.neighbors(node)];
+  }
+
+  /** Checks a graceful stop that has just ended. */
+  onStopped(stop: Stop, outcome: DrainReport | undefined): void {
     this.poll();
+    const { node, startedAt } = stop;
+    const reportedCount = outcome?.remainingMessages ?? 0;
     const log = this.logOf(node);
     // The node cannot notice in time if the neighbor that has taken a message crashes during the stop.
     const others = this.allLogs.filter(
@@ -557,6 +581,8 @@ export class Oracle {
     const stranded = this.listRetained(node)
       .filter((copy) => isStranded(copy.message) && !isReportedBySender(copy))
       .map(({ message }) => message);
+    const hasPeer = this.listPeers(node).some((peer) => stop.peers.includes(peer) && !this.announcers.has(peer));
+    if (outcome?.isFailure === false) this.checkHandover(stop, stranded, hasPeer);
     const remaining = others.filter((other) => !this.reachability.stopping.has(other.node));
     const unconfirmed = retained.filter((message) => !remaining.some((other) => hasPassed(other, message)));
     if (reportedCount >= unconfirmed.length) {
@@ -571,6 +597,15 @@ export class Oracle {
     if (reportedCount < Math.max(stranded.length, Math.min(1, unseen.length)))
       for (const message of [...stranded, ...unseen]) message.droppedBy = node;
     log.live = undefined;
+  }
+
+  /** Checks that a stop has a right to succeed although no running node has the `stranded` messages. */
+  private checkHandover({ node, startedAt, reachable }: Stop, stranded: readonly Message[], hasPeer: boolean): void {
+    const { durable } = this.logOf(node).live as MessageLog;
+    if (this.features.has('course mode') || durable !== undefined) return;
+    const hasRecipient = reachable.some((peer) => this.reachability.isUndisturbedSince(node, peer, startedAt));
+    const lost = stranded.find(({ receivedAt }) => hasRecipient || (hasPeer && receivedAt.size === 1));
+    if (lost !== undefined) this.report.fail('handover', `the stop of n${node} succeeded without ${describe(lost)}`);
   }
 
   /** Checks a report that a member has failed. */

@@ -48,6 +48,8 @@ export class Reachability {
   /** Time at which each node first had a working link in its current run. */
   private readonly firstLinkAt = new Map<number, number>();
   private lastFaultAt = Number.NEGATIVE_INFINITY;
+  /** The latest time at which there was a partition or the links were degraded. */
+  private linkFaultAt = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly network: EmulatedEngine,
@@ -67,6 +69,7 @@ export class Reachability {
   update(): void {
     const { network, activeSince } = this;
     const { now } = network;
+    if (this.isDegraded || this.side.length > 0) this.linkFaultAt = now;
     this.active = [...network.names.keys()].filter((node) => network.state(node) === 'up' && !this.stopping.has(node));
     this.unblocked.update(this.active, now, (node) => this.active.filter((other) => this.canCommunicate(node, other)));
     this.linked.update(this.active, now, (node) => this.listLinked(node));
@@ -107,6 +110,12 @@ export class Reachability {
       (this.activeSince.get(source) as number) <= start &&
       (!canDial || reached.every((other) => other === source || times.since(source, other) <= start));
     return reached.filter((source) => times.since(node, source) <= start || isEstablished(source));
+  }
+
+  /** Returns whether a node, which may be stopping, has had a working link to an active neighbor since the time `at`. */
+  isUndisturbedSince(node: number, neighbor: number, at: number): boolean {
+    const isActive = (this.activeSince.get(neighbor) ?? Number.POSITIVE_INFINITY) <= at;
+    return isActive && this.linkFaultAt < at && this.network.areLinked(node, neighbor);
   }
 
   /** Returns whether a recent fault, or a fault that still separates the two nodes, explains a failure report. */

@@ -2,6 +2,7 @@
 
 export type Property =
   | 'delivery'
+  | 'handover'
   | 'only copy'
   | 'needless gap'
   | 'false failure'

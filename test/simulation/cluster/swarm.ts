@@ -26,7 +26,7 @@ import { shrinkCapacities } from './capacities.mjs';
 import { Delays } from './delays.js';
 import { drawFrom, type Feature, Features, MAX_STALL_MS, type Machine, SEED_NODE } from './features.js';
 import { LinkFaults } from './link-faults.js';
-import { type Entry, Oracle } from './oracle.js';
+import { type Entry, Oracle, type Stop } from './oracle.js';
 import { createPayload, damageRecord, findLabels } from './payloads.js';
 import { Reachability } from './reachability.js';
 import { formatTime, Report } from './report.js';
@@ -405,21 +405,20 @@ class Swarm {
     if (reachability.active.length <= 2) return;
     await this.maybePublish(node);
     this.report.note('stop', `n${node} begins a graceful stop`);
+    const stop = this.oracle.onStopping(node);
     reachability.stopping.add(node);
     reachability.onFault();
-    this.track(this.awaitStop(node, random.chance(0.6) && !this.mustReturn(node)));
+    this.track(this.awaitStop(stop, random.chance(0.6) && !this.mustReturn(node)));
   }
 
-  private async awaitStop(node: number, isPermanent: boolean): Promise<void> {
+  private async awaitStop(stop: Stop, isPermanent: boolean): Promise<void> {
     const { network, reachability } = this;
-    const startedAt = network.now;
+    const { node } = stop;
     await network.control(node)?.leave();
-    const count = network.node(node).drainReport?.remainingMessages ?? 0;
-    this.report.note(
-      'stop',
-      `n${node} has stopped${isPermanent ? ' for good' : ''} and reports ${count} messages left`,
-    );
-    this.oracle.onStopped(node, startedAt, count);
+    const { drainReport } = network.node(node);
+    const outcome = `${drainReport?.isFailure ? 'a failure' : 'success'} with ${drainReport?.remainingMessages ?? 0} messages left`;
+    this.report.note('stop', `n${node} has stopped${isPermanent ? ' for good' : ''} and reports ${outcome}`);
+    this.oracle.onStopped(stop, drainReport);
     if (isPermanent) await network.remove(node);
     reachability.stopping.delete(node);
     reachability.onFault();

@@ -4,7 +4,7 @@
 import type { NodeComponents } from '../../delivery/components.js';
 import { TREE_UPDATE_INTERVAL_MS } from '../../delivery/statuses.js';
 import type { TreeLink } from '../../peers/neighbor.js';
-import { type TreeEntry, treeStatus } from '../../protocol/packet.js';
+import { type TreeEntry, treeStatus, want } from '../../protocol/packet.js';
 import type { Timer } from '../../protocol/timers.js';
 
 interface EntryBuilder {
@@ -57,6 +57,16 @@ export class Announcements implements Timer {
   /** Removes a queued entry because the neighbor is up to date, unless the neighbor is waiting for the entry. */
   cancel({ batch }: TreeLink, origin: string): void {
     if (batch?.get(origin) === false) batch.delete(origin);
+  }
+
+  /** Sends the awaited entries now, as a Status. The wire layer would let later Statuses overtake a tree packet. */
+  acknowledgeNow(): void {
+    const { context, rumors, vector } = this.parts;
+    for (const { batch = [], peer } of this.waiting) {
+      const awaited = [...batch].filter(([, isAwaited]) => isAwaited).slice(0, MAX_ENTRIES_PER_PACKET);
+      const wants = awaited.map(([origin]) => want(origin, rumors.nextIdOf(origin)));
+      if (wants.length > 0) context.outbox.send(vector.withEntries(wants), peer);
+    }
   }
 
   /** Sends the batches that are due and arms the timer for the others. */

@@ -12978,8 +12978,8 @@ export const NodeServiceDefinition = {
      *
      * Errors:
      *
-     * - DATA_LOSS (HANDOVER_FAILED): Messages remain that are not on disk, and the node's cluster has other live members
-     *   or was never reached. Metadata: `remainingMessages`.
+     * - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
+     *   announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
      */
     shutdown: {
       name: "Shutdown",
@@ -13453,8 +13453,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *
    * Errors:
    *
-   * - DATA_LOSS (HANDOVER_FAILED): Messages remain that are not on disk, and the node's cluster has other live members
-   *   or was never reached. Metadata: `remainingMessages`.
+   * - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
+   *   announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
    */
   shutdown(request: ShutdownRequest, context: CallContext & CallContextExt): Promise<DeepPartial<ShutdownResponse>>;
 }
@@ -13920,8 +13920,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *
    * Errors:
    *
-   * - DATA_LOSS (HANDOVER_FAILED): Messages remain that are not on disk, and the node's cluster has other live members
-   *   or was never reached. Metadata: `remainingMessages`.
+   * - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
+   *   announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
    */
   shutdown(request: DeepPartial<ShutdownRequest>, options?: CallOptions & CallOptionsExt): Promise<ShutdownResponse>;
 }

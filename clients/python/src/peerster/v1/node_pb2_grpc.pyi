@@ -544,8 +544,8 @@ class NodeServiceStub:
 
     Errors:
 
-    - DATA_LOSS (HANDOVER_FAILED): Messages remain that are not on disk, and the node's cluster has other live members
-      or was never reached. Metadata: `remainingMessages`.
+    - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
+      announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
     """
 
 class NodeServiceAsyncStub:
@@ -1035,8 +1035,8 @@ class NodeServiceAsyncStub:
 
     Errors:
 
-    - DATA_LOSS (HANDOVER_FAILED): Messages remain that are not on disk, and the node's cluster has other live members
-      or was never reached. Metadata: `remainingMessages`.
+    - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
+      announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
     """
 
 class NodeServiceServicer(metaclass=abc.ABCMeta):
@@ -1580,8 +1580,8 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
 
         Errors:
 
-        - DATA_LOSS (HANDOVER_FAILED): Messages remain that are not on disk, and the node's cluster has other live members
-          or was never reached. Metadata: `remainingMessages`.
+        - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
+          announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
         """
 
 def add_NodeServiceServicer_to_server(servicer: NodeServiceServicer, server: typing.Union[grpc.Server, grpc.aio.Server]) -> None: ...

@@ -4536,8 +4536,8 @@ export const NodeService: GenService<{
    *
    * Errors:
    *
-   * - DATA_LOSS (HANDOVER_FAILED): Messages remain that are not on disk, and the node's cluster has other live members
-   *   or was never reached. Metadata: `remainingMessages`.
+   * - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
+   *   announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
    *
    * @generated from rpc peerster.v1.NodeService.Shutdown
    */
