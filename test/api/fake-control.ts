@@ -181,6 +181,7 @@ export class FakeControl implements NodeControl {
       retransmissionCount: 0,
       backlogCount: 0,
       hasFullBacklog: false,
+      unconfirmedPrivateMessages: { nextHops: [], destinations: [] },
       listStalls: () => [],
       settings: DEFAULT_SETTINGS,
       log: this.log,
