@@ -10,6 +10,7 @@ import { type DeliveryObstacleFinder, formatFaults, formatObstacle, linkLoss } f
 import {
   type Exchange,
   type Hop,
+  isBehindLostReply,
   isOnLink,
   isProcessing,
   type PendingBlock,
@@ -121,10 +122,11 @@ export class UnicastDiagnoser {
     return { status: 'in-flight', path: this.pathOfExchange(last), cause: 'blocks are arriving' };
   }
 
-  /** Diagnoses the latest request for a block or, while that request is in flight, the request before it. */
+  /** Diagnoses the latest request for a block or, while that request is in flight or stuck, the request before it. */
   private async diagnoseBlock(block: PendingBlock, metahash: string): Promise<Diagnosis> {
     const latest = await this.diagnoseExchange(block, block.latest, metahash);
-    if (latest.status !== 'in-flight' || block.previous === undefined) return latest;
+    const isStuck = latest.status === 'no-route' && isBehindLostReply(block);
+    if ((latest.status !== 'in-flight' && !isStuck) || block.previous === undefined) return latest;
     return this.diagnoseExchange(block, block.previous, metahash);
   }
 

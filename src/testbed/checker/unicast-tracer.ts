@@ -85,6 +85,15 @@ export interface PendingBlock {
   previous: Exchange | undefined;
 }
 
+/**
+ * Returns whether the latest reply has stopped at the node whose link lost the previous reply. A link does not send a
+ * block again while it is waiting for a report about that block, so the earlier loss explains both replies.
+ */
+export function isBehindLostReply({ latest, previous }: PendingBlock): boolean {
+  const [last, lost] = [latest.reply.at(-1), previous?.reply.at(-1)];
+  return last?.fate === 'received' && lost?.fate === 'dropped' && lost.from === last.to;
+}
+
 /** A download that was started through the network's API. */
 export interface TracedDownload {
   readonly node: string;
@@ -302,7 +311,7 @@ export class UnicastTracer implements NetworkObserver {
         block = { node, source, hash, latest: newExchange(), previous: undefined };
         setNewest(this.pending, key, [...blocks.slice(1 - MAX_SOURCES_PER_BLOCK), block], MAX_PENDING_BLOCKS);
       } else if (isFromOrigin && block.latest.request.some((first) => isRepeatedBy(first, hop))) {
-        block.previous = block.latest;
+        if (!isBehindLostReply(block)) block.previous = block.latest;
         block.latest = newExchange();
         setNewest(this.pending, key, blocks, MAX_PENDING_BLOCKS);
       }
