@@ -33,6 +33,8 @@ function allowedChangeOf(packet: WirePacket | string): AllowedChange {
   if (packet.kind === 'bundle')
     return packet.rumors.some((rumor) => validatePacket(rumor) === undefined) ? 'peers and rumors' : 'nothing';
   if (validatePacket(packet) !== undefined) return 'nothing';
+  // A node without membership drops member records before it adds their sender.
+  if (packet.kind === 'members') return 'nothing';
   if (packet.kind === 'private' && packet.destination === NAME) return 'peers and log';
   return isRumor(packet) ? 'peers and rumors' : 'peers';
 }
