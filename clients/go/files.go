@@ -185,8 +185,8 @@ type Search struct {
 }
 
 // Search starts a search for files on other nodes whose names contain one of the keywords. The budget is the maximum
-// number of nodes to query. With a budget of 0, the search starts with 2 and widens every second, up to 32, until it
-// has two full matches.
+// number of nodes to query. With a budget of 0, the search widens until it has two full matches or has reached every
+// node. In the course mode, it stops at a budget of 32.
 //
 // Search fails with codes.InvalidArgument if there are no keywords, and with reason TOO_MANY_SEARCHES if 64 searches
 // are running.

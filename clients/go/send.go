@@ -46,7 +46,7 @@ func (o TopicOption) applyToSend(send *sendOptions) { send.topic = o.topic }
 func WithTopic(topic string) TopicOption { return TopicOption{topic} }
 
 // WithDestination makes [Node.Send] send a private message, without a topic, to the named node. The message can be
-// lost. Send fails with reason NO_ROUTE if the node cannot find a route to the destination.
+// lost. Send fails with reason NO_ROUTE if the node finds no route to the destination within the timeout.
 func WithDestination(name string) SendOption {
 	return sendOption(func(o *sendOptions) { o.destination = &name })
 }

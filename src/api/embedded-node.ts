@@ -251,7 +251,8 @@ export class EmbeddedNode implements AsyncDisposable {
   /**
    * Publishes a rumor to all nodes, or sends a private message if `destination` is set. Resolves when this node has accepted the
    * message and, if the node has a data directory, persisted it. A rumor first waits, without a time limit, while too
-   * many earlier messages have reached none of the reachable neighbors (backpressure).
+   * many earlier messages have reached none of the reachable neighbors (backpressure). A private message waits up to 10
+   * seconds for a route.
    *
    * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8. The course mode does not support bytes.
    * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `IDS_EXHAUSTED`, `NO_ROUTE`, `WRITE_FAILED` or `CLOSED`.

@@ -71,6 +71,8 @@ export interface Mode extends OriginPolicy {
   readonly assumedCapabilities: number;
   /** Whether the node sets aside the discovered peers that have departed, and announces the end of its own stop. */
   readonly detectsDepartures: boolean;
+  /** Whether every node takes part in confirmed floods (flooding.ts), so that searches can use them too. */
+  readonly confirmsFloods: boolean;
   /** Whether anti-entropy should send a fingerprint even if the version vector is small. */
   readonly prefersFingerprint: boolean;
   /** See `Fingerprints.declineToken`. Undefined if the mode has no `decline` messages. */

@@ -20,6 +20,7 @@ import type { Stall } from './delivery/stall-detector.js';
 import { BUILT_IN_STRATEGIES, defaultStrategy } from './dissemination/built-in-strategies.js';
 import { SimpleMode } from './dissemination/simple-mode.js';
 import type { FileSharing } from './files/files.js';
+import { Flooding } from './flooding.js';
 import type { CatchUpProgress } from './history/catch-up.js';
 import { StartupCheck, type StartupWait } from './history/startup-check.js';
 import { Membership, type MembershipOptions } from './membership/membership.js';
@@ -58,7 +59,6 @@ import type { MessageLog } from './rumors/log.js';
 import type { Origin } from './rumors/origin.js';
 import type { RumorStore } from './rumors/rumor-store.js';
 import { type Auditor, type NodeOptions, NodeRuntime } from './runtime/runtime.js';
-import { RouteDiscovery } from './unicast/route-discovery.js';
 import type { RoutingTable } from './unicast/routing-table.js';
 import { type UnconfirmedPrivateMessages, UnicastServices } from './unicast-services.js';
 
@@ -87,7 +87,7 @@ export class Node {
   private readonly broadcast: Broadcast;
   private readonly simpleMode: SimpleMode | undefined;
   private unicastServices: UnicastServices | undefined;
-  private routeDiscovery: RouteDiscovery | undefined;
+  private floods: Flooding | undefined;
   private readonly fileHost: NodeOptions['fileHost'];
   /** The node's view of its cluster, or undefined if membership is disabled. */
   readonly membership: Membership | undefined;
@@ -235,10 +235,12 @@ export class Node {
         if (packet.route !== undefined) this.onRouteRepairUsed(from);
         return this.services.receive(packet, from);
       case 'searchRequest':
+        if (packet.hopLimit !== undefined) challengeIfUnvalidated(this.parts, from);
         return this.services.receive(packet, from);
       case 'routeRequest':
       case 'routeReply':
       case 'routeAck':
+      case 'floodStatus':
         return this.settings.extensions ? this.receiveRouteControl(packet, from) : 'unknown-kind';
     }
   }
@@ -247,7 +249,7 @@ export class Node {
     this.broadcast.receiveStatus(packet, from);
     this.handover?.onStatus(packet, from);
     if (packet.kind === 'status') this.startupCheck?.onStatus(packet, from);
-    this.routeDiscovery?.onStatus(from);
+    this.floods?.onStatus(from);
   }
 
   private receiveStrategyMessage(packet: StrategyMessage, from: Peer): DropReason | void {
@@ -313,9 +315,8 @@ export class Node {
   private receiveRouteControl(packet: RouteControlPacket, from: Peer): DropReason | void {
     this.onRouteRepairUsed(from);
     if (packet.kind === 'routeAck') return this.unicastServices?.router.onAck(packet, from);
-    return packet.kind === 'routeRequest'
-      ? this.discovery.onRequest(packet, from)
-      : this.discovery.onReply(packet, from);
+    if (packet.kind === 'floodStatus') return this.flooding.onFloodStatus(packet, from);
+    return packet.kind === 'routeRequest' ? this.flooding.onRequest(packet, from) : this.flooding.onReply(packet, from);
   }
 
   /** Records that a peer supports route repair, and validates its address so that it can be part of a path. */
@@ -348,7 +349,7 @@ export class Node {
     this.broadcast.checkInvariants();
     this.membership?.checkInvariants();
     this.unicastServices?.checkInvariants();
-    this.routeDiscovery?.checkInvariants();
+    this.floods?.checkInvariants();
     this.startupCheck?.checkInvariants();
   }
 
@@ -512,14 +513,14 @@ export class Node {
 
   /** The services for private messages, search and file sharing, which are created on first access. */
   get services(): UnicastServices {
-    this.unicastServices ??= new UnicastServices(this.parts, this, this.discovery, this.fileHost);
+    this.unicastServices ??= new UnicastServices(this.parts, this, this.flooding, this.fileHost);
     return this.unicastServices;
   }
 
-  /** Route discovery is separate from `services` because a flood reaches many nodes that need nothing else. */
-  private get discovery(): RouteDiscovery {
-    this.routeDiscovery ??= new RouteDiscovery(this.parts);
-    return this.routeDiscovery;
+  /** Flooding is separate from `services` because a route request reaches many nodes that need nothing else. */
+  private get flooding(): Flooding {
+    this.floods ??= new Flooding(this.parts);
+    return this.floods;
   }
 
   /** The node's shared files and downloads. Throws UNSUPPORTED if the node has no file storage. */

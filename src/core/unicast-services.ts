@@ -5,6 +5,7 @@ import type { NodeComponents } from './delivery/components.js';
 import type { LocalFile } from './files/catalog.js';
 import type { FileHost } from './files/file-host.js';
 import { FileSharing } from './files/files.js';
+import type { Flooding } from './flooding.js';
 import { type Content, createContent } from './protocol/content.js';
 import type { Peer } from './protocol/context.js';
 import { invalidRequest, PeersterError } from './protocol/errors.js';
@@ -12,10 +13,9 @@ import type { DropReason } from './protocol/events.js';
 import { LIMITS } from './protocol/limits.js';
 import type { DataReply, DataRequest, SearchRequest, UnicastPacket } from './protocol/packet.js';
 import { isValidName, validatePrivateContent } from './protocol/validation.js';
-import { SearchFlooder, SearchRequestHandler } from './search/search-requests.js';
+import { BudgetSplitter, SearchRequestHandler } from './search/search-requests.js';
 import { MatchIndex, SearchManager } from './search/searches.js';
 import { PrivateMessenger } from './unicast/private-messages.js';
-import type { RouteDiscovery } from './unicast/route-discovery.js';
 import { RouteRepair } from './unicast/route-repair.js';
 import type { RoutingTable } from './unicast/routing-table.js';
 
@@ -42,26 +42,28 @@ export class UnicastServices {
     private readonly parts: NodeComponents,
     /** `checkAccepting` throws if the node accepts no more messages from its clients. */
     private readonly node: { readonly routes: RoutingTable; readonly simple: boolean; checkAccepting(): void },
-    discovery: RouteDiscovery,
+    flooding: Flooding,
     private readonly fileHost: ((name: string) => FileHost) | undefined,
   ) {
     const { context, settings, rumors } = parts;
-    const flood = new SearchFlooder(parts);
-    this.router = new RouteRepair(parts, node.routes, discovery, parts.queues);
+    const splitter = new BudgetSplitter(parts);
+    this.router = new RouteRepair(parts, node.routes, flooding, parts.queues);
     this.privateMessages = new PrivateMessenger(context, settings, this.router, rumors.log);
-    this.ownSearches = new SearchManager(context, settings, flood, this.matchIndex);
-    this.searchRequestHandler = new SearchRequestHandler(parts, this.router, flood, this);
+    this.ownSearches = new SearchManager(context, settings, splitter, flooding, this.matchIndex);
+    this.searchRequestHandler = new SearchRequestHandler(parts, this.router, splitter, flooding, this);
   }
 
   /**
-   * Starts discovering a route to a name that a user typed. Returns false if a route exists, the name belongs to a
-   * member that has failed or left, or no neighbor can help. Otherwise, `onEnd` is called in the middle of a later
-   * step, so it must not call back into the node.
+   * Starts discovering a route to a name that a user typed. In the default mode, the discovery repeats until it succeeds
+   * or the caller cancels its wait. `onEnd` is called in the middle of a later step, so it must not call back into the node.
+   *
+   * @returns A function that cancels the wait, or undefined if a route exists, the name belongs to a member that has
+   *   failed or left, or no neighbor can help.
    */
-  findRoute(destination: string, onEnd: () => void): boolean {
+  findRoute(destination: string, onEnd: () => void): (() => void) | undefined {
     const [resolved = destination] = this.node.routes.resolveDestinations([destination]);
-    if (this.node.simple || this.node.routes.hasDeparted(resolved)) return false;
-    return !this.router.hasRoute(resolved) && this.router.findRoute(resolved, onEnd);
+    if (this.node.simple || this.node.routes.hasDeparted(resolved) || this.router.hasRoute(resolved)) return undefined;
+    return this.router.findRoute(resolved, onEnd);
   }
 
   /** Returns whether a private message to a name that a user typed can be sent without waiting. */
@@ -147,7 +149,7 @@ export class UnicastServices {
   }
 
   /** Handles or forwards a packet. Returns the reason if the packet was dropped. */
-  receive(packet: UnicastPacket | SearchRequest, from: Peer): DropReason | undefined {
+  receive(packet: UnicastPacket | SearchRequest, from: Peer): DropReason | void {
     this.node.routes.learnReturnRoute(packet.origin, from); // Learn the route back to the sender first, for the reply.
     if ((packet.kind === 'searchRequest' || packet.kind === 'dataRequest') && this.isReflected(packet, from)) {
       this.checkAddress(packet.origin, from);

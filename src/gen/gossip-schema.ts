@@ -11,6 +11,7 @@ export const GOSSIP_SCHEMA = {
     6: ['data_reply', 'DataReply'],
     7: ['search_request', 'SearchRequest'],
     8: ['search_reply', 'SearchReply'],
+    12: ['flood_status', 'FloodStatus'],
     13: ['keepalive', 'Keepalive'],
     14: ['cluster', 'text'],
     15: ['packet', 'GossipPacket'],
@@ -178,6 +179,9 @@ export const GOSSIP_SCHEMA = {
     1: ['origin', 'text'],
     2: ['budget', 'uint53'],
     3: ['keywords', 'text'],
+    16: ['id', 'uint32'],
+    17: ['hop_limit', 'uint32'],
+    18: ['probes_links', 'bool'],
   },
   SearchReply: {
     1: ['origin', 'text'],
@@ -201,6 +205,13 @@ export const GOSSIP_SCHEMA = {
     1: ['id', 'uint32'],
     2: ['destination', 'text'],
     3: ['hop_limit', 'uint32'],
+    4: ['probes_links', 'bool'],
+  },
+  FloodStatus: {
+    1: ['id', 'uint32'],
+    2: ['state', 'uint32'],
+    3: ['hop_limit', 'uint32'],
+    4: ['result_count', 'uint32'],
   },
   RouteReply: {
     1: ['id', 'uint32'],

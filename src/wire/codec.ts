@@ -55,6 +55,7 @@ import {
   CHECKPOINT_REPORT_FORMAT,
   DATA_REPLY_FORMAT,
   DATA_REQUEST_FORMAT,
+  FLOOD_STATUS_FORMAT,
   FRAGMENT_FORMAT,
   HANDSHAKE_FORMAT,
   KEEPALIVE_FORMAT,
@@ -112,6 +113,7 @@ export const PACKET_FIELD_NUMBERS = {
   dataReply: 6,
   searchRequest: 7,
   searchReply: 8,
+  floodStatus: 12,
   keepalive: 13,
   bundle: 16,
   tree: 17,
@@ -242,6 +244,8 @@ function readMessage(field: number, dialect: Dialect, isShared: boolean): WirePa
       return ROUTE_REQUEST_FORMAT.read(reader);
     case PACKET_FIELD_NUMBERS.routeReply:
       return ROUTE_REPLY_FORMAT.read(reader);
+    case PACKET_FIELD_NUMBERS.floodStatus:
+      return FLOOD_STATUS_FORMAT.read(reader);
     case PACKET_FIELD_NUMBERS.routeAck:
       return ROUTE_ACK_FORMAT.read(reader);
     case PACKET_FIELD_NUMBERS.fragment: {
@@ -317,6 +321,8 @@ function writeBody(packet: WirePacket, dialect: Dialect, target: Uint8Array, off
       return ROUTE_REQUEST_FORMAT.write(packet, target, offset);
     case 'routeReply':
       return ROUTE_REPLY_FORMAT.write(packet, target, offset);
+    case 'floodStatus':
+      return FLOOD_STATUS_FORMAT.write(packet, target, offset);
     case 'routeAck':
       return ROUTE_ACK_FORMAT.write(packet, target, offset);
     case 'fragment':

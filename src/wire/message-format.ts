@@ -12,6 +12,8 @@ import {
   type Dialect,
   dataReply,
   dataRequest,
+  type FloodStatus,
+  floodStatus,
   type IdRange,
   type PrivateMessage,
   type ProgressEntry,
@@ -227,6 +229,14 @@ export const ROUTE_REQUEST_FORMAT = new MessageFormat<RouteRequest>(routeRequest
   id: uint32(1),
   destination: name(2),
   hopLimit: uint32(3),
+  probesLinks: optional(bool(4)),
+});
+
+export const FLOOD_STATUS_FORMAT = new MessageFormat<FloodStatus>(floodStatus(0, 0), {
+  id: uint32(1),
+  state: omitDefault(uint32(2)),
+  hopLimit: omitDefault(uint32(3)),
+  resultCount: omitDefault(uint32(4)),
 });
 
 export const ROUTE_REPLY_FORMAT = new MessageFormat<RouteReply>(routeReply(0), { id: uint32(1) });
@@ -402,6 +412,9 @@ export const SEARCH_REQUEST_FORMAT = new MessageFormat<SearchRequest>(searchRequ
   origin: name(1),
   budget: uint53(2),
   keywords: repeated(text(3)),
+  id: optional(uint32(16)),
+  hopLimit: optional(uint32(17)),
+  probesLinks: optional(bool(18)),
 });
 
 const SEARCH_RESULT = new MessageFormat<SearchResult>(searchResult('', EMPTY_BYTES, [], 0), {

@@ -22,6 +22,7 @@ export const COUNTER_LABELS = {
   routeReply: 'route_reply',
   members: 'members',
   routeAck: 'route_ack',
+  floodStatus: 'flood_status',
   handshake: 'handshake',
   keepalive: 'keepalive',
   fragment: 'fragment',

@@ -167,7 +167,7 @@ export class NodeHarness {
     };
     this.node = new Node({
       name: options.name ?? 'Me',
-      settings: settings({ antiEntropy: 0, ...options.settings }),
+      settings: settings({ antiEntropy: 0, ...options.settings }, mode),
       random: new Random(options.seed ?? 1),
       secureRandom: options.secureRandom ?? (epoch === undefined ? 'seeded' : startingWithEpoch(epoch)),
       fileHost: options.fileHost,

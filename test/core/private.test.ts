@@ -20,7 +20,7 @@ describe('sending private messages', () => {
     const node = nodeWithRoutes();
     node.run((core) => core.services.sendPrivate('hi', 'Ann'));
     expect(node.takeSent()).toMatchObject([
-      { packet: { kind: 'private', origin: 'Me', text: 'hi', destination: 'Ann', hopLimit: 9 }, to: a },
+      { packet: { kind: 'private', origin: 'Me', text: 'hi', destination: 'Ann', hopLimit: 254 }, to: a },
     ]);
   });
 

@@ -6,7 +6,7 @@ import { LIMITS } from '../../src/core/protocol/limits.js';
 import { searchReply, searchRequest, searchResult } from '../../src/core/protocol/packet.js';
 import { MemoryDisk } from '../../src/testbed/engines/emulated/memory-disk.js';
 import { nativeSha256 } from '../support/bytes.js';
-import { dropsOf, NodeHarness, peer, rumorFrom } from './node-harness.js';
+import { CourseHarness, dropsOf, NodeHarness, peer, rumorFrom } from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 const hash = (digits: string) => digits.repeat(32);
@@ -35,8 +35,9 @@ const lines = (node: NodeHarness) =>
     );
 
 describe('searches without a budget', () => {
-  test('a search with no explicit budget doubles its budget every second from 2 to 32 and then ends', () => {
-    const { node, one } = startSearch();
+  test('in the course mode, a search doubles its budget every second from 2 to 32 and then ends', () => {
+    const node = new CourseHarness({ peers: [a] });
+    const one = search(node, ['f']);
     const rounds = [budgets(node)];
     for (let second = 1; second <= 4; second++) rounds.push(budgets(node.wait(999)), budgets(node.wait(1)));
     expect(rounds.flat()).toEqual([1, 3, 7, 15, 31]);

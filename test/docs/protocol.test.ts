@@ -114,7 +114,7 @@ describe('docs/reference/protocol.md', () => {
       ['Q12', `at ${formatNumber(MAX_SEARCH_REPLY_BYTES)} bytes`],
       ['Q15', `ends ${defaults.searchTimeout / 1_000} s after`],
       ['Q16', `at most ${defaults.searchRate} search requests per second`],
-      ['M2', `hop limit ${defaults.hopLimit}`],
+      ['M2', `hop limit 10, or ${defaults.hopLimit} in the default mode`],
       ['R11', `for ${RETURN_ROUTE_TIMEOUT_MS / 1_000} s after`],
     ];
     expect(stated.filter(([number, words]) => !textOf(number).includes(words))).toEqual([]);

@@ -81,7 +81,7 @@ describe('node client commands', () => {
     );
     const sent = await runCommand('send', '--to', 'alice', 'only for you', ...atBob);
     expect(sent).toEqual({ status: 0, lines: ['sent to alice as a private message from bob'], errorLines: [] });
-    await alice.until(({ stdout }) => stdout.includes('PRIVATE origin bob hop-limit 9 contents only for you\n'));
+    await alice.until(({ stdout }) => stdout.includes('PRIVATE origin bob hop-limit 254 contents only for you\n'));
     await bob.until(({ stdout }) => stdout.includes('CLIENT MESSAGE only for you dest alice\n'));
     const [received, outgoing] = [
       await runCommand('messages', '--conversation', 'bob', ...at),

@@ -59,7 +59,10 @@ class DownloadScenario {
       links: makeLinks(SPECS[random.below(SPECS.length)] as string, nodes + (nodes % 2), random.fork('topology')),
       seed,
       ...MODE_OPTIONS[mode],
-      settings: settings({ routeRumorInterval: mode === 'course' ? 5_000 : 0, downloadIdleTimeout: IDLE_TIMEOUT_MS }),
+      settings: settings(
+        { routeRumorInterval: mode === 'course' ? 5_000 : 0, downloadIdleTimeout: IDLE_TIMEOUT_MS },
+        MODE_OPTIONS[mode].mode,
+      ),
       linkRule: (...packet) => rules.transitTime(...packet),
       copies: duplication(random.fraction() * 0.2, random.fork('copies')),
       encoded: random.chance(0.5),

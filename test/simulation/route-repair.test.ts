@@ -13,8 +13,13 @@ import { Simulator } from '../support/simulator.js';
 
 type Link = readonly [number, number];
 
-function open(nodes: number, links: readonly Link[], seed = 1, linkRule: LinkRule = () => 5): Simulator {
-  const settings = DEFAULT_SETTINGS;
+function open(
+  nodes: number,
+  links: readonly Link[],
+  seed = 1,
+  linkRule: LinkRule = () => 5,
+  settings = DEFAULT_SETTINGS,
+): Simulator {
   return new Simulator({ links: linksBetween(nodes, links.flat()), seed, settings, linkRule, encoded: true });
 }
 
@@ -25,8 +30,9 @@ const ring = (nodes: number): Link[] => [...line(nodes), [0, nodes - 1]];
 function send(network: Simulator, from: number, to: number, text: string): boolean {
   const destination = `n${to + 1}`;
   let hasEnded = false;
-  if (network.act(from, ({ services }) => services.findRoute(destination, () => (hasEnded = true))))
-    network.runUntil(() => hasEnded, network.now + 10_000);
+  const cancel = network.act(from, ({ services }) => services.findRoute(destination, () => (hasEnded = true)));
+  if (cancel !== undefined) network.runUntil(() => hasEnded, 10_000);
+  cancel?.();
   if (network.node(from).routes.nextHop(destination) === undefined) return false;
   network.act(from, ({ services }) => services.sendPrivate(text, destination));
   return true;
@@ -38,7 +44,8 @@ function countReceived(network: Simulator, node: number, text: string): number {
 }
 
 function countRepairPackets({ counters: { byKind } }: Simulator): number {
-  return byKind.route_request.packetsOut + byKind.route_reply.packetsOut + byKind.route_ack.packetsOut;
+  const kinds = [byKind.route_request, byKind.route_reply, byKind.route_ack, byKind.flood_status];
+  return kinds.reduce((sum, { packetsOut }) => sum + packetsOut, 0);
 }
 
 /** Returns the number of hops from `from` to each reachable node, using only nodes that are up. */
@@ -126,6 +133,7 @@ describe('route repair', () => {
     send(network, 0, 2, 'second');
     network.run(3_000);
     expect([countReceived(network, 2, 'first'), countReceived(network, 2, 'second')]).toEqual([1, 1]);
+    network.run(5_000); // The floods query the missing node for four seconds.
     const before = countRepairPackets(network);
     network.run(60_000);
     expect(countRepairPackets(network)).toBe(before);
@@ -133,7 +141,7 @@ describe('route repair', () => {
   });
 
   test('discovery reaches a node at the hop limit right after startup, but no node beyond it', () => {
-    const network = open(12, line(12));
+    const network = open(12, line(12), 1, () => 5, { ...DEFAULT_SETTINGS, hopLimit: 10 });
     expect([send(network, 0, 10, 'near'), send(network, 0, 11, 'far')]).toEqual([true, false]);
     expect(countReceived(network, 10, 'near')).toBe(1);
   });

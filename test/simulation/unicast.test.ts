@@ -5,8 +5,10 @@ import { MODE_NAMES, type ModeName } from '../support/simulator.js';
 import { runUnicastScenario } from '../testbed/engines/emulated/unicast-scenario.js';
 import { restartAfterConvergence } from './convergence-scenario.js';
 import { runDepartureScenario } from './departure-scenario.js';
+import { runReachScenario } from './reach-scenario.js';
 
 const SEEDS = seeds(3);
+const REACH_SEEDS = seeds(10);
 
 describe.each(MODE_NAMES)(
   'routing, private messages and searches under packet loss, duplication, reordering, partitions, pauses and restarts in the %s mode',
@@ -43,6 +45,12 @@ test(`departed peers cost a hub one probe per period, and are found again if the
   tags: ['slow'],
 }, () => {
   for (const seed of SEEDS) expect.soft(runDepartureScenario(seed), replayHint(seed)).toEqual([]);
+});
+
+test(`searches, private messages and downloads reach every node over slow, lossy and one-way links (${REACH_SEEDS.length} seeds)`, {
+  tags: ['slow'],
+}, () => {
+  for (const seed of REACH_SEEDS) expect.soft(runReachScenario(seed), replayHint(seed)).toEqual([]);
 });
 
 function digestOf(seed: number, mode: ModeName, encoded: boolean): string {

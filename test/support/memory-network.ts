@@ -248,7 +248,7 @@ export class MemoryNode {
         addressOf: (peer) => String((peer as MemoryPeer).index),
         open: (other) => network.peer(Number(other)),
       },
-      settings: settings(changes ?? {}),
+      settings: settings(changes ?? {}, network.mode),
       peers: (peers ?? []).map((peer) => network.peer(peer)),
       random: new Random(network.seed + 1_000 * (start ?? 0), index + 1),
       secureRandom: 'seeded',

@@ -153,7 +153,7 @@ test('a node replies to a search with its matching files and one-based chunk num
   const peer = openPeer(1);
   peer.send(rumor('S', 1, 'this way'), searchRequest('S', 3, ['nothing', 'the *']));
   const found = searchResult('the file', fromHex(metahash), [1, 2, 3], 3);
-  expect(peer.received).toContainEqual(expect.objectContaining(searchReply('A', 'S', 9, [found])));
+  expect(peer.received).toContainEqual(expect.objectContaining(searchReply('A', 'S', 254, [found])));
 });
 
 test('SendQueue sends file blocks immediately, and sends other packets in order when it is flushed', () => {

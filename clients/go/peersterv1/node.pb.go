@@ -507,7 +507,7 @@ const (
 	SearchEndReason_SEARCH_END_REASON_UNSPECIFIED SearchEndReason = 0
 	// The search found two full matches.
 	SearchEndReason_SEARCH_END_REASON_FOUND SearchEndReason = 1
-	// The last round of the search timed out before enough full matches were found.
+	// The last round of the search ended before enough full matches were found.
 	SearchEndReason_SEARCH_END_REASON_EXHAUSTED SearchEndReason = 2
 	// The search was canceled with CancelSearch.
 	SearchEndReason_SEARCH_END_REASON_CANCELED SearchEndReason = 3
@@ -1056,7 +1056,8 @@ func (x *VersionVectorEntry) GetEpoch() string {
 type PacketCount struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The packet type: `rumor`, `status`, `bundle`, `tree`, `strategy_message`, `simple`, `private`, `data_request`,
-	// `data_reply`, `search_request`, `search_reply`, `route_request`, `route_reply`, `route_ack`, `handshake`,
+	// `data_reply`, `search_request`, `search_reply`, `route_request`, `route_reply`, `route_ack`, `flood_status`,
+	// `handshake`,
 	// `keepalive`, `members`, `checkpoint`, `checkpoint_report`, `fragment` or `path_probe`. Later versions may add
 	// types. A packet that is split into fragments is counted only as those fragments. With a cluster key, `encryption`
 	// counts the datagrams that carry no packet, which are session handshakes and acknowledgments.
@@ -4438,8 +4439,8 @@ type SearchFilesRequest struct {
 	// is case-sensitive, and `*` matches any sequence of characters. Required unless `search_id` is set.
 	Keywords []string `protobuf:"bytes,1,rep,name=keywords,proto3" json:"keywords,omitempty"`
 	// Optional. The maximum number of nodes that the search request can reach. If 0, the node runs an expanding-ring
-	// search. With the default settings, that search starts with a budget of 2 and doubles it every second, up to 32,
-	// until it finds two full matches.
+	// search, which widens until it finds two full matches or has reached every node. In the course mode, that search
+	// starts with a budget of 2 and doubles it every second, up to 32.
 	Budget uint64 `protobuf:"varint,2,opt,name=budget,proto3" json:"budget,omitempty"`
 	// Optional. The ID of an existing search to follow, starting from its first match. If set, `keywords` and `budget`
 	// are ignored.

@@ -33,13 +33,14 @@ import type {
   SendMessageRequest,
   SendMessageResponse,
 } from '../../gen/peerster/v1/node.js';
-import { awaitRoute } from '../../node/control/await-route.js';
+import { awaitRoute, DEFAULT_ROUTE_TIMEOUT_MS } from '../../node/control/await-route.js';
 import { withBackpressure } from '../../node/control/backpressure.js';
 import { awaitChange, shareTimeout, type WaitOptions } from '../../node/control/change-notifier.js';
 import type { NodeControl } from '../../node/control/node-control.js';
 import { loadEntry } from '../../node/log-reader.js';
 import { splitOrigin } from '../../text/origin.js';
 import { apiError, type ErrorMessageBuilder } from '../api-error.js';
+import { getDeadline } from '../call-context.js';
 import { encodeResumeToken } from '../messages/resume-token.js';
 import { IdempotencyCache } from '../server/idempotency-cache.js';
 import type { ServiceContext } from '../service-context.js';
@@ -50,6 +51,12 @@ export interface PublishRequest extends Pick<BatchSendMessagesRequest, 'requestI
   /** At least one message. All messages have the same topic and payload type. */
   readonly messages: readonly Content[];
   readonly destination: string;
+}
+
+/** The conditions that end the waits of a send. */
+interface SendWait extends WaitOptions {
+  /** Whether the call has a deadline on the node's clock. */
+  readonly hasDeadline: boolean;
 }
 
 /**
@@ -122,12 +129,15 @@ export class MessageSender {
 
   /** Publishes a request and returns the response for its last message. */
   private submit(request: PublishRequest, call: CallContext): Promise<SendMessageResponse> {
-    const wait = shareTimeout(this.context.control.clock, toWaitOptions(request, call));
+    const { clock } = this.context.control;
+    // A deadline is in real time, so it does not limit how far a wait advances virtual time.
+    const hasDeadline = !clock.isVirtual && Number.isFinite(getDeadline(call));
+    const wait = Object.assign(shareTimeout(clock, toWaitOptions(request, call)), { hasDeadline });
     return request.minReplicas > 1 ? this.sendReplicated(request, wait) : this.publishOnce(request, wait);
   }
 
   /** Publishes a request, unless it is a retry, and waits until `min_replicas` nodes have stored all its messages. */
-  private async sendReplicated(request: PublishRequest, wait: WaitOptions): Promise<SendMessageResponse> {
+  private async sendReplicated(request: PublishRequest, wait: SendWait): Promise<SendMessageResponse> {
     const { minReplicas, requestId, messages } = request;
     checkMinReplicas(this.context.control, request);
     if (!this.responses.has(requestId)) {
@@ -193,7 +203,7 @@ export class MessageSender {
     throw apiError('TIMED_OUT', buildMessage, metadata);
   }
 
-  private publishOnce(submission: PublishRequest, wait: WaitOptions): Promise<SendMessageResponse> {
+  private publishOnce(submission: PublishRequest, wait: SendWait): Promise<SendMessageResponse> {
     const { messages, destination, requestId } = submission;
     if (requestId === '') return this.publish(submission, wait, wait.signal);
     // The separator is an unpaired surrogate, which a valid message cannot contain.
@@ -207,9 +217,8 @@ export class MessageSender {
     );
   }
 
-  /** Waits until the node can assign IDs and has searched for a private message's route. Throws TIMED_OUT. */
-  private async prepare(request: PublishRequest, timeout: number, signal: AbortSignal | undefined): Promise<void> {
-    const { messages, destination } = request;
+  /** Waits until the node can assign IDs. Throws TIMED_OUT. */
+  private async prepare(destination: string, timeout: number, signal: AbortSignal | undefined): Promise<void> {
     const { control } = this.context;
     const expired = new AbortController();
     const ended = signal === undefined ? expired.signal : AbortSignal.any([expired.signal, signal]);
@@ -219,16 +228,26 @@ export class MessageSender {
     });
     try {
       await control.ready(ended);
-      if (destination !== '') await awaitRoute(control, { content: messages[0] as Content, destination }, ended);
     } finally {
       cancelTimer();
     }
   }
 
+  /** Looks for the route of a private message. Throws TIMED_OUT if that interrupts a discovery in the course mode. */
+  private async findRoute(request: PublishRequest, wait: SendWait, signal: AbortSignal | undefined): Promise<void> {
+    const { messages, destination } = request;
+    const { control } = this.context;
+    const timeout = Number.isFinite(wait.timeout) || wait.hasDeadline ? wait.timeout : DEFAULT_ROUTE_TIMEOUT_MS;
+    const message = { content: messages[0] as Content, destination };
+    const isInTime = await awaitRoute(control, message, { ...wait, timeout, signal });
+    if (!isInTime && control.query(({ mode }) => mode.kind === 'course'))
+      throw control.query((node) => notPreparedError(node, destination));
+  }
+
   /** Publishes the messages. If the node has storage, `request` is persisted with them to deduplicate retries. */
   private async publish(
     submission: PublishRequest,
-    wait: WaitOptions,
+    wait: SendWait,
     signal: AbortSignal | undefined,
     request?: { readonly requestId: string; readonly fingerprint: number },
   ): Promise<SendMessageResponse> {
@@ -236,7 +255,8 @@ export class MessageSender {
     const { control, resumeTokenAt } = this.context;
     const { storage } = control;
     const mayWait = destination !== '' || !control.query((node) => node.isSettled);
-    await (mayWait ? this.prepare(submission, wait.timeout, signal) : control.ready());
+    await (mayWait ? this.prepare(destination, wait.timeout, signal) : control.ready());
+    if (destination !== '') await this.findRoute(submission, wait, signal);
     /** Publishes the messages from `index` up to `end`, and returns the log position of the last one. */
     const publishRange = (node: Node, index: number, end: number): number => {
       if (index === 0 && !node.simple) checkRemainingIds(node, messages);

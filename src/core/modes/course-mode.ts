@@ -50,6 +50,7 @@ export class CourseMode implements Mode {
   readonly needsPublicationTimes = false;
   readonly assumedCapabilities = 0;
   readonly detectsDepartures = false;
+  readonly confirmsFloods = false;
   readonly prefersFingerprint = false;
   readonly requiresHandover = false;
   /** Undefined once the node knows which IDs it has used. */

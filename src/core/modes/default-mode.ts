@@ -50,6 +50,7 @@ export class DefaultMode implements Mode {
   readonly requiresHandover = true;
   readonly assumedCapabilities = STANDARD_CAPABILITIES;
   readonly detectsDepartures = true;
+  readonly confirmsFloods = true;
   earlierRuns: EarlierRuns | undefined;
   private readonly epochs: EpochIndex;
   /** Undefined if the `originExpiry` setting is 0. */

@@ -121,7 +121,7 @@ export const LIMITS = {
   unvalidatedGreetingRate: 64,
   /**
    * Maximum budget with which a node forwards a search request from an unvalidated peer. The value equals the budget
-   * of the last round of an expanding-ring search.
+   * of the last round of an expanding-ring search in the course mode.
    */
   unvalidatedSearchBudget: 32,
   /**
@@ -171,18 +171,23 @@ export const LIMITS = {
   /** Maximum number of concurrent route discoveries. Half are reserved for packets that the node itself creates. */
   routeDiscoveries: 256,
   /**
-   * Maximum number of route requests, of discovered routes, and of relayed packets awaiting an acknowledgment that a
+   * Maximum number of flooded requests, of discovered routes, and of relayed packets awaiting an acknowledgment that a
    * node stores. The oldest entry is evicted first.
    */
   routePaths: 4_096,
-  /** Maximum number of new route requests per second that a node accepts from each validated peer. */
+  /** Maximum number of new route requests and flooded searches per second that a node accepts from each validated peer. */
   routeRequestRate: 200,
   /** Maximum number of new route requests per second that a node accepts from all unvalidated peers together. */
   unvalidatedRouteRequestRate: 4,
-  /** Maximum number of datagrams per second that a node sends to validated peers to flood route requests. */
+  /** Maximum number of datagrams per second that a node sends to validated peers as the requests and queries of floods. */
   routeFloodRate: 4_096,
-  /** Maximum number of route requests per second that a node sends to all unvalidated peers together. */
+  /** Maximum number of requests and queries of floods per second that a node sends to all unvalidated peers together. */
   unvalidatedRouteFloodRate: 1_024,
+  /**
+   * Number of responses that the floods of a node may be waiting for before the node refuses the floods of other nodes,
+   * which then offer them again. Each wait takes about 100 bytes.
+   */
+  floodWaits: 32_768,
   /** Maximum number of searches that a node keeps, including ended searches that still accept late replies. */
   searches: 64,
   /**

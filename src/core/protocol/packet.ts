@@ -398,8 +398,20 @@ export interface DataReply extends DataBlock, Routed {
   readonly more: readonly DataBlock[];
 }
 
-/** A request for files that match the keywords. `budget` limits the number of nodes that the request reaches. */
-export interface SearchRequest {
+/** The fields of a request that nodes flood until its hop limit is reached. */
+interface FloodFields {
+  /** A random number that identifies the request. */
+  readonly id: number;
+  readonly hopLimit: number;
+  /** True if a node may send the request only to a neighbor that has answered a query. */
+  readonly probesLinks?: boolean | undefined;
+}
+
+/**
+ * A request for files that match the keywords. A request with a `hopLimit` is flooded. Otherwise, `budget` limits the
+ * number of nodes that the request reaches. Only the default mode sets `id` and `hopLimit`.
+ */
+export interface SearchRequest extends Partial<FloodFields> {
   readonly kind: 'searchRequest';
   readonly origin: string;
   readonly budget: number;
@@ -429,13 +441,31 @@ export interface SearchReply extends Routed {
 /** A packet that is addressed to one node by name and is forwarded hop by hop. */
 export type UnicastPacket = PrivateMessage | DataRequest | DataReply | SearchReply;
 
-/** A request for a path to `destination`, which nodes flood until its hop limit is reached. */
-export interface RouteRequest {
+/** A request for a path to `destination`. The ID of the request also identifies the path that it finds. */
+export interface RouteRequest extends FloodFields {
   readonly kind: 'routeRequest';
-  /** A random number that identifies the request and the path that it finds. */
-  readonly id: number;
   readonly destination: string;
+}
+
+export type FloodRequest = RouteRequest | (SearchRequest & FloodFields);
+
+/**
+ * The values of `FloodStatus.state`. A `query` asks for one of the other values. `missing` asks for the request.
+ * `pending` means that the sender is waiting for further nodes, and `done` that the recipient need not wait any longer.
+ */
+export const FloodState = { done: 0, query: 1, missing: 2, pending: 3 } as const;
+
+/** A query about the progress of a flood at a neighbor, or the neighbor's response. Used only in the default mode. */
+export interface FloodStatus {
+  readonly kind: 'floodStatus';
+  /** ID of the flooded request. */
+  readonly id: number;
+  /** A `FloodState`. Unknown values are treated as `done`. */
+  readonly state: number;
+  /** In a query, the hop limit with which the sender forwards the request. */
   readonly hopLimit: number;
+  /** With `done`, the number of search results from the sender and from the nodes that got the request through it. */
+  readonly resultCount: number;
 }
 
 /** The destination's reply to a `RouteRequest`. The reply retraces the request and establishes the path. */
@@ -459,7 +489,7 @@ export interface RouteAck {
 }
 
 /** A packet of the route repair extension. Sent only to peers that announced `Capability.routes`. */
-export type RouteControlPacket = RouteRequest | RouteReply | RouteAck;
+export type RouteControlPacket = RouteRequest | RouteReply | RouteAck | FloodStatus;
 
 /** The capability bits that a node announces in field 16 of a Status. Never reuse a bit. The value 4 is reserved. */
 export const Capability = {
@@ -746,6 +776,10 @@ export function routeRequest(id: number, destination: string, hopLimit: number):
 
 export function routeReply(id: number): RouteReply {
   return { kind: 'routeReply', id };
+}
+
+export function floodStatus(id: number, state: number, hopLimit = 0, resultCount = 0): FloodStatus {
+  return { kind: 'floodStatus', id, state, hopLimit, resultCount };
 }
 
 export function routeAck(id: number, outcome: number): RouteAck {

@@ -3,6 +3,7 @@
 
 import { invalidSetting } from './errors.js';
 import { LIMITS } from './limits.js';
+import { type NodeMode, PLAIN_MODE } from './node-mode.js';
 
 /**
  * The type, default and valid range of a protocol setting.
@@ -298,11 +299,11 @@ export const SETTING_DEFINITIONS = {
     type: 'integer',
     unit: 'hops',
     description:
-      'Initial hop limit for private messages, data requests, data replies and search replies. ' +
+      'Initial hop limit for private messages, data requests, data replies, search replies and floods. ' +
       'The value must be at least the length of the longest route. ' +
-      'With membership, a node raises it to the number of live members, up to 255. ' +
-      'Higher values let packets circulate for longer in a routing loop.',
-    default: 10,
+      'Higher values let packets circulate for longer in a routing loop. ' +
+      'In the course mode, the default is 10.',
+    default: LIMITS.hops,
     min: 1,
     max: 4_294_967_295,
   },
@@ -432,6 +433,7 @@ export const SETTING_DEFINITIONS = {
     type: 'duration',
     description:
       'Time that a search waits for replies after its last round. ' +
+      'In the default mode, a search without a budget waits this long before its last round instead, and then detects its own end. ' +
       'Higher values give slow or distant nodes more time to reply, but delay the end of an unsuccessful search.',
     default: 2_000,
     min: 1,
@@ -480,13 +482,16 @@ export const DEFAULT_SETTINGS = Object.fromEntries(
   SETTING_NAMES.map((name) => [name, SETTING_DEFINITIONS[name].default]),
 ) as Settings;
 
+/** The defaults of the course mode. The EPFL course (CS-438) specifies the hop limit (M2). */
+const COURSE_SETTINGS: Settings = { ...DEFAULT_SETTINGS, hopLimit: 10 };
+
 /**
- * Returns the default settings, overridden by `changes`.
+ * Returns the default settings of a mode, overridden by `changes`.
  *
  * @throws PeersterError with code INVALID_SETTING if a name is unknown or a value is invalid.
  */
-export function settings(changes: UncheckedSettings): Settings {
-  return { ...DEFAULT_SETTINGS, ...checkSettings(changes) };
+export function settings(changes: UncheckedSettings, mode: NodeMode = PLAIN_MODE): Settings {
+  return { ...(mode.kind === 'course' ? COURSE_SETTINGS : DEFAULT_SETTINGS), ...checkSettings(changes) };
 }
 
 /**

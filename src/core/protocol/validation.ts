@@ -71,6 +71,7 @@ export function validatePacket(packet: Packet): DropReason | undefined {
     case 'routeRumorAck':
     case 'routeReply':
     case 'routeAck':
+    case 'floodStatus':
       return undefined;
     case 'handshake':
       return isValidHandshake(packet) ? undefined : 'malformed';

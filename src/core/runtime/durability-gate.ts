@@ -139,6 +139,7 @@ function revealsOwnData(packet: Packet, own: string): boolean {
     case 'routeRequest':
     case 'routeReply':
     case 'routeAck':
+    case 'floodStatus':
     case 'handshake':
     case 'keepalive':
       return false;

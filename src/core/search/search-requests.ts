@@ -1,9 +1,11 @@
-// Handles and forwards search requests, using the budget-limited flooding of the EPFL course (CS-438). Each node
-// replies with its matching files, subtracts 1 from the budget, and splits the rest among its neighbors.
+// Answers and forwards search requests. Each node replies with its matching files. A request with a budget spreads as
+// the EPFL course (CS-438) specifies: each node subtracts 1 from the budget, and splits the rest among its neighbors.
+// A request with a hop limit is flooded (flooding.ts).
 //
 // searches.ts implements the node that starts a search.
 
 import type { NodeComponents } from '../delivery/components.js';
+import type { Flooding } from '../flooding.js';
 import { fingerprint } from '../hashing/fingerprint.js';
 import { fromHex } from '../hashing/hash.js';
 import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
@@ -11,11 +13,18 @@ import { RateLimiter } from '../peers/rate-limiter.js';
 import type { PacketRouter, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
-import { type SearchRequest, type SearchResult, searchReply, searchRequest, searchResult } from '../protocol/packet.js';
+import {
+  type FloodRequest,
+  type SearchRequest,
+  type SearchResult,
+  searchReply,
+  searchRequest,
+  searchResult,
+} from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import { utf8Length } from '../protocol/utf8.js';
 
-/** Time during which a request with the same origin and keywords is a duplicate (Q6). */
+/** Time during which a request with the same origin, keywords and ID is a duplicate (Q6). */
 export const SEARCH_DEDUP_WINDOW_MS = 500;
 /** Size at which results are split across several replies, because large datagrams are more likely to be lost. */
 export const MAX_SEARCH_REPLY_BYTES = 8_000;
@@ -30,23 +39,43 @@ export class SearchRequestHandler {
   constructor(
     private readonly parts: NodeComponents,
     private readonly router: PacketRouter,
-    private readonly flood: SearchFlooder,
+    private readonly splitter: BudgetSplitter,
+    private readonly flooding: Flooding,
     private readonly files: SearchableFiles,
   ) {
     this.rateLimiter = new RateLimiter(parts.settings.searchRate, parts.settings.searchRate);
   }
 
   /** Handles a search request. Returns the drop reason if the request was dropped or a reply could not be sent. */
-  receive(request: SearchRequest, from: Peer): DropReason | undefined {
+  receive(request: SearchRequest, from: Peer): DropReason | void {
     const { name, now } = this.parts.context;
+    const { id, hopLimit } = request;
+    if (this.flooding.isConfirmed && id !== undefined && hopLimit !== undefined)
+      return this.receiveFlooded({ ...request, id, hopLimit }, from);
     if (request.origin === name) return 'duplicate';
     if (keywordBytes(request.keywords) > LIMITS.searchKeywordBytes) return this.refuse('searchKeywordBytes');
     // Apply the rate limit before recording the request, so that a copy from a less busy neighbor is still accepted.
     if (!this.rateLimiter.tryAcquire(from, now)) return 'busy';
     if (this.recentRequests.isDuplicate(request, now)) return 'duplicate';
     const maxBudget = this.parts.peers.isUnvalidated(from) ? LIMITS.unvalidatedSearchBudget : LIMITS.searchBudget;
-    this.flood.send({ ...request, budget: Math.min(request.budget, maxBudget) }, from);
-    return this.reply(request, from);
+    // Course nodes must not receive an ID.
+    const forwarded = this.flooding.isConfirmed ? request : searchRequest(request.origin, 0, request.keywords);
+    this.splitter.send({ ...forwarded, budget: Math.min(request.budget, maxBudget) }, from);
+    return this.reply(request, from).dropReason;
+  }
+
+  private receiveFlooded(request: SearchRequest & FloodRequest, from: Peer): DropReason | void {
+    const { context, peers } = this.parts;
+    const { id, origin } = request;
+    // A spoofed address must not start a flood. A real neighbor offers the request again after its address challenge.
+    if (peers.isUnvalidated(from)) return 'busy';
+    if (keywordBytes(request.keywords) > LIMITS.searchKeywordBytes) return this.refuse('searchKeywordBytes');
+    if (!this.flooding.has(id) && !this.rateLimiter.tryAcquire(from, context.now)) return 'busy';
+    // The node stores the request, so it keeps only the keywords that any node matches.
+    const keywords = request.keywords.slice(0, LIMITS.searchKeywords);
+    // A request in this node's name would bypass the amplification limit if the node forwarded it.
+    if (origin === context.name) return this.flooding.onRequest({ ...request, keywords, hopLimit: 0 }, from);
+    return this.flooding.onRequest({ ...request, keywords }, from, () => this.reply(request, from).sentCount);
   }
 
   private refuse(limit: LimitName): DropReason {
@@ -54,20 +83,22 @@ export class SearchRequestHandler {
     return 'busy';
   }
 
-  private reply({ origin, keywords }: SearchRequest, from: Peer): DropReason | undefined {
+  /** Sends the matching files to a request's origin. Returns the number of results sent, and why others were not. */
+  private reply({ origin, keywords }: SearchRequest, from: Peer): { sentCount: number; dropReason?: DropReason } {
     const { hopLimit } = this.parts.settings;
     // The amplification limit may cap the reply size. Use only half of the allowance for results, because the reply
     // also contains the names of both nodes.
     const bytes = Math.min(MAX_SEARCH_REPLY_BYTES, this.parts.peers.sendBudgetFor(from) / 2);
     if (keywords.length > LIMITS.searchKeywords) this.parts.context.outbox.onLimit?.('searchKeywords');
-    let count = 0;
+    let sentCount = 0;
     for (const { results, trees } of collectResults(this.files, keywords.slice(0, LIMITS.searchKeywords), bytes)) {
-      count += results.length + trees.length;
-      if (count > LIMITS.searchMatches) return this.refuse('searchMatches');
+      const count = sentCount + results.length + trees.length;
+      if (count > LIMITS.searchMatches) return { sentCount, dropReason: this.refuse('searchMatches') };
       const dropReason = this.router.send(searchReply(this.parts.context.name, origin, hopLimit, results, trees));
-      if (dropReason !== undefined) return dropReason;
+      if (dropReason !== undefined) return { sentCount, dropReason };
+      sentCount = count;
     }
-    return undefined;
+    return { sentCount };
   }
 }
 
@@ -173,18 +204,18 @@ function contains(name: string, keyword: string): boolean {
  * Unvalidated peers that have nearly reached their amplification limit are skipped. Otherwise, an attacker could waste
  * the search budget by spoofing many such peers.
  */
-export class SearchFlooder {
+export class BudgetSplitter {
   private random: Random | undefined;
 
   constructor(private readonly parts: NodeComponents) {}
 
   /** Sends a request to the eligible neighbors other than `except`, which is the peer that the request came from. */
-  send({ origin, budget, keywords }: SearchRequest, except: Peer | undefined): void {
+  send(request: SearchRequest, except: Peer | undefined): void {
     const { peers } = this.parts;
     const others = [...peers.all].filter((peer) => peer !== except && peers.sendBudgetFor(peer) >= MAX_PROBE_BYTES);
     this.random ??= this.parts.context.random.fork('search');
-    splitBudget(budget, others.length, this.random).forEach((share, at) => {
-      if (share > 0) this.parts.context.outbox.send(searchRequest(origin, share, keywords), others[at] as Peer);
+    splitBudget(request.budget, others.length, this.random).forEach((share, at) => {
+      if (share > 0) this.parts.context.outbox.send({ ...request, budget: share }, others[at] as Peer);
     });
   }
 }
@@ -218,8 +249,8 @@ class RecentRequests {
    * Returns whether a request is a duplicate, and records the request if it is not. Duplicates do not extend the
    * window.
    */
-  isDuplicate({ origin, keywords }: SearchRequest, now: number): boolean {
-    const key = fingerprint([origin, ...keywords].join('\0'));
+  isDuplicate({ id = 0, origin, keywords }: SearchRequest, now: number): boolean {
+    const key = fingerprint([id, origin, ...keywords].join('\0'));
     const before = this.acceptedAt.get(key);
     if (before !== undefined && now - before < SEARCH_DEDUP_WINDOW_MS) return true;
     this.acceptedAt.delete(key);

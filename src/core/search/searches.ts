@@ -1,20 +1,27 @@
-// The searches that this node starts (docs/reference/protocol.md, Q). A search without a fixed budget is an
-// expanding-ring search: the budget doubles each round until there are enough full matches or `MAX_SEARCH_BUDGET` is
-// reached.
+// The searches that this node starts (docs/reference/protocol.md, Q). A search with a budget has a single round. Any
+// other search is an expanding-ring search, which ends early if it has enough full matches.
+//
+// - In the course mode, the budget doubles each round until `MAX_SEARCH_BUDGET` is reached.
+// - In the default mode, the rounds are confirmed floods (flooding.ts). The first round reaches the nearby nodes,
+//   and the second round all nodes. The last round also avoids one-way links, and covers the nodes that have connected
+//   in the meantime. The search ends when that flood has ended and the results that it has counted have arrived.
 //
 // `SearchManager` sends the rounds and assigns replies to searches. `Search` stores the matches of one search.
 // `MatchIndex` stores the matches of all searches, so that downloads can find sources.
 
+import { type Flooding, NEARBY_HOPS, NEARBY_TIMEOUTS } from '../flooding.js';
 import { HASH_BYTES, toHex } from '../hashing/hash.js';
+import { MAX_RESPONSE_DELAY_MS } from '../peers/round-trip-time.js';
 import type { Context } from '../protocol/context.js';
 import { invalidRequest, limitError } from '../protocol/errors.js';
 import type { DropReason, Match, SearchEndReason } from '../protocol/events.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
 import { type SearchReply, type SearchResult, searchRequest } from '../protocol/packet.js';
+import type { SecureRandom } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
 import { utf8Length } from '../protocol/utf8.js';
-import { keywordBytes, matchesSearch, type SearchFlooder } from './search-requests.js';
+import { type BudgetSplitter, keywordBytes, matchesSearch } from './search-requests.js';
 
 // The EPFL course (CS-438) specifies the following four values (Q4).
 
@@ -35,18 +42,20 @@ export class SearchManager implements Timer {
   /** The searches, oldest first. Ended searches are retained to collect late replies. */
   private searches: readonly Search[] = [];
   private lastId = 0;
+  private random: SecureRandom | undefined;
 
   constructor(
     private readonly context: Context,
     private readonly settings: Settings,
-    private readonly flood: SearchFlooder,
+    private readonly splitter: BudgetSplitter,
+    private readonly flooding: Flooding,
     private readonly matchIndex: MatchIndex,
   ) {}
 
   /**
    * Starts a search and sends its first request.
    *
-   * @param budget Number of nodes to query with a single request, or 0 to repeat the request with a growing budget.
+   * @param budget Number of nodes to query with a single request, or 0 to widen the search automatically.
    * @throws PeersterError with code INVALID_REQUEST or TOO_MANY_SEARCHES.
    */
   start(keywords: readonly string[], budget: number): Search {
@@ -94,7 +103,10 @@ export class SearchManager implements Timer {
       const match = readMatch(result, origin);
       if (match !== undefined && origin !== this.context.name) this.addMatch(match, changed);
     }
-    for (const search of changed) this.checkFinished(search);
+    for (const search of changed) {
+      this.checkFinished(search);
+      this.checkExhausted(search);
+    }
     this.rearm();
     return undefined;
   }
@@ -102,22 +114,58 @@ export class SearchManager implements Timer {
   fire(now: number): void {
     for (const search of this.searches) {
       if (search.endReason !== undefined || search.dueAt > now) continue;
-      if (search.nextBudget > 0) this.sendRound(search);
+      if (search.hasNextRound) this.sendRound(search);
       else this.end(search, 'exhausted');
     }
     this.rearm();
   }
 
-  /**
-   * Sends a search's next request and doubles the budget for the one after it. After the last request, the search waits
-   * for `searchTimeout`, because those replies travel the farthest.
-   */
   private sendRound(search: Search): void {
-    const budget = search.nextBudget;
-    const isLast = search.budget !== undefined || budget >= MAX_SEARCH_BUDGET;
-    search.nextBudget = isLast ? 0 : Math.min(2 * budget, MAX_SEARCH_BUDGET);
-    search.dueAt = this.context.now + (isLast ? this.settings.searchTimeout : SEARCH_INTERVAL_MS);
-    this.flood.send(searchRequest(this.context.name, budget, search.keywords), undefined);
+    const round = search.roundCount++;
+    if (search.budget === undefined && this.flooding.isConfirmed) this.flood(search, round);
+    else this.sendWithBudget(search, search.budget ?? INITIAL_SEARCH_BUDGET * 2 ** round);
+  }
+
+  /** After the last request, the search waits for `searchTimeout`, because those replies travel the farthest. */
+  private sendWithBudget(search: Search, budget: number): void {
+    search.hasNextRound = search.budget === undefined && budget < MAX_SEARCH_BUDGET;
+    search.dueAt = this.context.now + (search.hasNextRound ? SEARCH_INTERVAL_MS : this.settings.searchTimeout);
+    const request = searchRequest(this.context.name, budget, search.keywords);
+    this.splitter.send(this.flooding.isConfirmed ? { ...request, id: this.newRequestId() } : request, undefined);
+  }
+
+  private flood(search: Search, round: number): void {
+    const { ackTimeout, hopLimit, searchTimeout } = this.settings;
+    const request = { ...searchRequest(this.context.name, 0, search.keywords), id: this.newRequestId(), hopLimit };
+    if (round === 0) {
+      search.dueAt = this.context.now + Math.ceil(NEARBY_TIMEOUTS * ackTimeout);
+      this.flooding.start({ ...request, hopLimit: Math.min(NEARBY_HOPS, hopLimit) }, {});
+    } else if (round === 1) {
+      search.dueAt = this.context.now + searchTimeout;
+      this.flooding.start(request, {});
+    } else {
+      search.hasNextRound = false;
+      search.dueAt = Number.POSITIVE_INFINITY;
+      this.flooding.start({ ...request, probesLinks: true }, { onDone: (count) => this.awaitResults(search, count) });
+    }
+  }
+
+  /** Waits for the results that nodes have sent. They travel apart from the flood, and may need a route repair. */
+  private awaitResults(search: Search, resultCount: number): void {
+    if (search.endReason !== undefined) return;
+    search.expectedCount = resultCount;
+    search.dueAt = this.context.now + MAX_RESPONSE_DELAY_MS;
+    this.checkExhausted(search);
+    this.rearm();
+  }
+
+  private checkExhausted(search: Search): void {
+    if (search.endReason === undefined && search.matches.length >= search.expectedCount) this.end(search, 'exhausted');
+  }
+
+  private newRequestId(): number {
+    this.random ??= this.context.secureRandom('searches');
+    return 1 + this.random.below(2 ** 32 - 1);
   }
 
   private addMatch(match: Match, changed: Set<Search>): void {
@@ -221,10 +269,14 @@ export class Search {
    * the search has ended.
    */
   isFinished = false;
-  /** Number of nodes that the next request will query, or 0 if the last request has been sent. */
-  nextBudget: number;
+  /** Number of rounds that the search has started. */
+  roundCount = 0;
+  hasNextRound = true;
+  /** Number of results that nodes have sent in the last round, or Infinity unless a flood has counted them. */
+  expectedCount = Number.POSITIVE_INFINITY;
   /**
    * Time at which the search sends its next request or, after the last request, times out, in monotonic milliseconds.
+   * It is Infinity while the search waits for the end of its last flood.
    */
   dueAt = Number.POSITIVE_INFINITY;
   /**
@@ -244,9 +296,7 @@ export class Search {
     readonly keywords: readonly string[],
     /** Number of nodes to query, as specified by the user, or undefined if the search widens automatically. */
     readonly budget: number | undefined,
-  ) {
-    this.nextBudget = budget ?? INITIAL_SEARCH_BUDGET;
-  }
+  ) {}
 
   get fullMatchCount(): number {
     let count = 0;

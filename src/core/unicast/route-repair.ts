@@ -8,7 +8,7 @@
 // sends the packet with a random acknowledgment ID. Each relay records the ID. The last Peerster node on the route,
 // normally the destination, returns a RouteAck along the recorded hops. A relay returns a negative RouteAck if it has
 // no route, sees the ID a second time (a loop), or finds the hop limit exhausted. After a negative or missing
-// acknowledgment, the holder discovers a path (route-discovery.ts) and sends the packet again.
+// acknowledgment, the holder discovers a path (../flooding.ts) and sends the packet again.
 //
 // The holder repairs the route, rather than the relay that found the fault, because the detour may have used up the hop
 // limit that a working path needs.
@@ -34,6 +34,7 @@
 //    form a cycle if a looping packet returns to a node that has forgotten its ID, for example in a restart.
 
 import { setBounded } from '../collections.js';
+import { type Flooding, NEARBY_HOPS, NEARBY_TIMEOUTS, type RoutingComponents } from '../flooding.js';
 import { MAX_RESPONSE_DELAY_MS } from '../peers/round-trip-time.js';
 import {
   type PacketQueues,
@@ -54,6 +55,7 @@ import {
   type RouteAck,
   RouteOutcome,
   routeAck,
+  routeRequest,
   type UnicastPacket,
 } from '../protocol/packet.js';
 import type { SecureRandom } from '../protocol/random.js';
@@ -61,7 +63,6 @@ import type { Timer } from '../protocol/timers.js';
 import { isValidName } from '../protocol/validation.js';
 import type { DurableLog } from '../rumors/log.js';
 import { DuplicateFilter } from './private-messages.js';
-import type { RouteDiscovery, RoutingComponents } from './route-discovery.js';
 import { Router, type SendResult } from './router.js';
 import type { RoutingTable } from './routing-table.js';
 import { UnroutedQueue } from './unrouted-queue.js';
@@ -85,13 +86,18 @@ const DESTINATION_FRACTION = 0.25;
 const MAX_OVERTAKEN = DESTINATION_FRACTION * LIMITS.heldPackets;
 
 /**
- * Time to wait for a reply in each round of a discovery, as a multiple of `ackTimeout`. With the default settings, a
- * discovery fails before the course's client stops waiting for the node (C6).
+ * Time to wait for a reply in each round of a discovery, as a multiple of `ackTimeout`. Further rounds use the last value.
  */
-const ROUND_TIMEOUTS = [0.25, 1, 1.25];
+const ROUND_TIMEOUTS = [NEARBY_TIMEOUTS, 1, 1.25, 2, 3, 4];
 
-/** Hop limit of the first round, which finds nearby nodes without flooding the network (RFC 3561, section 6.4). */
-const FIRST_ROUND_HOPS = 2;
+/**
+ * Number of rounds after which a discovery fails, unless a client is waiting in the default mode. With the default
+ * settings, they end before the course's client stops waiting for the node (C6).
+ */
+const MIN_ROUNDS = 3;
+
+/** The first round that avoids one-way links. The earlier rounds are twice as fast. */
+const FIRST_PROBING_ROUND = 2;
 
 /** Upper bound on the bytes that a route header, a private message ID and a sequence number add to a packet. */
 const MAX_OVERHEAD_BYTES = 32;
@@ -123,8 +129,11 @@ interface HeldPacket {
 
 interface Discovery {
   round: number;
+  /** ID of the flood of the current round. */
+  floodId: number;
   deadline: number;
-  readonly onEnd: (() => void)[];
+  /** The callbacks of the clients that are waiting for the route. */
+  readonly waiters: Set<() => void>;
 }
 
 /** The acknowledgment that a best-effort message has asked for. The timer fires when the next check may begin. */
@@ -187,7 +196,7 @@ export class RouteRepair implements PacketRouter, Timer {
   constructor(
     private readonly parts: RoutingComponents,
     private readonly routes: RoutingTable,
-    private readonly discovery: RouteDiscovery,
+    private readonly flooding: Flooding,
     queues: PacketQueues,
   ) {
     const { context, peers, settings } = parts;
@@ -218,11 +227,10 @@ export class RouteRepair implements PacketRouter, Timer {
     return this.routes.memberStateOf(destination);
   }
 
-  /** Discovers a route and then calls `onEnd`, whatever the result. Returns false if discovery cannot start. */
-  findRoute(destination: string, onEnd: () => void): boolean {
-    const discovery = this.discover(destination, 'no-route', true);
-    discovery?.onEnd.push(onEnd);
-    return discovery !== undefined;
+  /** See `UnicastServices.findRoute`. */
+  findRoute(destination: string, onEnd: () => void): (() => void) | undefined {
+    const waiters = this.discover(destination, 'no-route', true)?.waiters.add(onEnd);
+    return waiters && (() => void waiters.delete(onEnd));
   }
 
   /** Returns whether another private message of this node can be held, whatever its size. */
@@ -260,9 +268,8 @@ export class RouteRepair implements PacketRouter, Timer {
     const isUsable = routed !== undefined && !this.isUnconfirmed(routed);
     if (!isUsable && !this.routes.hasDeparted(destination)) this.discover(destination, 'no-route', true);
     const ackId = isUsable && this.supportsRepair(routed) ? this.beginRouteCheck(destination) : 0;
-    const packet = { ...message, hopLimit: this.routes.hopLimit };
     const nextHop = routed ?? this.findNeighbor(destination);
-    return dropReasonOf(this.router.send(packet, nextHop, ackId, this.routes.pathTo(destination)));
+    return dropReasonOf(this.router.send(message, nextHop, ackId, this.routes.pathTo(destination)));
   }
 
   /** Returns the validated neighbor that has announced a name. It can be reached before a route is known. */
@@ -299,9 +306,7 @@ export class RouteRepair implements PacketRouter, Timer {
 
   /** Sends a packet that this node created, or holds it until a route is found. */
   send(packet: UnicastPacket): DropReason | undefined {
-    const { hopLimit } = this.routes;
-    if (packet.kind !== 'dataRequest' || this.hasRoute(packet.destination))
-      return this.originate(hopLimit > this.parts.settings.hopLimit ? { ...packet, hopLimit } : packet, undefined);
+    if (packet.kind !== 'dataRequest' || this.hasRoute(packet.destination)) return this.originate(packet, undefined);
     // The download keeps the request in its own queue, and also looks for the source by searching.
     this.discover(packet.destination, 'no-route', true);
     return 'no-route';
@@ -313,7 +318,7 @@ export class RouteRepair implements PacketRouter, Timer {
     const route = settings.extensions ? packet.route : undefined;
     const path = route?.path || this.routes.pathTo(packet.destination);
     const nextHop = route?.path
-      ? this.discovery.nextHop(route.path, packet.destination)
+      ? this.flooding.nextHop(route.path, packet.destination)
       : this.routes.nextHop(packet.destination);
     const isOwn = packet.origin === context.name;
     // A packet in this node's name would be mistaken for a request from its user and bypass the amplification limit.
@@ -503,7 +508,7 @@ export class RouteRepair implements PacketRouter, Timer {
     const { destination } = packet;
     const nextHop = this.routes.nextHop(destination);
     const isUsable = nextHop !== undefined && !this.isUnconfirmed(nextHop);
-    const shouldHold = isUsable ? this.wantsAck(packet, from, nextHop) : this.discovery.isAvailable(from === undefined);
+    const shouldHold = isUsable ? this.wantsAck(packet, from, nextHop) : this.flooding.isAvailable(from === undefined);
     const held = shouldHold ? this.hold(packet, from, 'discovering') : undefined;
     if (held !== undefined) {
       // Wait for a discovery that is in progress, so that the packet does not overtake earlier packets.
@@ -673,12 +678,12 @@ export class RouteRepair implements PacketRouter, Timer {
     const running = this.discoveries.get(destination);
     if (running !== undefined) return running;
     const isOtherNode = destination !== this.parts.context.name && isValidName(destination);
-    if (!isOtherNode || !this.discovery.isAvailable(isOwn)) return undefined;
+    if (!isOtherNode || !this.flooding.isAvailable(isOwn)) return undefined;
     if (this.discoveries.size >= (isOwn ? 1 : 0.5) * LIMITS.routeDiscoveries) {
       if (isOwn) this.parts.context.outbox.onLimit?.('routeDiscoveries');
       return undefined;
     }
-    const discovery = { round: 0, deadline: 0, onEnd: [] };
+    const discovery = { round: 0, floodId: 0, deadline: 0, waiters: new Set<() => void>() };
     this.discoveries.set(destination, discovery);
     this.emit(destination, failure);
     this.startRound(destination, discovery);
@@ -687,23 +692,45 @@ export class RouteRepair implements PacketRouter, Timer {
 
   private startRound(destination: string, discovery: Discovery): void {
     const { context, settings } = this.parts;
-    discovery.deadline = context.now + Math.ceil((ROUND_TIMEOUTS[discovery.round] as number) * settings.ackTimeout);
-    this.parts.context.timers.armBy(this, discovery.deadline);
-    const path = this.newId();
-    const hopLimit = discovery.round === 0 ? Math.min(FIRST_ROUND_HOPS, settings.hopLimit) : this.routes.hopLimit;
-    this.discovery.request(path, destination, hopLimit, (nextHop) => this.onFound(destination, nextHop, path));
+    const { now } = context;
+    const { round } = discovery;
+    const id = this.newId();
+    discovery.floodId = id;
+    this.extend(discovery, ROUND_TIMEOUTS[Math.min(round, ROUND_TIMEOUTS.length - 1)] as number);
+    const hopLimit = round === 0 ? Math.min(NEARBY_HOPS, settings.hopLimit) : settings.hopLimit;
+    const probesLinks = this.flooding.isConfirmed && round >= FIRST_PROBING_ROUND;
+    this.flooding.start(
+      { ...routeRequest(id, destination, hopLimit), ...(probesLinks && { probesLinks }) },
+      { onFound: (nextHop) => this.onFound(destination, nextHop, id, now) },
+    );
+  }
+
+  private extend(discovery: Discovery, timeouts: number): void {
+    const { context, settings } = this.parts;
+    discovery.deadline = context.now + Math.ceil(timeouts * settings.ackTimeout);
+    context.timers.armBy(this, discovery.deadline);
   }
 
   private endRound(destination: string, discovery: Discovery): void {
-    if (++discovery.round < ROUND_TIMEOUTS.length) return this.startRound(destination, discovery);
+    if (++discovery.round < MIN_ROUNDS) return this.startRound(destination, discovery);
+    const isAwaited =
+      discovery.waiters.size > 0 && !this.hasRoute(destination) && !this.routes.hasDeparted(destination);
+    if (isAwaited && this.flooding.isConfirmed) return this.startRound(destination, discovery);
+    // On a long or lossy path, a flood takes longer than its round.
+    if (this.flooding.isSpreading(discovery.floodId)) return this.extend(discovery, NEARBY_TIMEOUTS);
     this.routes.forgetDiscovered(destination);
     this.emit(destination, 'not-found');
     this.endDiscovery(destination, false);
   }
 
   /** Installs a discovered route. A reply that arrives after its discovery has ended still serves later packets. */
-  private onFound(destination: string, nextHop: Peer, path: number): void {
+  private onFound(destination: string, nextHop: Peer, path: number, requestedAt: number): void {
     if (!this.discoveries.has(destination) && this.routes.pathTo(destination) !== 0) return;
+    // Without an estimate, the first packet on a long path would time out and cause another discovery.
+    if (this.flooding.isConfirmed) {
+      const roundTrip = Math.min(this.parts.context.now - requestedAt, MAX_RESPONSE_DELAY_MS);
+      setBounded(this.roundTrips, destination, roundTrip, LIMITS.returnRoutes);
+    }
     this.routes.learnDiscovered(destination, nextHop, path);
     this.emit(destination, 'found', nextHop);
     this.endDiscovery(destination, true);
@@ -714,7 +741,7 @@ export class RouteRepair implements PacketRouter, Timer {
     this.discoveries.delete(destination);
     for (const held of [...this.held])
       if (held.packet.destination === destination && held.state === 'discovering') this.resume(held, isRepaired);
-    for (const onEnd of discovery?.onEnd ?? []) onEnd();
+    for (const onEnd of discovery?.waiters ?? []) onEnd();
   }
 
   private routerFor(from: Peer): Router {

@@ -99,11 +99,6 @@ export class RoutingTable {
     private readonly node: { readonly membership: MemberGraph | undefined },
   ) {}
 
-  /** Initial hop limit of this node's packets. With membership, it covers a path through all live members. */
-  get hopLimit(): number {
-    return Math.max(this.parts.settings.hopLimit, Math.min(this.node.membership?.count('alive') ?? 0, LIMITS.hops));
-  }
-
   /** Returns the state of a member, or undefined if the destination is not a member or membership is disabled. */
   memberStateOf(destination: string): MemberState | undefined {
     return this.node.membership?.find(destination)?.state;

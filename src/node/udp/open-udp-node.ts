@@ -161,7 +161,7 @@ function checkOptions(options: UdpNodeOptions) {
     isNamedByAddress: options.isNamedByAddress === true,
     sync: checkSyncMode(options.sync ?? 'always'),
     retention: options.retention ?? {},
-    settings: settings(changes),
+    settings: settings(changes, mode),
     strategy: chosen ?? strategyOf(fallback),
     seed: seed ?? randomInt(2 ** 48 - 1),
     memory: memoryLimitBytes ?? processMemory(),

@@ -79,7 +79,8 @@ export function joinFlags(
 }
 
 function flagsOf({ strategy, settings: own, tags }: ScenarioNode, scenario: Scenario): readonly string[] {
-  const { course, cluster } = toModeOptions(modeOf(scenario));
+  const mode = modeOf(scenario);
+  const { course, cluster } = toModeOptions(mode);
   const memberFlags = [
     `--cluster=${cluster}`,
     `--cluster-key=${CLUSTER_KEY_PATH}`,
@@ -89,7 +90,7 @@ function flagsOf({ strategy, settings: own, tags }: ScenarioNode, scenario: Scen
     ...(isSelfOrganizing(scenario) ? memberFlags : ['--allow-attach']),
     ...(course ? ['--course'] : []),
     `--strategy=${strategy ?? strategyOf(scenario)}`,
-    `--set=${formatChangedSettings(settings({ ...scenario.settings, ...own }))}`,
+    `--set=${formatChangedSettings(settings({ ...scenario.settings, ...own }, mode), mode)}`,
   ];
 }
 

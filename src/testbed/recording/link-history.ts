@@ -138,6 +138,7 @@ const NON_STRATEGY_KINDS: ReadonlySet<string> = new Set<CounterLabel>([
   'route_request',
   'route_reply',
   'route_ack',
+  'flood_status',
   'handshake',
   'keepalive',
   'path_probe',

@@ -7,7 +7,7 @@ import { VERSION } from '../../version.js';
 import { formatSeconds } from '../checker/format.js';
 import { type EvidenceItem, listEvidence } from '../checker/result.js';
 import { SAMPLE_COLUMNS } from '../recording/custom-metrics.js';
-import type { Scenario } from '../scenario/scenario.js';
+import { modeOf, type Scenario } from '../scenario/scenario.js';
 import { collectScenarioNotes, strategyOf } from '../scenario/strategy.js';
 import { parseStrategyReference } from '../scenario/strategy-reference.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../scenario/traffic-requirements.js';
@@ -86,7 +86,7 @@ export function* deliveryCsvRows(network: ReportSource, { seed }: ScenarioRun, i
 
 /** Returns a CSV comment line with the version and settings that are needed to reproduce the rows. */
 function provenanceComment({ scenario }: ReportSource): string {
-  const all = Object.entries(settings(scenario.settings)).map(([name, value]) => `${name}=${value}`);
+  const all = Object.entries(settings(scenario.settings, modeOf(scenario))).map(([name, value]) => `${name}=${value}`);
   return `# peerster ${VERSION}, Node ${process.version}, ${scenario.name.replaceAll(/[\r\n]+/g, ' ')}: ${all.join(' ')}`;
 }
 

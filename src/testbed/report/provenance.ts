@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { type Settings, settings } from '../../core/protocol/settings.js';
 import { COMMIT, formatVersion, VERSION } from '../../version.js';
 import { decodeText } from '../scenario/decode-text.js';
-import type { Scenario } from '../scenario/scenario.js';
+import { modeOf, type Scenario } from '../scenario/scenario.js';
 import { findRunningProgram } from '../supervisor/built-program.js';
 
 export interface Provenance {
@@ -29,7 +29,7 @@ export interface Provenance {
  */
 export function provenanceOf(
   command: string,
-  scenario: Pick<Scenario, 'settings'>,
+  scenario: Scenario,
   sources: Iterable<readonly [path: string, bytes: Uint8Array]>,
 ): Provenance {
   const files = [...sources].map(([path, bytes]) => describeSource(path, bytes));
@@ -38,7 +38,7 @@ export function provenanceOf(
     commit: COMMIT,
     nodeVersion: process.version,
     command,
-    settings: settings(scenario.settings),
+    settings: settings(scenario.settings, modeOf(scenario)),
     // Deduplicate by both hash and path. A file may be read several times, and the same relative path may refer to
     // different files.
     files: [...new Map(files.map((file) => [`${file.sha256} ${file.path}`, file])).values()],

@@ -102,7 +102,7 @@ export async function openNetwork(
     mode,
     membership: scenario.membership,
     encrypted: scenario.encrypted,
-    settings: settings(scenario.settings),
+    settings: settings(scenario.settings, mode),
     nodes: scenario.nodes.map((node) => applyOverrides(node, scenario.overrides)),
     programs: scenario.programs,
     links,

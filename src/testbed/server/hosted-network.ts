@@ -29,6 +29,7 @@ import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from '../external/api/prog
 import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
 import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
+import { modeOf } from '../scenario/scenario.js';
 import { strategyOf } from '../scenario/strategy.js';
 import { createAllNodesMethods } from './all-nodes.js';
 import { Trace } from './failure-report/trace.js';
@@ -150,7 +151,7 @@ export class HostedNetwork {
 
   /** The network-wide settings, which individual nodes may override. */
   get settings(): Settings {
-    return settings(this.network.scenario.settings);
+    return settings(this.network.scenario.settings, modeOf(this.network.scenario));
   }
 
   /** Throws CLOSED once the network is closing. */

@@ -2,6 +2,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { PeersterError } from '../../core/protocol/errors.js';
+import type { NodeMode } from '../../core/protocol/node-mode.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
 
 /**
@@ -39,11 +40,11 @@ export function findBuiltProgram(script: string | undefined = process.argv[1]): 
 }
 
 /**
- * Formats settings as the value of the `--set` flag. The result includes the settings that differ from the defaults,
+ * Formats settings as the value of the `--set` flag. The result includes the settings that differ from the mode's defaults,
  * and the settings that have dedicated flags.
  */
-export function formatChangedSettings(requested: Settings): string {
-  const defaults = settings({});
+export function formatChangedSettings(requested: Settings, mode: NodeMode): string {
+  const defaults = settings({}, mode);
   const names = Object.keys(requested) as (keyof Settings)[];
   const differing = names.filter(
     (name) => requested[name] !== defaults[name] || name === 'antiEntropy' || name === 'routeRumorInterval',

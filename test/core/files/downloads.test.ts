@@ -41,7 +41,7 @@ describe('downloads', () => {
   test("a download first requests the file's list of chunk hashes and then as many chunks as its window allows", () => {
     const { harness, bob, metahash } = startDownload(seededBytes(100 * CHUNK_BYTES));
     const [first, ...others] = harness.takeRequests();
-    expect([first?.destination, first?.hopLimit, others]).toEqual(['Bob', 10, []]);
+    expect([first?.destination, first?.hopLimit, others]).toEqual(['Bob', 255, []]);
     expect(first?.hashValue).toEqual(bytesOfHash(metahash));
     harness.replyFrom(bob, bytesOfHash(metahash));
     expect(harness.takeRequests()).toHaveLength(17); // The metafile reply increased the window from 16 to 17.

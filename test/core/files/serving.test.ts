@@ -32,14 +32,14 @@ describe('serving file blocks', () => {
     ]);
   });
 
-  test('a node replies to a block request with the complete block and a hop limit of 10', () => {
+  test('a node replies to a block request with the complete block and a hop limit of 255', () => {
     const harness = new FilesHarness();
     const metahash = fromHex(harness.share('film', seededBytes(CHUNK_BYTES + 1))) as Uint8Array;
     const last = seededBytes(CHUNK_BYTES + 1).subarray(CHUNK_BYTES);
     expect([harness.request(metahash), harness.request(nativeSha256(last))]).toEqual([undefined, undefined]);
     const [metafile, chunk] = harness.takeReplies();
     expect(metafile?.data).toHaveLength(64);
-    expect(chunk).toEqual(dataReply('Me', 'Bob', 10, nativeSha256(last), last));
+    expect(chunk).toEqual(dataReply('Me', 'Bob', 255, nativeSha256(last), last));
   });
 
   test('a node does not reply to a request for an unknown block or a malformed hash', () => {

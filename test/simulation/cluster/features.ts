@@ -93,6 +93,7 @@ const RARE_STATES = {
   'link moves': [0.35],
   'degraded networks': [0.2],
   suspensions: [0.15],
+  searches: [0.25],
   'many nodes': [0.04],
   'other intervals': [0.15],
   'no extensions': [0.15, 'course mode'],
@@ -159,6 +160,7 @@ const EXTENSION_FEATURES: readonly Feature[] = [
   'replica counts',
   'private bursts',
   'best-effort messages',
+  'searches',
   'downloads',
   'small MTU',
   'small queues',
@@ -228,14 +230,17 @@ export class Features {
     if (this.has('self-organization')) this.drawn.delete('link moves');
     if (this.has('no extensions')) for (const name of EXTENSION_FEATURES) this.drawn.delete(name);
     this.capacities = this.has('small capacities') ? drawCapacities(random.fork('capacities')) : {};
-    this.settings = settings({
-      ...(this.has('small logs') && { maxLogEntries: drawFrom(random.fork('log size'), [4, 16, 32, 64]) }),
-      ...(this.has('other intervals') && drawIntervals(random.fork('intervals'))),
-      ...(this.has('no extensions') && { extensions: false }),
-      ...(this.has('origin expiry') && { originExpiry: SHORT_EXPIRY_MS }),
-      ...(this.has('route rumors') && { routeRumorInterval: 5_000 }),
-      ...(this.has('sparse overlay') && { minNeighbors: 2, maxNeighbors: 3 }),
-    });
+    this.settings = settings(
+      {
+        ...(this.has('small logs') && { maxLogEntries: drawFrom(random.fork('log size'), [4, 16, 32, 64]) }),
+        ...(this.has('other intervals') && drawIntervals(random.fork('intervals'))),
+        ...(this.has('no extensions') && { extensions: false }),
+        ...(this.has('origin expiry') && { originExpiry: SHORT_EXPIRY_MS }),
+        ...(this.has('route rumors') && { routeRumorInterval: 5_000 }),
+        ...(this.has('sparse overlay') && { minNeighbors: 2, maxNeighbors: 3 }),
+      },
+      this.nodeMode,
+    );
     this.strategy = BUILT_IN_STRATEGIES[this.has('mongering') ? 'mongering' : defaultStrategy(PLAIN_MODE)];
     const min = drawFrom(random, [1, 5, 50]);
     const max = (this.maxBaseDelayMs = this.has('reordering') ? min + 1 + random.below(40) : min);

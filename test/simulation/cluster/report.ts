@@ -16,6 +16,7 @@ export type Property =
   | 'retention'
   | 'private messages'
   | 'best effort'
+  | 'search'
   | 'download'
   | 'replicas'
   | 'after healing'
@@ -29,6 +30,7 @@ export const EVENT_KINDS = [
   'publication',
   'private messages',
   'best effort',
+  'search',
   'download',
   'replicas',
   'crash',

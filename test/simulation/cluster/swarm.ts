@@ -194,6 +194,7 @@ class Swarm {
       [(node) => this.workloads.sendPrivateBurst(node), 1, 'private bursts'],
       [(node) => this.bestEffort.sendToAll(node), 3, 'best-effort messages'],
       [(node) => this.workloads.download(node), 1, 'downloads'],
+      [(node) => this.workloads.search(node), 1, 'searches'],
       [(node) => this.publish(node, 1 + this.random.below(3), undefined, true), 3, 'replica counts'],
       [(node) => this.crash(node), 3, 'crashes'],
       [(node) => this.stop(node), 2, 'graceful stops'],
@@ -606,7 +607,7 @@ class Swarm {
   }
 
   /**
-   * Requires a private message, a download and a wait for replicas to succeed, one after the other. The wait comes last
+   * Requires a private message, a search, a download and a wait for replicas to succeed, one after the other. The wait comes last
    * because its message would refresh the routes that the faults have left behind. Then requires retries of all earlier
    * waits to end.
    */
@@ -623,6 +624,7 @@ class Swarm {
     workloads.requireSuccess();
     for (const start of [
       (node: number) => workloads.sendPrivateMessage(node),
+      (node: number) => workloads.search(node),
       (node: number) => workloads.download(node),
       (node: number) => this.publish(node, 1, undefined, true),
     ]) {

@@ -1,5 +1,5 @@
-// The clients of the swarm simulation that do more than broadcast: they send private messages, download files, and wait
-// for replicas. A crash or a partition may defeat such a client, but load alone must only slow it down. The one
+// The clients of the swarm simulation that do more than broadcast: they send private messages, search for and
+// download files, and wait for replicas. A crash or a partition may defeat such a client, but load alone must only slow it down. The one
 // exception is described at `isStarved`. After `requireSuccess`, nothing excuses a failure.
 
 import { rangeDigest } from '../../../src/core/delivery/progress-reporter.js';
@@ -8,15 +8,13 @@ import { createContent } from '../../../src/core/protocol/content.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import type { MessageRange } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
+import { DEFAULT_ROUTE_TIMEOUT_MS } from '../../../src/node/control/await-route.js';
 import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import type { MemoryDisk } from '../../../src/testbed/engines/emulated/memory-disk.js';
 import { drawFrom, type Features } from './features.js';
 import type { Oracle } from './oracle.js';
 import type { Reachability } from './reachability.js';
 import type { Property, Report } from './report.js';
-
-/** Number of times that a client repeats a call after NO_ROUTE. At 10% loss, a third of four-hop discoveries fail. */
-const MAX_ROUTE_RETRIES = 10;
 
 /** An operation of a client that has not succeeded yet. */
 interface Operation {
@@ -69,24 +67,26 @@ export class Workloads {
     const to = this.drawOther(node);
     if (to === undefined) return;
     const text = `<private ${++this.count}>`;
-    let retries = 0;
     let problem = 'it has not arrived';
+    const core = network.node(node);
+    let isWaiting = true;
     const send = (): void => {
+      if (!isWaiting) return;
+      isWaiting = false;
+      cancel?.();
+      if (network.state(node) !== 'up' || network.node(node) !== core) return;
       try {
         network.act(node, ({ services }) => services.sendPrivate(text, `n${to}`));
       } catch (error) {
         if (!(error instanceof PeersterError)) throw error;
         problem = error.message;
-        // Packet loss can defeat every round of a discovery. The node has sent nothing then, so the client calls again.
-        if (error.code === 'NO_ROUTE' && this.features.has('packet loss') && ++retries <= MAX_ROUTE_RETRIES) call();
       }
     };
     const sendAfterStep = (): void => void network.time.at(network.now, send);
-    const call = (): void => {
-      if (!network.act(node, ({ services }) => services.findRoute(`n${to}`, sendAfterStep))) send();
-    };
     this.report.note('private messages', `n${node} sends a private message to n${to}`);
-    call();
+    const cancel = network.act(node, ({ services }) => services.findRoute(`n${to}`, sendAfterStep));
+    if (cancel === undefined) send();
+    else network.time.at(network.now + DEFAULT_ROUTE_TIMEOUT_MS, send);
     this.add('private messages', {
       poll: () => oracle.privateRecipients.has(text),
       describe: () => `the private message from n${node} to n${to} failed: ${problem}`,
@@ -114,6 +114,31 @@ export class Workloads {
     this.add('private messages', {
       poll: () => sent.every(hasArrived),
       describe: () => `n${to} has ${sent.filter(hasArrived).length} of ${sent.length} private messages from n${node}`,
+    });
+  }
+
+  /** Shares a file at another node and searches for it without a budget. The course mode promises no result. */
+  search(node: number): void {
+    const { network } = this;
+    const holder = this.drawOther(node);
+    if (holder === undefined) return;
+    const name = `<searched file ${++this.count}>`;
+    const bytes = createFile(100, this.count);
+    network.act(holder, ({ files }) => files.share((network.fileDisk(holder) as MemoryDisk).index(name, bytes)));
+    const search = network.act(node, ({ services }) => services.searches.start([name], 0));
+    const needsMatch = network.node(node).mode.kind !== 'course';
+    this.report.note('search', `n${node} searches for a file of n${holder}`);
+    let isFound = false;
+    let hasEnded = false;
+    this.add('search', {
+      poll: () => {
+        // A client stops reading when the search ends, so a match that arrives after the next poll does not count.
+        isFound ||= !hasEnded && search.matches.some(({ fileName }) => fileName === name);
+        hasEnded = search.endReason !== undefined;
+        return hasEnded && (isFound || !needsMatch);
+      },
+      describe: () =>
+        `the search of n${node} for a file of n${holder} ${hasEnded ? 'missed the file' : 'has not ended'}`,
     });
   }
 

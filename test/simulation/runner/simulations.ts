@@ -8,6 +8,7 @@ import { checkPath, drawScenario } from '../congestion/paths.js';
 import { restartAfterConvergence } from '../convergence-scenario.js';
 import { runDepartureScenario } from '../departure-scenario.js';
 import { simulateDownloads } from '../download-scenario.js';
+import { runReachScenario } from '../reach-scenario.js';
 
 export interface Violation {
   readonly property: string;
@@ -50,6 +51,7 @@ export const SIMULATIONS: Readonly<Record<string, (seed: number) => readonly Run
       { mode, simulate: async () => toResult('convergence', await restartAfterConvergence(seed, mode)) },
     ]),
     { mode: 'default', simulate: () => toResult('departed peers', runDepartureScenario(seed)) },
+    { mode: 'default', simulate: () => toResult('reach', runReachScenario(seed)) },
   ],
   'faulty-downloads': (seed) =>
     MODE_NAMES.map((mode) => ({ mode, simulate: () => toResult('download', simulateDownloads(seed, mode).failures) })),

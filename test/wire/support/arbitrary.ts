@@ -11,6 +11,7 @@ import {
   dataReply,
   dataRequest,
   fingerprintPacket,
+  floodStatus,
   historyPacket,
   isBulkPacket,
   LISTED_ORIGINS,
@@ -167,6 +168,13 @@ const routeRepair: fc.Arbitrary<Packet> = fc.oneof(
       }),
     ),
   fc.tuple(uint32, uint32).map((fields) => routeAck(...fields)),
+  fc.tuple(uint32, uint32, uint32, uint32).map((fields) => floodStatus(...fields)),
+  fc.tuple(name, fc.array(text, { maxLength: 5 }), uint32, uint32).map(([origin, keywords, id, hopLimit]) => ({
+    ...searchRequest(origin, 0, keywords),
+    id,
+    hopLimit,
+    probesLinks: true,
+  })),
 );
 
 const idRange = fc.record({ from: uint32, to: uint32 });

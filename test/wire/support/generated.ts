@@ -61,7 +61,7 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
     case 'searchRequest':
       return {
         ...empty,
-        searchRequest: { origin: packet.origin, budget: BigInt(packet.budget), keywords: [...packet.keywords] },
+        searchRequest: { ...omitKind(packet), budget: BigInt(packet.budget), keywords: [...packet.keywords] },
       };
     case 'searchReply':
       return {
@@ -123,6 +123,8 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
         },
       };
     }
+    case 'floodStatus':
+      return { ...empty, floodStatus: omitDefaults(omitKind(packet)) };
     case 'routeAck':
       return { ...empty, routeAck: omitKind(packet) };
     case 'members': {

@@ -1,6 +1,7 @@
 // The virtual-time harness for stdio nodes. The clock does not advance while the node computes a step, so the speed of
 // the machine does not affect the protocol deadlines.
 import { setImmediate } from 'node:timers/promises';
+import { COURSE_MODE } from '../../../core/protocol/node-mode.js';
 import { settings } from '../../../core/protocol/settings.js';
 import { VirtualPeer } from '../../../testbed/engines/emulated/node-table.js';
 import { ActionQueue } from '../../../testbed/engines/emulated/virtual-time.js';
@@ -85,7 +86,9 @@ class StdioHarness extends Harness {
       address,
       seed,
       simple,
-      settings: toNumericSettings(settings({ ackTimeout, antiEntropy, routeRumorInterval: 1_000 * rtimer })),
+      settings: toNumericSettings(
+        settings({ ackTimeout, antiEntropy, routeRumorInterval: 1_000 * rtimer }, COURSE_MODE),
+      ),
     };
     const peers = selectConfiguredPeers(setup, 0, PEER_INDEXES).map((number) => new VirtualPeer(number));
     this.node = new StdioNodeDriver(pool.start(options.program), host, nodeConfig, peers);

@@ -63,6 +63,13 @@ export interface GossipPacket {
     | SearchReply
     | undefined;
   /**
+   * A query about the progress of a flood, or its response. Sent only in the default mode. This field is a Peerster
+   * extension.
+   */
+  floodStatus:
+    | FloodStatus
+    | undefined;
+  /**
    * Monitors or closes a link between two members of a cluster. The low field number saves a byte in the most frequent
    * packet of an idle cluster. This field is a Peerster extension.
    */
@@ -744,6 +751,22 @@ export interface SearchRequest {
     | undefined;
   /** The keywords to match against file names. */
   keywords: string[];
+  /**
+   * A random number that distinguishes the request from an earlier one with the same origin and keywords. Set only in
+   * the default mode. This field is a Peerster extension.
+   */
+  id?:
+    | number
+    | undefined;
+  /**
+   * If set, nodes flood the request like a RouteRequest with this hop limit, and ignore `budget`. Set only in the default
+   * mode. This field is a Peerster extension.
+   */
+  hopLimit?:
+    | number
+    | undefined;
+  /** See `RouteRequest.probes_links`. This field is a Peerster extension. */
+  probesLinks?: boolean | undefined;
 }
 
 /** A response to a SearchRequest. The response lists the matching files on one node. */
@@ -817,7 +840,38 @@ export interface RouteRequest {
     | string
     | undefined;
   /** The number of hops that the request may still travel. Each forwarding node decrements the value. */
-  hopLimit?: number | undefined;
+  hopLimit?:
+    | number
+    | undefined;
+  /**
+   * If true, a node sends the request only to neighbors that have answered a FloodStatus query, so that the request
+   * avoids one-way links. Set only in the default mode.
+   */
+  probesLinks?: boolean | undefined;
+}
+
+/**
+ * A protocol extension with which nodes repair the losses of a flood and detect its end. See "Confirmed floods" in
+ * docs/reference/protocol.md. Fields that are zero may be omitted.
+ */
+export interface FloodStatus {
+  /** The ID of the RouteRequest or SearchRequest. */
+  id?:
+    | number
+    | undefined;
+  /**
+   * The state: 0 if the recipient need not wait for the sender any longer, 1 for a query, 2 if the sender is missing the
+   * request, and 3 if the sender is waiting for further nodes.
+   */
+  state?:
+    | number
+    | undefined;
+  /** In a query, the hop limit with which the sender forwards the request. */
+  hopLimit?:
+    | number
+    | undefined;
+  /** In state 0, the number of search results from the sender and from the nodes that got the request through it. */
+  resultCount?: number | undefined;
 }
 
 /** The destination's response to a RouteRequest. The response retraces the request and establishes the path. */
@@ -1051,6 +1105,7 @@ function createBaseGossipPacket(): GossipPacket {
     dataReply: undefined,
     searchRequest: undefined,
     searchReply: undefined,
+    floodStatus: undefined,
     keepalive: undefined,
     cluster: undefined,
     packet: undefined,
@@ -1097,6 +1152,9 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.searchReply !== undefined) {
       SearchReply.encode(message.searchReply, writer.uint32(66).fork()).join();
+    }
+    if (message.floodStatus !== undefined) {
+      FloodStatus.encode(message.floodStatus, writer.uint32(98).fork()).join();
     }
     if (message.keepalive !== undefined) {
       Keepalive.encode(message.keepalive, writer.uint32(106).fork()).join();
@@ -1230,6 +1288,14 @@ export const GossipPacket: MessageFns<GossipPacket> = {
             }
 
             message.searchReply = SearchReply.decode(reader, reader.uint32());
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.floodStatus = FloodStatus.decode(reader, reader.uint32());
             continue;
           }
           case 13: {
@@ -1414,6 +1480,11 @@ export const GossipPacket: MessageFns<GossipPacket> = {
         : isSet(object.search_reply)
         ? SearchReply.fromJSON(object.search_reply)
         : undefined,
+      floodStatus: isSet(object.floodStatus)
+        ? FloodStatus.fromJSON(object.floodStatus)
+        : isSet(object.flood_status)
+        ? FloodStatus.fromJSON(object.flood_status)
+        : undefined,
       keepalive: isSet(object.keepalive) ? Keepalive.fromJSON(object.keepalive) : undefined,
       cluster: isSet(object.cluster) ? globalThis.String(object.cluster) : undefined,
       packet: isSet(object.packet) ? GossipPacket.fromJSON(object.packet) : undefined,
@@ -1488,6 +1559,9 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.searchReply !== undefined) {
       obj.searchReply = SearchReply.toJSON(message.searchReply);
+    }
+    if (message.floodStatus !== undefined) {
+      obj.floodStatus = FloodStatus.toJSON(message.floodStatus);
     }
     if (message.keepalive !== undefined) {
       obj.keepalive = Keepalive.toJSON(message.keepalive);
@@ -1574,6 +1648,9 @@ export const GossipPacket: MessageFns<GossipPacket> = {
       : undefined;
     message.searchReply = (object.searchReply !== undefined && object.searchReply !== null)
       ? SearchReply.fromPartial(object.searchReply)
+      : undefined;
+    message.floodStatus = (object.floodStatus !== undefined && object.floodStatus !== null)
+      ? FloodStatus.fromPartial(object.floodStatus)
       : undefined;
     message.keepalive = (object.keepalive !== undefined && object.keepalive !== null)
       ? Keepalive.fromPartial(object.keepalive)
@@ -4660,7 +4737,14 @@ export const DataBlock: MessageFns<DataBlock> = {
 };
 
 function createBaseSearchRequest(): SearchRequest {
-  return { origin: undefined, budget: undefined, keywords: [] };
+  return {
+    origin: undefined,
+    budget: undefined,
+    keywords: [],
+    id: undefined,
+    hopLimit: undefined,
+    probesLinks: undefined,
+  };
 }
 
 export const SearchRequest: MessageFns<SearchRequest> = {
@@ -4676,6 +4760,15 @@ export const SearchRequest: MessageFns<SearchRequest> = {
     }
     for (const v of message.keywords) {
       writer.uint32(26).string(v!);
+    }
+    if (message.id !== undefined) {
+      writer.uint32(128).uint32(message.id);
+    }
+    if (message.hopLimit !== undefined) {
+      writer.uint32(136).uint32(message.hopLimit);
+    }
+    if (message.probesLinks !== undefined) {
+      writer.uint32(144).bool(message.probesLinks);
     }
     return writer;
   },
@@ -4717,6 +4810,30 @@ export const SearchRequest: MessageFns<SearchRequest> = {
             message.keywords.push(reader.string());
             continue;
           }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.hopLimit = reader.uint32();
+            continue;
+          }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.probesLinks = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4734,6 +4851,17 @@ export const SearchRequest: MessageFns<SearchRequest> = {
       origin: isSet(object.origin) ? globalThis.String(object.origin) : undefined,
       budget: isSet(object.budget) ? BigInt(object.budget) : undefined,
       keywords: globalThis.Array.isArray(object?.keywords) ? object.keywords.map((e: any) => globalThis.String(e)) : [],
+      id: isSet(object.id) ? globalThis.Number(object.id) : undefined,
+      hopLimit: isSet(object.hopLimit)
+        ? globalThis.Number(object.hopLimit)
+        : isSet(object.hop_limit)
+        ? globalThis.Number(object.hop_limit)
+        : undefined,
+      probesLinks: isSet(object.probesLinks)
+        ? globalThis.Boolean(object.probesLinks)
+        : isSet(object.probes_links)
+        ? globalThis.Boolean(object.probes_links)
+        : undefined,
     };
   },
 
@@ -4748,6 +4876,15 @@ export const SearchRequest: MessageFns<SearchRequest> = {
     if (message.keywords?.length) {
       obj.keywords = message.keywords;
     }
+    if (message.id !== undefined) {
+      obj.id = Math.round(message.id);
+    }
+    if (message.hopLimit !== undefined) {
+      obj.hopLimit = Math.round(message.hopLimit);
+    }
+    if (message.probesLinks !== undefined) {
+      obj.probesLinks = message.probesLinks;
+    }
     return obj;
   },
 
@@ -4759,6 +4896,9 @@ export const SearchRequest: MessageFns<SearchRequest> = {
     message.origin = object.origin ?? undefined;
     message.budget = (object.budget !== undefined && object.budget !== null) ? BigInt(object.budget) : undefined;
     message.keywords = object.keywords?.map((e) => e) || [];
+    message.id = object.id ?? undefined;
+    message.hopLimit = object.hopLimit ?? undefined;
+    message.probesLinks = object.probesLinks ?? undefined;
     return message;
   },
 };
@@ -5165,7 +5305,7 @@ export const RouteHeader: MessageFns<RouteHeader> = {
 };
 
 function createBaseRouteRequest(): RouteRequest {
-  return { id: undefined, destination: undefined, hopLimit: undefined };
+  return { id: undefined, destination: undefined, hopLimit: undefined, probesLinks: undefined };
 }
 
 export const RouteRequest: MessageFns<RouteRequest> = {
@@ -5178,6 +5318,9 @@ export const RouteRequest: MessageFns<RouteRequest> = {
     }
     if (message.hopLimit !== undefined) {
       writer.uint32(24).uint32(message.hopLimit);
+    }
+    if (message.probesLinks !== undefined) {
+      writer.uint32(32).bool(message.probesLinks);
     }
     return writer;
   },
@@ -5219,6 +5362,14 @@ export const RouteRequest: MessageFns<RouteRequest> = {
             message.hopLimit = reader.uint32();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.probesLinks = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5240,6 +5391,11 @@ export const RouteRequest: MessageFns<RouteRequest> = {
         : isSet(object.hop_limit)
         ? globalThis.Number(object.hop_limit)
         : undefined,
+      probesLinks: isSet(object.probesLinks)
+        ? globalThis.Boolean(object.probesLinks)
+        : isSet(object.probes_links)
+        ? globalThis.Boolean(object.probes_links)
+        : undefined,
     };
   },
 
@@ -5254,6 +5410,9 @@ export const RouteRequest: MessageFns<RouteRequest> = {
     if (message.hopLimit !== undefined) {
       obj.hopLimit = Math.round(message.hopLimit);
     }
+    if (message.probesLinks !== undefined) {
+      obj.probesLinks = message.probesLinks;
+    }
     return obj;
   },
 
@@ -5265,6 +5424,132 @@ export const RouteRequest: MessageFns<RouteRequest> = {
     message.id = object.id ?? undefined;
     message.destination = object.destination ?? undefined;
     message.hopLimit = object.hopLimit ?? undefined;
+    message.probesLinks = object.probesLinks ?? undefined;
+    return message;
+  },
+};
+
+function createBaseFloodStatus(): FloodStatus {
+  return { id: undefined, state: undefined, hopLimit: undefined, resultCount: undefined };
+}
+
+export const FloodStatus: MessageFns<FloodStatus> = {
+  encode(message: FloodStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== undefined) {
+      writer.uint32(8).uint32(message.id);
+    }
+    if (message.state !== undefined) {
+      writer.uint32(16).uint32(message.state);
+    }
+    if (message.hopLimit !== undefined) {
+      writer.uint32(24).uint32(message.hopLimit);
+    }
+    if (message.resultCount !== undefined) {
+      writer.uint32(32).uint32(message.resultCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FloodStatus {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFloodStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.state = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.hopLimit = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.resultCount = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): FloodStatus {
+    return {
+      id: isSet(object.id) ? globalThis.Number(object.id) : undefined,
+      state: isSet(object.state) ? globalThis.Number(object.state) : undefined,
+      hopLimit: isSet(object.hopLimit)
+        ? globalThis.Number(object.hopLimit)
+        : isSet(object.hop_limit)
+        ? globalThis.Number(object.hop_limit)
+        : undefined,
+      resultCount: isSet(object.resultCount)
+        ? globalThis.Number(object.resultCount)
+        : isSet(object.result_count)
+        ? globalThis.Number(object.result_count)
+        : undefined,
+    };
+  },
+
+  toJSON(message: FloodStatus): unknown {
+    const obj: any = {};
+    if (message.id !== undefined) {
+      obj.id = Math.round(message.id);
+    }
+    if (message.state !== undefined) {
+      obj.state = Math.round(message.state);
+    }
+    if (message.hopLimit !== undefined) {
+      obj.hopLimit = Math.round(message.hopLimit);
+    }
+    if (message.resultCount !== undefined) {
+      obj.resultCount = Math.round(message.resultCount);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<FloodStatus>): FloodStatus {
+    return FloodStatus.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FloodStatus>): FloodStatus {
+    const message = createBaseFloodStatus();
+    message.id = object.id ?? undefined;
+    message.state = object.state ?? undefined;
+    message.hopLimit = object.hopLimit ?? undefined;
+    message.resultCount = object.resultCount ?? undefined;
     return message;
   },
 };

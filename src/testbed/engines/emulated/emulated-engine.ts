@@ -278,7 +278,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     };
     this.current = index;
     if (isMonitored) node.counters ??= new PacketCounters();
-    this.invariants?.allowHops(Math.max(settings.hopLimit, options.membership === undefined ? 0 : LIMITS.hops));
+    this.invariants?.allowHops(settings.hopLimit);
     node.program = this.stdioNodes?.create(index, options);
     node.core = (node.program as Node | undefined) ?? this.createCore(index, options);
     // Files survive a restart only on a node with a disk, and must then be served before their first local use.

@@ -122,7 +122,7 @@ export function buildNodeFlags(
     `--gossip-addr=${gossipAddress}`,
     `--peers=${peers.join(',')}`,
     `--seed=${seed}`,
-    `--set=${formatChangedSettings(requested)}`,
+    `--set=${formatChangedSettings(requested, mode)}`,
     '--ready',
     '--output=text', // Print the same lines as on the other engines, in every mode.
     `--strategy=${strategy.name}`,

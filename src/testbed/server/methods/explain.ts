@@ -196,7 +196,7 @@ function createDiagnoser(hosted: HostedNetwork, call: CallContext): UnicastDiagn
   };
   const obstacles = new DeliveryObstacleFinder(network, (from, to) => network.faults.affecting(from, to));
   const hopLimitOf = (node: number) =>
-    engine.control(node)?.query(({ routes }) => routes.hopLimit) ?? hosted.settings.hopLimit;
+    engine.control(node)?.query(({ settings }) => settings.hopLimit) ?? hosted.settings.hopLimit;
   return new UnicastDiagnoser(engine, tracer, obstacles, findFile, hopLimitOf);
 }
 
@@ -227,7 +227,7 @@ interface RoutedCall {
 export function withExplanations(
   hosted: HostedNetwork,
   node: string | undefined,
-  route: NodeRoute,
+  route: Pick<NodeRoute, 'call'>,
 ): Pick<NodeRoute, 'call'> {
   return {
     call(path, bytes, call) {

@@ -61,6 +61,7 @@ const COLORS: Readonly<Record<string, PacketColor>> = {
   route_request: 'private',
   route_reply: 'private',
   route_ack: 'private',
+  flood_status: 'private',
   checkpoint: 'status',
   checkpoint_report: 'status',
   handshake: 'status',

@@ -4,7 +4,6 @@ import type { Node } from '../../../../src/core/node.js';
 import { nodeNameOf } from '../../../../src/core/protocol/epoch.js';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../../../src/core/protocol/events.js';
-import { DEFAULT_SETTINGS } from '../../../../src/core/protocol/settings.js';
 import type { Search } from '../../../../src/core/search/searches.js';
 import type { RoutingTable } from '../../../../src/core/unicast/routing-table.js';
 import type { Datagram } from '../../../../src/testbed/engines/emulated/node-table.js';
@@ -31,7 +30,7 @@ interface TrackedSearch {
   requests: number;
 }
 
-/** Maximum number of requests for an expanding search, summed over its five rounds. */
+/** Maximum number of requests for an expanding search in the course mode, summed over its five rounds. */
 const MAX_REQUESTS = 1 + 3 + 7 + 15 + 31;
 
 /**
@@ -58,6 +57,9 @@ export class UnicastChecker implements NetworkObserver {
   private readonly searches = new Map<string, TrackedSearch>();
   private readonly sharers = new Map<string, Set<number>>();
 
+  /** @param hopLimit The `hopLimit` setting of the nodes. */
+  constructor(readonly hopLimit: number) {}
+
   watch(simulator: Simulator): void {
     this.simulator = simulator;
   }
@@ -75,11 +77,12 @@ export class UnicastChecker implements NetworkObserver {
 
   onDeparture(datagram: Datagram): void {
     if (datagram instanceof Uint8Array) return;
-    if ('hopLimit' in datagram && !(datagram.hopLimit >= 0 && datagram.hopLimit < DEFAULT_SETTINGS.hopLimit))
-      this.failures.push(`a packet was sent with invalid hop limit ${datagram.hopLimit}`);
+    const hopLimit = 'hopLimit' in datagram ? (datagram.hopLimit ?? 0) : 0;
+    if (!(hopLimit >= 0 && hopLimit < this.hopLimit))
+      this.failures.push(`a packet was sent with invalid hop limit ${hopLimit}`);
     const message = datagram.kind === 'private' && datagram.id === 0 ? this.messages.get(datagram.text) : undefined;
     if (message !== undefined) message.hasLostId = true;
-    if (datagram.kind !== 'searchRequest') return;
+    if (datagram.kind !== 'searchRequest' || datagram.hopLimit !== undefined) return;
     const tracked = this.searches.get(datagram.keywords[0] as string);
     if (tracked !== undefined) tracked.requests++;
   }
@@ -175,7 +178,7 @@ export class UnicastChecker implements NetworkObserver {
     const mayRepeat = this.allowsLostIds && message.hasLostId;
     if (message.recipients.has(recipient) && !mayRepeat) this.failures.push(`${text} arrived twice`);
     message.recipients.add(recipient);
-    if (hopLimit < 0 || hopLimit > 9) this.failures.push(`${text} arrived with hop limit ${hopLimit}`);
+    if (hopLimit < 0 || hopLimit >= this.hopLimit) this.failures.push(`${text} arrived with hop limit ${hopLimit}`);
   }
 
   private onFound(node: number, fileName: string, holder: string): void {

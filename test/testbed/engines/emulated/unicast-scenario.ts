@@ -53,11 +53,12 @@ export function runUnicastScenario(
   const faults = new LinkRules(uniformDelay({ min: 1, max: 1 + random.below(60) }, random.fork('delay')));
   const duplicates = duplication(plan.losesMemory ? 0 : 0.2, random.fork('copies'));
   const conditions = { isFaultFree: true };
-  const checker = new UnicastChecker();
+  const nodeSettings = settings({ routeRumorInterval: ROUTE_PERIOD_MS }, MODE_OPTIONS[mode].mode);
+  const checker = new UnicastChecker(nodeSettings.hopLimit);
   const simulator = openSimulator({
     links: makeLinks(TOPOLOGIES[random.below(TOPOLOGIES.length)] as string, plan.size, random.fork('topology')),
     seed,
-    settings: settings({ routeRumorInterval: ROUTE_PERIOD_MS }),
+    settings: nodeSettings,
     linkRule: (...packet) => faults.transitTime(...packet),
     copies: (...ends) => (conditions.isFaultFree ? 0 : duplicates(...ends)),
     ...MODE_OPTIONS[mode],
@@ -128,22 +129,24 @@ function runWithFaults(
 
 /**
  * Sends a private message between every pair of nodes and floods one search. Each message must arrive or be counted as
- * dropped, and routes of at most ten hops must work.
+ * dropped, and routes within the hop limit must work.
  */
 function checkWithoutFaults(simulator: Simulator, checker: UnicastChecker, random: Random): void {
   const before = { sent: checker.sentCount, arrived: checker.arrivedCount, dropped: checker.dropped };
+  const isWithinLimit = (from: number, to: number): boolean =>
+    (checker.hops(from, to) ?? Number.POSITIVE_INFINITY) <= checker.hopLimit;
   let reachablePairs = 0;
   for (const from of allNodes(simulator)) {
     for (const to of allNodes(simulator)) {
       if (from === to) continue;
       if (!checker.send(from, to)) checker.failures.push(`${from} has no route to ${to}`);
-      if ((checker.hops(from, to) ?? 11) <= 10) reachablePairs++;
+      if (isWithinLimit(from, to)) reachablePairs++;
     }
   }
   const holders = [random.below(simulator.size), random.below(simulator.size)];
   const from = otherThan(holders[0] as number, simulator.size, random);
   const search = checker.search(from, 1_000_000, holders);
-  const reachable = new Set(holders.filter((holder) => holder !== from && (checker.hops(holder, from) ?? 11) <= 10));
+  const reachable = new Set(holders.filter((holder) => holder !== from && isWithinLimit(holder, from)));
   simulator.run(MAX_TRANSIT_MS);
   const sent = checker.sentCount - before.sent;
   const arrived = checker.arrivedCount - before.arrived;

@@ -22,6 +22,7 @@ import {
   shardForRunNumber,
   toCsvCells,
 } from '../../../../src/testbed/runner/sweep/sweep-directory.js';
+import { EMPTY_SCENARIO } from '../../../../src/testbed/scenario/scenario.js';
 import { makeTestDirectory } from '../../../support/test-directory.js';
 
 const PARAMETERS = ['fanOut=1,2,3', 'loss=0,5%'].map(parseParameter);
@@ -92,7 +93,7 @@ let path: string;
 beforeEach(() => (path = mkdtempSync(join(all, 'directory-'))));
 
 const SWEEP: SweepProvenance = {
-  ...provenanceOf('peerster network sweep lab.yaml --runs 5 --output-dir lab', { settings: {} }, []),
+  ...provenanceOf('peerster network sweep lab.yaml --runs 5 --output-dir lab', EMPTY_SCENARIO, []),
   title: 'lab',
   version: '1.2.3',
   engine: 'emulated',

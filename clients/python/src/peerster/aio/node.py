@@ -278,7 +278,7 @@ class Node:
 
         Raises:
             ValueError: ``destination`` is empty.
-            PeersterError: INVALID_TEXT or TEXT_TOO_LONG for an invalid payload; NO_ROUTE if the destination is unknown;
+            PeersterError: INVALID_TEXT or TEXT_TOO_LONG for an invalid payload; NO_ROUTE if no route is found in time;
                 TOO_FEW_PEERS if ``min_replicas`` cannot be met; REPLICAS_UNAVAILABLE if a node in a cluster had too few
                 neighbors until the timeout, which is safe to retry; TIMED_OUT if replication takes too long, in which
                 case ``metadata["replicaCount"]`` is the number of replicas reached;
@@ -669,8 +669,8 @@ class Node:
 
         Args:
             *keywords: A file matches if its name contains any keyword. ``*`` matches any sequence of characters.
-            budget: Maximum number of nodes to query. If 0, the budget grows from 2 to 32 until two full matches are
-                found.
+            budget: Maximum number of nodes to query. If 0, the search widens until it has two full matches or has
+                reached every node. In the course mode, it stops at a budget of 32.
 
         Returns:
             An iterator over the matches.

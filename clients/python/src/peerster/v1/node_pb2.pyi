@@ -325,7 +325,7 @@ class _SearchEndReasonEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper
     SEARCH_END_REASON_FOUND: _SearchEndReason.ValueType  # 1
     """The search found two full matches."""
     SEARCH_END_REASON_EXHAUSTED: _SearchEndReason.ValueType  # 2
-    """The last round of the search timed out before enough full matches were found."""
+    """The last round of the search ended before enough full matches were found."""
     SEARCH_END_REASON_CANCELED: _SearchEndReason.ValueType  # 3
     """The search was canceled with CancelSearch."""
 
@@ -337,7 +337,7 @@ SEARCH_END_REASON_UNSPECIFIED: SearchEndReason.ValueType  # 0
 SEARCH_END_REASON_FOUND: SearchEndReason.ValueType  # 1
 """The search found two full matches."""
 SEARCH_END_REASON_EXHAUSTED: SearchEndReason.ValueType  # 2
-"""The last round of the search timed out before enough full matches were found."""
+"""The last round of the search ended before enough full matches were found."""
 SEARCH_END_REASON_CANCELED: SearchEndReason.ValueType  # 3
 """The search was canceled with CancelSearch."""
 global___SearchEndReason = SearchEndReason
@@ -649,7 +649,8 @@ class PacketCount(google.protobuf.message.Message):
     BYTES_OUT_FIELD_NUMBER: builtins.int
     kind: builtins.str
     """The packet type: `rumor`, `status`, `bundle`, `tree`, `strategy_message`, `simple`, `private`, `data_request`,
-    `data_reply`, `search_request`, `search_reply`, `route_request`, `route_reply`, `route_ack`, `handshake`,
+    `data_reply`, `search_request`, `search_reply`, `route_request`, `route_reply`, `route_ack`, `flood_status`,
+    `handshake`,
     `keepalive`, `members`, `checkpoint`, `checkpoint_report`, `fragment` or `path_probe`. Later versions may add
     types. A packet that is split into fragments is counted only as those fragments. With a cluster key, `encryption`
     counts the datagrams that carry no packet, which are session handshakes and acknowledgments.
@@ -2309,8 +2310,8 @@ class SearchFilesRequest(google.protobuf.message.Message):
     SEARCH_ID_FIELD_NUMBER: builtins.int
     budget: builtins.int
     """Optional. The maximum number of nodes that the search request can reach. If 0, the node runs an expanding-ring
-    search. With the default settings, that search starts with a budget of 2 and doubles it every second, up to 32,
-    until it finds two full matches.
+    search, which widens until it finds two full matches or has reached every node. In the course mode, that search
+    starts with a budget of 2 and doubles it every second, up to 32.
     """
     search_id: builtins.int
     """Optional. The ID of an existing search to follow, starting from its first match. If set, `keywords` and `budget`

@@ -86,8 +86,12 @@ class NodeServiceStub:
     node's messages from before a restart, so that all nodes deliver those messages first. The rumor is published anyway
     after 0.5 seconds without progress, after 5 seconds in total, or at the timeout.
 
-    If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
-    the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+    If the node has no route for a private message, the call looks for one until its timeout or its deadline, or for 10
+    seconds if it has neither. An emulated node also stops after 10 seconds if the call has only a deadline. In the course
+    mode, the discovery ends after 2.5 seconds. In the default mode, a call through NetworkService fails at once if the
+    network has no node with that name. A node without peers also fails at once.
+
+    The call does not wait for delivery. The node retransmits the message, but it can be lost.
     While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
     In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
     the call waits for that route until its deadline.
@@ -104,7 +108,7 @@ class NodeServiceStub:
       `best_effort` is set without a valid `destination` or with `request_id`.
     - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
       `best_effort` is set, but the node runs in simple mode.
-    - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
+    - NOT_FOUND (NO_ROUTE): The node found no route to the destination, or the destination is a member that has failed
       or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
     - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
       error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
@@ -119,9 +123,9 @@ class NodeServiceStub:
       `backlogCount` or `destination`, and `retryAfterSeconds`.
     - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
       when the stop began, the error has the metadata `replicaCount` and `id`.
-    - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
-      than `min_replicas` nodes received the message in time. The message was still published unless `replicaCount`
-      is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
+    - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or, in the course mode, finish its route discovery
+      in time, or fewer than `min_replicas` nodes received the message in time. The message was still published unless
+      `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
     """
 
     BatchSendMessages: grpc.UnaryUnaryMultiCallable[
@@ -577,8 +581,12 @@ class NodeServiceAsyncStub:
     node's messages from before a restart, so that all nodes deliver those messages first. The rumor is published anyway
     after 0.5 seconds without progress, after 5 seconds in total, or at the timeout.
 
-    If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
-    the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+    If the node has no route for a private message, the call looks for one until its timeout or its deadline, or for 10
+    seconds if it has neither. An emulated node also stops after 10 seconds if the call has only a deadline. In the course
+    mode, the discovery ends after 2.5 seconds. In the default mode, a call through NetworkService fails at once if the
+    network has no node with that name. A node without peers also fails at once.
+
+    The call does not wait for delivery. The node retransmits the message, but it can be lost.
     While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
     In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
     the call waits for that route until its deadline.
@@ -595,7 +603,7 @@ class NodeServiceAsyncStub:
       `best_effort` is set without a valid `destination` or with `request_id`.
     - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
       `best_effort` is set, but the node runs in simple mode.
-    - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
+    - NOT_FOUND (NO_ROUTE): The node found no route to the destination, or the destination is a member that has failed
       or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
     - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
       error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
@@ -610,9 +618,9 @@ class NodeServiceAsyncStub:
       `backlogCount` or `destination`, and `retryAfterSeconds`.
     - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
       when the stop began, the error has the metadata `replicaCount` and `id`.
-    - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
-      than `min_replicas` nodes received the message in time. The message was still published unless `replicaCount`
-      is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
+    - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or, in the course mode, finish its route discovery
+      in time, or fewer than `min_replicas` nodes received the message in time. The message was still published unless
+      `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
     """
 
     BatchSendMessages: grpc.aio.UnaryUnaryMultiCallable[
@@ -1072,8 +1080,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         node's messages from before a restart, so that all nodes deliver those messages first. The rumor is published anyway
         after 0.5 seconds without progress, after 5 seconds in total, or at the timeout.
 
-        If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
-        the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+        If the node has no route for a private message, the call looks for one until its timeout or its deadline, or for 10
+        seconds if it has neither. An emulated node also stops after 10 seconds if the call has only a deadline. In the course
+        mode, the discovery ends after 2.5 seconds. In the default mode, a call through NetworkService fails at once if the
+        network has no node with that name. A node without peers also fails at once.
+
+        The call does not wait for delivery. The node retransmits the message, but it can be lost.
         While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
         In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
         the call waits for that route until its deadline.
@@ -1090,7 +1102,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
           `best_effort` is set without a valid `destination` or with `request_id`.
         - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
           `best_effort` is set, but the node runs in simple mode.
-        - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
+        - NOT_FOUND (NO_ROUTE): The node found no route to the destination, or the destination is a member that has failed
           or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
         - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
           error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
@@ -1105,9 +1117,9 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
           `backlogCount` or `destination`, and `retryAfterSeconds`.
         - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
           when the stop began, the error has the metadata `replicaCount` and `id`.
-        - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
-          than `min_replicas` nodes received the message in time. The message was still published unless `replicaCount`
-          is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
+        - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or, in the course mode, finish its route discovery
+          in time, or fewer than `min_replicas` nodes received the message in time. The message was still published unless
+          `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
         """
 
     @abc.abstractmethod

@@ -264,7 +264,8 @@ export const VersionVectorEntrySchema: GenMessage<VersionVectorEntry> = /*@__PUR
 export type PacketCount = Message<"peerster.v1.PacketCount"> & {
   /**
    * The packet type: `rumor`, `status`, `bundle`, `tree`, `strategy_message`, `simple`, `private`, `data_request`,
-   * `data_reply`, `search_request`, `search_reply`, `route_request`, `route_reply`, `route_ack`, `handshake`,
+   * `data_reply`, `search_request`, `search_reply`, `route_request`, `route_reply`, `route_ack`, `flood_status`,
+   * `handshake`,
    * `keepalive`, `members`, `checkpoint`, `checkpoint_report`, `fragment` or `path_probe`. Later versions may add
    * types. A packet that is split into fragments is counted only as those fragments. With a cluster key, `encryption`
    * counts the datagrams that carry no packet, which are session handshakes and acknowledgments.
@@ -2176,8 +2177,8 @@ export type SearchFilesRequest = Message<"peerster.v1.SearchFilesRequest"> & {
 
   /**
    * Optional. The maximum number of nodes that the search request can reach. If 0, the node runs an expanding-ring
-   * search. With the default settings, that search starts with a budget of 2 and doubles it every second, up to 32,
-   * until it finds two full matches.
+   * search, which widens until it finds two full matches or has reached every node. In the course mode, that search
+   * starts with a budget of 2 and doubles it every second, up to 32.
    *
    * @generated from field: uint64 budget = 2;
    */
@@ -3748,7 +3749,7 @@ export enum SearchEndReason {
   FOUND = 1,
 
   /**
-   * The last round of the search timed out before enough full matches were found.
+   * The last round of the search ended before enough full matches were found.
    *
    * @generated from enum value: SEARCH_END_REASON_EXHAUSTED = 2;
    */
@@ -4000,8 +4001,12 @@ export const NodeService: GenService<{
    * node's messages from before a restart, so that all nodes deliver those messages first. The rumor is published anyway
    * after 0.5 seconds without progress, after 5 seconds in total, or at the timeout.
    *
-   * If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
-   * the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+   * If the node has no route for a private message, the call looks for one until its timeout or its deadline, or for 10
+   * seconds if it has neither. An emulated node also stops after 10 seconds if the call has only a deadline. In the course
+   * mode, the discovery ends after 2.5 seconds. In the default mode, a call through NetworkService fails at once if the
+   * network has no node with that name. A node without peers also fails at once.
+   *
+   * The call does not wait for delivery. The node retransmits the message, but it can be lost.
    * While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
    * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
    * the call waits for that route until its deadline.
@@ -4018,7 +4023,7 @@ export const NodeService: GenService<{
    *   `best_effort` is set without a valid `destination` or with `request_id`.
    * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
    *   `best_effort` is set, but the node runs in simple mode.
-   * - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
+   * - NOT_FOUND (NO_ROUTE): The node found no route to the destination, or the destination is a member that has failed
    *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
    *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
@@ -4033,9 +4038,9 @@ export const NodeService: GenService<{
    *   `backlogCount` or `destination`, and `retryAfterSeconds`.
    * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
    *   when the stop began, the error has the metadata `replicaCount` and `id`.
-   * - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
-   *   than `min_replicas` nodes received the message in time. The message was still published unless `replicaCount`
-   *   is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
+   * - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or, in the course mode, finish its route discovery
+   *   in time, or fewer than `min_replicas` nodes received the message in time. The message was still published unless
+   *   `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
    *
    * @generated from rpc peerster.v1.NodeService.SendMessage
    */

@@ -22,7 +22,7 @@ import { ServiceContext } from '../../../../api/service-context.js';
 import { formatAddress } from '../../../../core/protocol/address.js';
 import { invalidRequest, PeersterError } from '../../../../core/protocol/errors.js';
 import { validateTags } from '../../../../core/protocol/member.js';
-import { settings } from '../../../../core/protocol/settings.js';
+import { checkSettings, settings } from '../../../../core/protocol/settings.js';
 import { NodeServiceDefinition } from '../../../../gen/peerster/v1/node.js';
 import {
   type AttachedLinks,
@@ -70,12 +70,12 @@ function attach(node: AttachableNode, request: AttachRequest) {
     throw invalidRequest(`invalid lease_duration ${lease} ms: must be between 1 s and 10 min`);
   const described = describeNode(node.current, VERSION);
   const cluster = request.cluster || undefined;
-  const requested = settings(request.settings);
+  const changes = checkSettings(request.settings);
   const { course, membership, tags } = request;
-  resolveClusterOptions(
+  const { mode } = resolveClusterOptions(
     { course, cluster, membership, tags },
     true,
-    findCourseFeature(requested, request.strategy === 'simple'),
+    findCourseFeature(changes, request.strategy === 'simple'),
   );
   node.attach({
     course,
@@ -85,7 +85,7 @@ function attach(node: AttachableNode, request: AttachRequest) {
     run: request.runId,
     holder: request.holder === '' ? 'an unknown client' : request.holder,
     leaseMs: lease,
-    settings: requested,
+    settings: settings(changes, mode),
     strategy: request.strategy,
     hasStorage: request.storage,
     seed: Number(request.seed),

@@ -1,0 +1,122 @@
+// Tests confirmed floods at one node, and their limits (R23 to R26 and Q20 in docs/reference/protocol.md).
+
+import { describe, expect, test } from 'vitest';
+import { LIMITS } from '../../src/core/protocol/limits.js';
+import {
+  FloodState,
+  floodStatus,
+  routeReply,
+  routeRequest,
+  searchReply,
+  searchRequest,
+  searchResult,
+} from '../../src/core/protocol/packet.js';
+import { CourseHarness, dropsOf, NodeHarness, peer, peers } from './node-harness.js';
+
+const [a, b, c] = [peer(1), peer(2), peer(3)];
+const { done, query, missing, pending } = FloodState;
+
+const flooded = (id: number, hopLimit = 100, origin = 'Ann') => ({ ...searchRequest(origin, 0, ['f']), id, hopLimit });
+
+/** Returns a node that has forwarded the search 1 from `a` to `b` and `c`. */
+const relay = () => new NodeHarness({ peers: [a, b, c] }).receive(a, flooded(1)).clear();
+
+describe('the echo of a flood', () => {
+  test('a node reports the sum of the results once every other neighbor is done', () => {
+    const node = relay().receive(b, floodStatus(1, done, 0, 2), floodStatus(1, done, 0, 2));
+    expect(node.takeSent()).toEqual([]);
+    expect(node.receive(c, floodStatus(1, done, 0, 1)).takeSent()).toEqual([
+      { packet: floodStatus(1, done, 0, 3), to: a },
+    ]);
+    expect(node.wait(60_000).takeSent()).toEqual([]);
+  });
+
+  test("a neighbor's own copy of the request ends the wait for that neighbor, and is not forwarded", () => {
+    const node = relay().receive(b, flooded(1, 200)).receive(c, flooded(1));
+    expect(node.takeSent()).toEqual([{ packet: floodStatus(1, done), to: a }]);
+  });
+
+  test('a node reports a flood as pending only to its upstream neighbor, and only at the original hop limit', () => {
+    const node = relay();
+    node.receive(a, floodStatus(1, query, 100), floodStatus(1, query, 97), floodStatus(2, query, 100));
+    node.receive(b, floodStatus(1, query, 100));
+    expect(node.takePackets('floodStatus').map(({ packet }) => packet.state)).toEqual([pending, done, missing, done]);
+  });
+
+  test('a node repeats a lost route reply when its upstream neighbor asks', () => {
+    const node = new NodeHarness({ peers: [a, b] }).receive(a, routeRequest(1, 'Bob', 9)).receive(b, routeReply(1));
+    node.clear().receive(a, floodStatus(1, query, 9));
+    expect(node.takeSent()).toEqual([{ packet: routeReply(1), to: a }]);
+  });
+
+  test('a node stops waiting for a silent neighbor after four seconds', () => {
+    const node = relay().receive(b, floodStatus(1, done));
+    expect(
+      new Set(
+        node
+          .wait(3_999)
+          .takeSent()
+          .map(({ to }) => to),
+      ),
+    ).toEqual(new Set([c]));
+    expect(node.wait(501).takeSent().at(-1)).toEqual({ packet: floodStatus(1, done), to: a });
+  });
+
+  test('a request that probes the links goes only to the neighbors that answer a query', () => {
+    const node = new NodeHarness({ peers: [a, b, c] }).receive(a, { ...flooded(1), probesLinks: true });
+    const requests = node.receive(b, floodStatus(1, missing)).wait(60_000).takePackets('searchRequest');
+    expect(requests.map(({ to }) => to)).toEqual([b]);
+  });
+
+  test('a search waits for the results that its last flood has counted', () => {
+    const node = new NodeHarness({ peers: [a] });
+    const search = node.run(({ services }) => services.searches.start(['f'], 0));
+    const id = node.wait(2_249).clear().wait(1).takePackets('floodStatus').at(-1)?.packet.id as number;
+    node.receive(a, floodStatus(id, done, 0, 1)).wait(10_000);
+    expect(search.endReason).toBeUndefined();
+    node.receive(a, searchReply('Ann', 'Me', 5, [searchResult('f', new Uint8Array(32), [1], 1)]));
+    expect(search.endReason).toBe('exhausted');
+  });
+
+  test('a node in the course mode neither floods a search nor forwards its ID', () => {
+    const node = new CourseHarness({ peers: [a, b] }).receive(a, { ...flooded(1), budget: 3 });
+    expect(node.takeSent()).toEqual([{ packet: searchRequest('Ann', 2, ['f']), to: b }]);
+  });
+});
+
+describe('the limits of floods', () => {
+  test('a neighbor gets one request per query, however often it reports the request as missing', () => {
+    const node = relay().wait(100).clear();
+    for (let count = 0; count < 50; count++) node.receive(b, floodStatus(1, missing));
+    expect(node.takePackets('searchRequest')).toHaveLength(1);
+  });
+
+  test('a neighbor that always reports a flood as pending delays its end by two minutes at most', () => {
+    const node = relay().receive(c, floodStatus(1, done));
+    for (let second = 0; second < 121; second++) node.receive(b, floodStatus(1, pending)).wait(1_000);
+    expect(node.takeSent().filter(({ to }) => to === a)).toEqual([{ packet: floodStatus(1, done), to: a }]);
+  });
+
+  test('an unvalidated peer cannot start a flooded search until it has answered a challenge', () => {
+    const node = new NodeHarness({ peers: [a, b] }).receive(c, flooded(1));
+    const sent = node.takeSent();
+    expect(sent.map(({ packet, to }) => [packet.kind, to])).toEqual([['challenge', c]]);
+    expect(node.wait(1_000).meet(c).receive(c, flooded(1)).takePackets('searchRequest')).toHaveLength(2);
+  });
+
+  test("a node does not forward a flooded search that another node has sent in this node's name", () => {
+    const node = new NodeHarness({ peers: [a, b] }).receive(a, flooded(1, 100, 'Me'));
+    expect(node.takeSent()).toEqual([{ packet: floodStatus(1, done), to: a }]);
+  });
+
+  test('a hostile neighbor cannot make a hub exceed the flood rate or the number of waits', { tags: ['slow'] }, () => {
+    const node = new NodeHarness({ peers: peers(120) });
+    const seconds = 3;
+    for (let id = 1; id <= 10 * seconds; id++)
+      node.receive(a, ...Array.from({ length: 100 }, (_, at) => flooded(100 * id + at))).wait(100);
+    const sent = node.takeSent().filter(({ to }) => to !== a);
+    expect(sent.length).toBeLessThanOrEqual((1 + seconds) * LIMITS.routeFloodRate);
+    const accepted = 1_000 * seconds - dropsOf(node).length;
+    expect(accepted).toBe(Math.ceil(LIMITS.floodWaits / 119));
+  });
+});

@@ -1,0 +1,91 @@
+// Simulates searches and private messages that must reach every connected node (R23 to R26 and Q20 in
+// docs/reference/protocol.md). The unicast simulation covers random topologies and faults.
+
+import { describe, expect, test } from 'vitest';
+import { Random } from '../../src/core/protocol/random.js';
+import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
+import type { Search } from '../../src/core/search/searches.js';
+import { DROP, type LinkRule } from '../../src/testbed/scenario/links/link-rule.js';
+import { makeLinks } from '../../src/testbed/scenario/topology/registry.js';
+import { Simulator } from '../support/simulator.js';
+
+function open(topology: string, nodes: number, linkRule: LinkRule = () => 5): Simulator {
+  const links = makeLinks(topology, nodes, new Random(1));
+  return new Simulator({ links, seed: 1, settings: DEFAULT_SETTINGS, linkRule, encoded: true });
+}
+
+function share(network: Simulator, node: number, name: string): void {
+  network.act(node, ({ files }) => files.share({ name, metahash: 'a1'.repeat(32), chunkCount: 2, size: 9_000 }));
+}
+
+/** Runs a search of the first node until it ends. */
+function search(network: Simulator, keyword: string, budget = 0): Search {
+  const started = network.act(0, ({ services }) => services.searches.start([keyword], budget));
+  expect(network.runUntil(() => started.endReason !== undefined, 60_000)).toBe(true);
+  return started;
+}
+
+/** Returns whether the first node discovers a route within the default timeout of a send. */
+function findRoute(network: Simulator, destination: string): boolean {
+  const cancel = network.act(0, ({ services }) => services.findRoute(destination, () => {}));
+  const isFound = network.runUntil(() => network.node(0).routes.nextHop(destination) !== undefined, 10_000);
+  cancel?.();
+  return isFound;
+}
+
+describe('searches in the default mode', () => {
+  test('a search waits for a file at the end of a long and slow line', () => {
+    const network = open('line', 20, () => 200);
+    share(network, 19, 'notes');
+    expect(search(network, 'notes').matches).toMatchObject([{ node: 'n20' }]);
+  });
+
+  test('a search that finds nothing ends within three seconds, and costs at most ten packets per link', () => {
+    const network = open('grid', 25);
+    search(network, 'notes');
+    expect(network.now).toBeLessThan(3_000);
+    const { search_request: requests, flood_status: statuses } = network.counters.byKind;
+    expect(requests.packetsOut + statuses.packetsOut).toBeLessThanOrEqual(10 * 40);
+  });
+
+  test('a search that finds its matches nearby does not reach distant nodes', () => {
+    const network = open('line', 10);
+    for (const node of [1, 2]) share(network, node, 'notes');
+    expect(search(network, 'notes').endReason).toBe('found');
+    network.run(10_000);
+    expect(network.counters.byKind.search_request.packetsOut).toBe(2);
+  });
+
+  test.each([0, 8])('a search with the budget %d is no duplicate if it is repeated at once', (budget) => {
+    const network = open('ring', 3);
+    for (const node of [1, 2]) share(network, node, 'notes');
+    expect([1, 2, 3].map(() => search(network, 'notes', budget).matches.length)).toEqual([2, 2, 2]);
+  });
+});
+
+describe('route discovery in the default mode', () => {
+  test('a discovery reaches a node 255 hops away, but no node beyond it', { tags: ['slow'] }, () => {
+    const network = open('line', 257, () => 0.1);
+    expect([findRoute(network, 'n256'), findRoute(network, 'n257')]).toEqual([true, false]);
+  });
+
+  test('a discovery avoids a shorter path with a one-way link', () => {
+    const network = open('ring', 8, (from, to) => (from === 2 && to === 1 ? DROP : 5));
+    expect(findRoute(network, 'n4')).toBe(true);
+    expect(network.node(0).routes.nextHop('n4')?.port).toBe(7);
+  });
+
+  test('a discovery outlasts an outage of seven seconds', () => {
+    const network = open('line', 3, (_from, _to, _bytes, now) => (now < 7_000 ? DROP : 5));
+    expect(findRoute(network, 'n3')).toBe(true);
+  });
+
+  test('a discovery stops after its client has stopped waiting', () => {
+    const network = open('line', 3);
+    expect(findRoute(network, 'nobody')).toBe(false);
+    const { route_request: requests, flood_status: statuses } = network.counters.byKind;
+    const before = requests.packetsOut + statuses.packetsOut;
+    network.run(60_000);
+    expect(requests.packetsOut + statuses.packetsOut).toBe(before);
+  });
+});
