@@ -50,6 +50,7 @@ import {
   withinBudget,
 } from './admission.js';
 import { checkAllNodesMethod } from './all-nodes.js';
+import { withDestinationCheck } from './destination-check.js';
 import { runEventLoop, withLoopSupport } from './event-loop/run-event-loop.js';
 import { getFailureReport } from './failure-report/report.js';
 import { withTracedSends } from './failure-report/traced-sends.js';
@@ -417,7 +418,8 @@ function findRoute(networks: NetworkRegistry, path: string, call: CallContext): 
   }
   const { hosted, node } = findNode(networks, call);
   return withLastingPolls(hosted, node, () => {
-    const explained = withExplanations(hosted, hosted.engine.names[node], hosted.nodeRoutes.to(node));
+    const route = withDestinationCheck(hosted, hosted.nodeRoutes.to(node));
+    const explained = withExplanations(hosted, hosted.engine.names[node], route);
     return withRumorWaits(hosted, node, withTracedSends(hosted, node, explained));
   });
 }
