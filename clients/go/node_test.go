@@ -123,3 +123,13 @@ func must[T any](value T, err error) func(*testing.T) T {
 		return value
 	}
 }
+
+func TestShutdownFailsIfNoPeerTakesMessage(t *testing.T) {
+	t.Parallel()
+	ctx := testContext(t)
+	node := peerstertest.StartNode(t, "alice", "--peers=127.0.0.1:9", "--set=drainTimeout=100")
+	must(node.Send(ctx, "hello"))(t)
+	if err := node.Shutdown(ctx); peerster.ReasonOf(err) != peerster.ReasonHandoverFailed {
+		t.Fatalf("got %v", err)
+	}
+}

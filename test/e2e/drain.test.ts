@@ -147,6 +147,12 @@ test('a node in simple mode stops without a handover', async () => {
   expect(node.stderr).not.toMatch(/handing over|stopped with/);
 });
 
+test('the TypeScript client reports a failed handover', async () => {
+  await using node = await startNode({ peers: [SILENT_SEED], flags: ['--set=drainTimeout=100'] });
+  await node.send('hello');
+  await expect(node.shutdown()).rejects.toMatchObject({ reason: 'HANDOVER_FAILED' });
+});
+
 test('closing a fixture does not drain', async () => {
   const node = await startNode({ cluster: 'test', join: [SILENT_SEED] });
   await node.send('hello');

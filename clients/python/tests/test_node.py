@@ -7,6 +7,7 @@ import socket
 import threading
 from contextlib import closing
 from pathlib import Path
+from typing import Any
 
 import grpc
 import pytest
@@ -174,3 +175,15 @@ def test_close_returns_if_grpc_waits_for_an_interrupted_call(monkeypatch: pytest
     monkeypatch.setattr(node._channel, "close", released.wait)
     node.close()
     released.set()
+
+
+@pytest.mark.parametrize(
+    "engine", ["emulated", *(pytest.param(e, marks=pytest.mark.slow) for e in ("local", "processes"))]
+)
+def test_shutdown_fails_if_no_peer_takes_a_message(peerster_network: StartNetwork, engine: Any) -> None:
+    network = peerster_network(nodes=2, engine=engine, settings={"drainTimeout": 300})
+    network.partition(["n1"], ["n2"])
+    network["n1"].send("hello")
+    with pytest.raises(PeersterError) as raised:
+        network["n1"].shutdown()
+    assert raised.value.reason == "HANDOVER_FAILED"

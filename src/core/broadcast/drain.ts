@@ -5,7 +5,7 @@
 // nodes send later, and the private messages that await an acknowledgment. It ends when none of them remains, when no
 // node is left that could take them, when the handover stalls, or after `drainTimeout`.
 //
-// A node cannot tell a crashed peer from a slow one, so its patience with silent peers depends on what is at stake:
+// A node cannot tell a crashed peer from a slow one, so its timeout for silent peers depends on what is at stake:
 // - For an *unconfirmed* message, which no other node has had, it waits for every peer that has not announced a stop.
 // - For a *last copy*, which is not on disk and whose other known copies were on nodes that are gone, it waits for the
 //   peers that respond. If a stopping node has handed the message over, it also waits for silent peers that are behind.
