@@ -18,6 +18,8 @@ export interface Io {
   readonly stdin: AsyncIterable<Uint8Array>;
   /** Whether standard input is a terminal. */
   readonly isInputTerminal: boolean;
+  /** Whether standard output is a terminal. */
+  readonly isOutputTerminal: boolean;
   /** Writes text to standard output without appending a newline. */
   out(text: string): void;
   /** Calls back when standard output has taken all text, if it buffers any. */
@@ -84,6 +86,9 @@ export function systemIo(): SystemIo {
     },
     get isInputTerminal() {
       return process.stdin.isTTY;
+    },
+    get isOutputTerminal() {
+      return process.stdout.isTTY;
     },
     err(text) {
       // Ignore write errors so that the command still finishes if standard error is closed.

@@ -7,6 +7,7 @@ export class FakeIo implements Io {
   readonly errFd: number = -1;
   readonly isInteractive = false;
   isInputTerminal = false;
+  isOutputTerminal = false;
   readonly stop = new AbortController();
   stdout = '';
   stderr = '';

@@ -426,9 +426,9 @@ describe('the cluster flags of peerster node', () => {
     expect(() => parseNode('--cluster=_')).toThrow('invalid cluster name');
   });
 
-  test('prints status lines only in the course mode or with -output', () => {
+  test("prints the course's lines only in the course mode or with -output", () => {
     const flags = ['-join=a:1', '-join=a:1 -output=text', '-course', ''];
-    expect(flags.map((each) => parseNode(each).printsStatus)).toEqual([false, true, true, false]);
+    expect(flags.map((each) => parseNode(each).output)).toEqual(['messages', 'text', 'text', 'messages']);
   });
 
   test('treats each tag flag as one tag, and rejects a key with two values in the variable', () => {

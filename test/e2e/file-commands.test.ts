@@ -18,8 +18,13 @@ afterEach(() => programs.killAll());
 describe('file commands', () => {
   test('the file commands share, list and download a 5 MiB file and copy it to the --output path', async () => {
     const directories = [`-shared=${join(directory, 'shared')}`, `-downloads=${join(directory, 'got')}`, '-rtimer=60'];
-    const alice = await programs.localNode('-name=alice', ...directories);
-    const bob = await programs.localNode('-name=bob', ...directories, `-peers=${alice.info.gossipAddress}`);
+    const alice = await programs.localNode('-name=alice', '-output=text', ...directories);
+    const bob = await programs.localNode(
+      '-name=bob',
+      '-output=text',
+      ...directories,
+      `-peers=${alice.info.gossipAddress}`,
+    );
     await bob.until(({ stdout }) => stdout.includes('RUMOR origin alice'));
     await alice.until(({ stdout }) => stdout.includes('RUMOR origin bob'));
     const [at, atBob] = [alice, bob].map(({ info }) => ['--address', info.uiAddress]) as [string[], string[]];
@@ -62,6 +67,7 @@ describe('file commands', () => {
     const alice = await programs.localNode('-name=alice', `-shared=${directory}`, '-rtimer=60', '-set=uploadRate=200');
     const bobFlags = [
       '-name=bob',
+      '-output=text',
       `-downloads=${join(directory, 'got')}`,
       `-data=${join(directory, 'data')}`,
       '-rtimer=60',

@@ -31,7 +31,7 @@ test("peerster status shows a standalone node's addresses, uptime, storage and d
 describe('node client commands', () => {
   test('the send, messages and peers commands work with table and JSON output', async () => {
     const alice = await programs.localNode('-name=alice');
-    const bob = await programs.localNode('-name=bob', `-peers=${alice.info.gossipAddress}`);
+    const bob = await programs.localNode('-name=bob', '-output=text', `-peers=${alice.info.gossipAddress}`);
     const at = ['--address', alice.info.uiAddress];
     expect(await runCommand('send', 'hello', ...at)).toEqual({
       status: 0,
@@ -72,8 +72,13 @@ describe('node client commands', () => {
   });
 
   test('the commands send and list private messages, show routes and search for files on other nodes', async () => {
-    const alice = await programs.localNode('-name=alice', '-rtimer=60');
-    const bob = await programs.localNode('-name=bob', '-rtimer=60', `-peers=${alice.info.gossipAddress}`);
+    const alice = await programs.localNode('-name=alice', '-rtimer=60', '-output=text');
+    const bob = await programs.localNode(
+      '-name=bob',
+      '-rtimer=60',
+      '-output=text',
+      `-peers=${alice.info.gossipAddress}`,
+    );
     const [at, atBob] = [alice, bob].map(({ info }) => ['--address', info.uiAddress]) as [string[], string[]];
     await bob.until(({ stdout }) => stdout.includes('RUMOR origin alice'));
     expect((await runCommand('routes', ...atBob)).lines[1]).toMatch(
@@ -162,7 +167,7 @@ describe('node client commands', () => {
   });
 
   test('peerster watch reconnects after the node restarts, reports the reset and prints the new messages', async () => {
-    const keeper = await programs.localNode('-name=keeper');
+    const keeper = await programs.localNode('-name=keeper', '-output=text');
     const peers = `-peers=${keeper.info.gossipAddress}`;
     const first = await programs.node('-name=watched', peers);
     const watcher = programs.start(['watch', '--json', '--from-beginning', '--address', first.info.uiAddress]);

@@ -65,7 +65,7 @@ describe('node process', () => {
   );
 
   test('a node keeps running after its stdout and stderr pipes are closed', async () => {
-    const node = await programs.node();
+    const node = await programs.node('-output=text');
     node.child.stdout?.destroy();
     node.child.stderr?.destroy();
     for (let i = 0; i < 3; i++)
@@ -75,7 +75,7 @@ describe('node process', () => {
 });
 
 test('a node flushes all output lines before it exits on SIGTERM', async () => {
-  const node = await programs.node();
+  const node = await programs.node('-output=text');
   const connection = connect(node.info.uiAddress);
   const texts = Array.from({ length: 200 }, (_, i) => `text ${i}`);
   await Promise.all(texts.map((text) => connection.node.sendMessage({ text })));

@@ -2,11 +2,11 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { readExposition } from '../support/exposition.js';
 import { runCommand } from '../support/run-command.js';
 import { newDirectory } from '../support/test-directory.js';
-import { type TestProcess, TestProcesses } from './test-processes.js';
+import { InProcessCommand, type TestProcess, TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
 afterEach(() => programs.killAll());
@@ -77,7 +77,34 @@ describe('a node with --json', () => {
   });
 });
 
+describe('the default output', () => {
+  test('a node prints one line per message on a terminal, and no messages elsewhere', async () => {
+    const flags = ['node', '-name=alice', '-UIPort=0', '--gossip-addr=127.0.0.1:0', '-ready'];
+    const alice = new InProcessCommand(flags, { isOutputTerminal: true });
+    onTestFinished(async () => void (await alice.stop()));
+    const { gossipAddress, uiAddress } = await alice.ready();
+    const bob = await programs.localNode('-name=bob', `-peers=${gossipAddress}`);
+    await runCommand('send', 'two\nlines', '-a', bob.info.uiAddress);
+    await alice.until(({ stdout }) => stdout.includes('lines'));
+    await runCommand('send', 'hello', '-a', uiAddress);
+    await runCommand('send', '--to=alice', 'secret', '-a', bob.info.uiAddress);
+    await alice.until(({ stdout }) => stdout.includes('secret'));
+    expect([await bob.stop(), await alice.stop()]).toEqual([0, 0]);
+    expect(alice.stdout.split('\n').slice(1, -1)).toEqual([
+      expect.stringMatching(/^[\d:.]+ {2}bob 1: two\\\w*lines$/),
+      expect.stringMatching(/^[\d:.]+ {2}alice 1: hello$/),
+      expect.stringMatching(/^[\d:.]+ {2}bob to alice: secret$/),
+    ]);
+    expect(bob.stdout).toMatch(/^\{"ready":true.*\n$/);
+  });
+});
+
 describe('the startup log line', () => {
+  test('the startup log line names the flag that enables the web UI, except in the course mode', async () => {
+    expect((await programs.localNode()).stderr).toMatch(/node started .*; for the web UI, add --gui-port=0\n$/);
+    expect((await programs.localNode('--course')).stderr).toMatch(/node started .*\)\n$/);
+  });
+
   test.each([[[]], [['-log-level=info']]])(
     'the startup log line reports the name, addresses, mode and strategy with flags %j',
     async (flags) => {

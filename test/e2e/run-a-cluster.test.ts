@@ -49,7 +49,7 @@ test('members join with a key, reload it, refuse a duplicate name, fail and leav
 
   await bob.stop('SIGKILL');
   expect(await ann.stop('SIGTERM')).toBe(0);
-  expect(ann.stdout).not.toMatch(/^(STATUS|IN SYNC)/m);
+  expect(ann.stdout).not.toMatch(/^[A-Z]/m);
   await expect.poll(() => [find('ann')?.state, find('bob')?.state], POLL).toEqual(['left', 'failed']);
 });
 

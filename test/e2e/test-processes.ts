@@ -108,8 +108,8 @@ export class InProcessCommand {
   /** The final stdout and stderr, or undefined while the command is running. */
   private last: readonly [string, string] | undefined;
 
-  constructor(argv: readonly string[]) {
-    const { io } = this;
+  constructor(argv: readonly string[], { isOutputTerminal = false } = {}) {
+    const io = Object.assign(this.io, { isOutputTerminal });
     this.exited = main(argv, io).then((status) => {
       this.last = [io.stdout + io.read('out'), io.stderr + io.read('err')];
       io.remove();

@@ -161,7 +161,7 @@ export function formatMessageJson(message: NodeMessage): string {
 }
 
 /** Formats a message as one line of text. */
-function formatMessage(message: NodeMessage, origins: OriginFormatter): string {
+export function formatMessage(message: NodeMessage, origins: OriginFormatter): string {
   const { id, destination, node, topic } = message;
   // The node name is set when watching all nodes of a network.
   const where = node === '' ? '' : `${escapeName(node)}  `;

@@ -1,6 +1,6 @@
 // `peerster node`: runs one gossip node with its gRPC API and, optionally, its web UI and metrics server.
 //
-// The node prints protocol events to standard output and logs to standard error. The flags are parsed in flags.ts.
+// The node prints messages or protocol events to standard output and logs to standard error. The flags are parsed in flags.ts.
 
 import { serveWeb, type WebServer } from '../../api/gateway/web-server.js';
 import { toEventDetails } from '../../api/messages/event-messages.js';
@@ -51,7 +51,10 @@ async function run(options: NodeArguments, io: Io): Promise<void> {
   if (options.format === 'json') logProcessErrorsAsJson(options.name, logWriter);
   let stopRequestedAt = performance.now();
   try {
-    const outputs = { lineWriter, logWriter, logger, isInteractive: io.isInteractive, beforeReady: io.beforeReady };
+    const { isInteractive, beforeReady } = io;
+    // Ask only if it matters, because the answer creates the stream.
+    const printsMessages = options.output === 'messages' && io.isOutputTerminal;
+    const outputs = { lineWriter, logWriter, logger, isInteractive, printsMessages, beforeReady };
     const attached = options.allowsAttach
       ? await import('../../testbed/engines/attached/node/attachable-node.js')
       : undefined;
@@ -156,8 +159,13 @@ class NodeRunner {
     try {
       // A custom strategy can fail during construction, and the node must not report readiness in that case.
       failed.throwIfAborted();
-      writeEvents(node, options, outputs.lineWriter);
+      writeEvents(node, options.output, outputs.lineWriter);
       node.onEvent(loggedEventKinds(outputs.logger), createEventLogger(outputs.logger));
+      if (outputs.printsMessages) {
+        // Imported on demand because the module loads the client commands. Restored messages are not printed again.
+        const start = node.query(({ log }) => log.next);
+        (await import('./print-messages.js')).printMessages(node, start, outputs.lineWriter);
+      }
       if (options.metrics !== undefined) {
         // Imported on demand because the module is large.
         const { serveNodeMetrics } = await import('../../api/metrics/serve-node-metrics.js');
@@ -254,7 +262,7 @@ class NodeRunner {
 
   /** Announces that the node is ready, with the startup log line and the output for -v and --ready. */
   private announce(node: UdpNode, { access }: ListeningServer, metrics: NodeMetricsServer | undefined): void {
-    const { format, output, verbose, ready, logsStartup, strategy, course, cluster } = this.options;
+    const { format, output, verbose, ready, logsStartup, strategy, course, cluster, guiPort, ui } = this.options;
     const { lineWriter, logWriter, isInteractive } = this.outputs;
     const { name, gossipAddress, uiAddress, incarnation } = node.info;
     const page = this.web?.url;
@@ -269,7 +277,10 @@ class NodeRunner {
         strategy,
         ...(cluster !== undefined && { cluster }),
       };
-      logWriter.write(`${formatLogLine({ name, format }, 'info', 'node started', fields)}\n`);
+      // People open the UIPort in a browser, and get no response unless it is also the GUIPort.
+      const needsHint = guiPort === undefined && format !== 'json' && !course;
+      const hint = needsHint ? `; for the web UI, add --gui-port=${ui.port}` : '';
+      logWriter.write(`${formatLogLine({ name, format }, 'info', 'node started', fields)}${hint}\n`);
       if (isInteractive && format !== 'json') {
         const send = `${programName(process.argv[1])} send --address ${uiAddress}${formatCredentials(access)} "hello"`;
         logWriter.write(`To publish a message, run: ${send}\n`);
@@ -346,16 +357,17 @@ interface Outputs {
   readonly logger: Logger;
   /** Whether standard error is a terminal. Hints for human users are printed only to a terminal. */
   readonly isInteractive: boolean;
+  /** Whether to print one line per message. */
+  readonly printsMessages: boolean;
   readonly beforeReady: Io['beforeReady'];
 }
 
 /** Subscribes to a node's events and writes them in the format selected by --output or --json. */
-function writeEvents(node: UdpNode, { output, printsStatus }: NodeArguments, writer: LineWriter): void {
-  if (output === 'none') return;
+function writeEvents(node: UdpNode, output: NodeOutputFormat, writer: LineWriter): void {
+  if (output === 'none' || output === 'messages') return;
   if (output === 'text') {
     const formatter = new LineFormatter(() => node.query((core) => core.neighbors));
-    const kinds = [...PRINTED_EVENT_KINDS].filter((kind) => printsStatus || (kind !== 'status' && kind !== 'in-sync'));
-    node.onEvent(new Set(kinds), (event) => writer.write(formatter.format(event)));
+    node.onEvent(PRINTED_EVENT_KINDS, (event) => writer.write(formatter.format(event)));
     return;
   }
   const { name } = node.info;

@@ -173,7 +173,7 @@ const OPTION_GROUPS = {
   'Output and monitoring options:': [
     new Option(
       '--output <format>',
-      "format of the events on standard output; text is the EPFL course's format (default: text, which includes the periodic status lines only with --course)",
+      "format of the events on standard output; text is the EPFL course's format (default: text with --course; otherwise one line per message on a terminal, and none elsewhere)",
     ).choices(['text', 'none']),
     new Option('--json', 'print events and logs as JSON, one object per line'),
     new Option(
@@ -206,7 +206,7 @@ const OPTION_GROUPS = {
 };
 
 const DESCRIPTION = [
-  "Runs a node until it receives SIGTERM or Ctrl-C. The node prints events to standard output in the EPFL course's format (RUMOR, PEERS, MONGERING, …) and logs to standard error.",
+  "Runs a node until it receives SIGTERM or Ctrl-C. The node prints its messages if standard output is a terminal, and logs to standard error. With --course or --output=text, it prints events in the EPFL course's format (RUMOR, PEERS, MONGERING, …).",
   'Before it stops, the node hands over the messages that no remaining neighbor has, for at most 15 s (--set=drainTimeout=MS). A second signal ends the wait.',
   'Every option also works with one dash, and boolean options accept =true and =false. The aliases are the names that the EPFL course uses.',
 ].join('\n\n');
@@ -321,8 +321,6 @@ export interface NodeArguments
   readonly ready: boolean;
   /** Format of the events on standard output. */
   readonly output: NodeOutputFormat;
-  /** Whether to print the periodic status exchanges, which would hide the node's messages and warnings. */
-  readonly printsStatus: boolean;
   readonly level: LogLevel;
   /** Whether to log the startup line. Only an explicit log level of warn or error suppresses it. */
   readonly logsStartup: boolean;
@@ -333,8 +331,11 @@ export interface NodeArguments
   readonly allowsAttach: boolean;
 }
 
-/** Formats for the events on standard output. `text` is the line format of the course's programs. */
-export type NodeOutputFormat = 'text' | 'json' | 'none';
+/**
+ * Formats for the events on standard output. `text` is the line format of the course's programs. `messages` is one line
+ * per message, and only on a terminal.
+ */
+export type NodeOutputFormat = 'messages' | 'text' | 'json' | 'none';
 
 /** Returns the format that --json or --output selects, if any. Either flag overrides the variable of the other. */
 function selectOutputFormat(parser: Parser): NodeOutputFormat | undefined {
@@ -348,7 +349,6 @@ function selectOutputFormat(parser: Parser): NodeOutputFormat | undefined {
 export function parseNodeArguments(parser: Parser): NodeArguments {
   const flags = parser.opts<NodeFlags>();
   const selectedOutput = selectOutputFormat(parser);
-  const output = selectedOutput ?? 'text';
   const { metrics = '', logLevel: level } = flags;
   checkStorageFlags(parser);
   const peers = splitAddresses(flags.peers);
@@ -368,6 +368,7 @@ export function parseNodeArguments(parser: Parser): NodeArguments {
   const { mode, membership } = withUsageErrors(() =>
     resolveClusterOptions({ ...requested, course }, peers.length > 0, courseFeature),
   );
+  const output = selectedOutput ?? (mode.kind === 'course' ? 'text' : 'messages');
   return {
     ...requested,
     ...toModeOptions(mode),
@@ -398,7 +399,6 @@ export function parseNodeArguments(parser: Parser): NodeArguments {
     verbose: flags.v === true,
     ready: flags.ready === true,
     output,
-    printsStatus: selectedOutput !== undefined || mode.kind === 'course',
     level: level ?? 'warn',
     logsStartup: level !== 'warn' && level !== 'error',
     format: flags.logFormat ?? (output === 'json' ? 'json' : 'pretty'),

@@ -69,7 +69,9 @@ func start(ctx context.Context, version, directory string, args []string) (*Proc
 	}
 	command := exec.Command(program[0], slices.Concat(program[1:], args)...)
 	command.Dir = directory
-	command.Env = append(os.Environ(), "PEERSTER_EXIT_ON_STDIN_CLOSE=1") // The last value wins.
+	// Without a terminal, a node prints nothing by default. Failure reports quote its output.
+	command.Env = append([]string{"PEERSTER_OUTPUT=text"}, os.Environ()...)
+	command.Env = append(command.Env, "PEERSTER_EXIT_ON_STDIN_CLOSE=1") // The last value wins.
 	p := &Process{command: command, ready: make(chan map[string]any, 1), exited: make(chan struct{})}
 	if err := p.run(); err != nil {
 		return nil, nil, fmt.Errorf("cannot start %s: %w", program[0], err)

@@ -118,7 +118,8 @@ class Process:
             command = [*command, *(f"--{flag}={Path(private, name)}" for flag, name in private_paths.items())]
         self.ready_message: dict[str, str] = {}
         self._directory = os.path.abspath(directory or ".")
-        self._env = {**os.environ, "PEERSTER_EXIT_ON_STDIN_CLOSE": "1"}
+        # Without a terminal, a node prints nothing by default. Failure reports quote its output.
+        self._env = {"PEERSTER_OUTPUT": "text", **os.environ, "PEERSTER_EXIT_ON_STDIN_CLOSE": "1"}
         self._output: deque[str] = deque(maxlen=_MAX_OUTPUT_LINES)
         # The reader holds this lock from reading a chunk until it has stored the chunk's lines.
         self._chunk_stored = threading.Condition()

@@ -70,7 +70,8 @@ export class Program implements AsyncDisposable {
   constructor(argv: readonly string[], { directory = makeDirectory(), cwd = directory }: ProgramOptions = {}) {
     this.directory = directory;
     this.cwd = cwd;
-    this.env = { ...process.env, PEERSTER_EXIT_ON_STDIN_CLOSE: '1' };
+    // Without a terminal, a node prints nothing by default. Failure reports quote its output.
+    this.env = { PEERSTER_OUTPUT: 'text', ...process.env, PEERSTER_EXIT_ON_STDIN_CLOSE: '1' };
     this.run = this.spawn(argv);
   }
 
