@@ -1,6 +1,6 @@
 // A randomized test scenario in which searches, private messages and downloads must reach every connected node. The
-// nodes have default settings and publish nothing, so they start without routes. The links may be slow, lossy or
-// one-way, but some path between any two nodes works in both directions.
+// nodes have default settings. The links may be slow, lossy or one-way, but some path between any two nodes works in both
+// directions. The nodes start without routes, or with routes from rumors that may have crossed one-way links.
 
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import { Random } from '../../src/core/protocol/random.js';
@@ -28,6 +28,7 @@ export function runReachScenario(seed: number): readonly string[] {
     maxDelay: draw([1, 10, 40]),
     loss: draw([0, 0.05, 0.1]),
     oneWayFraction: draw([0, 0.5, 1]),
+    hasRoutes: random.chance(0.3),
   };
   const faults = new LinkRules(uniformDelay({ min: 1, max: plan.maxDelay }, random.fork('delay')));
   const simulator = openSimulator({
@@ -42,6 +43,10 @@ export function runReachScenario(seed: number): readonly string[] {
   const dead = drawDeadDirections(simulator, plan.oneWayFraction, random);
   faults.add((from, to) => (dead.has(`${from} ${to}`) ? DROP : PASS));
   faults.add(loss(plan.loss, random.fork('loss')));
+  if (plan.hasRoutes) {
+    for (let node = 0; node < plan.size; node++) simulator.act(node, (each) => each.issueRoute());
+    simulator.run(5_000);
+  }
   const checks = [checkPrivateMessage, checkSearch, checkPrivateMessage, checkSearch];
   if (plan.loss === 0 && dead.size === 0) checks.push(checkRepeatedSearch);
   return checks.flatMap((check, step) => {
