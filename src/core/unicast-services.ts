@@ -11,7 +11,7 @@ import type { Peer } from './protocol/context.js';
 import { invalidRequest, PeersterError } from './protocol/errors.js';
 import type { DropReason } from './protocol/events.js';
 import { LIMITS } from './protocol/limits.js';
-import type { DataReply, DataRequest, SearchRequest, UnicastPacket } from './protocol/packet.js';
+import type { DataReply, DataRequest, PrivateMessage, SearchRequest, UnicastPacket } from './protocol/packet.js';
 import { isValidName, validatePrivateContent } from './protocol/validation.js';
 import { BudgetSplitter, SearchRequestHandler } from './search/search-requests.js';
 import { MatchIndex, SearchManager } from './search/searches.js';
@@ -157,10 +157,9 @@ export class UnicastServices {
     }
     if (packet.kind === 'searchRequest') return this.searchRequestHandler.receive(packet, from);
     if (packet.destination !== this.parts.context.name) return this.router.forward(packet, from);
+    if (packet.kind === 'private') return this.receivePrivate(packet, from);
     this.router.acknowledge(packet, from);
     switch (packet.kind) {
-      case 'private':
-        return this.privateMessages.receive(packet, from);
       case 'searchReply':
         return this.ownSearches.receive(packet);
       case 'dataRequest':
@@ -186,6 +185,13 @@ export class UnicastServices {
     const known = this.parts.rumors.findLatest(origin);
     const newest = known?.get(known.nextId - 1);
     if (newest !== undefined) this.parts.context.outbox.send(newest, peer);
+  }
+
+  private receivePrivate(message: PrivateMessage, from: Peer): DropReason | undefined {
+    const reason = this.privateMessages.receive(message, from);
+    if (reason === 'duplicate') this.router.acknowledgeAgain(message, from);
+    else this.router.acknowledge(message, from);
+    return reason;
   }
 
   private receiveData(packet: DataRequest | DataReply, from: Peer): DropReason | undefined {

@@ -63,6 +63,19 @@ describe('searches in the default mode', () => {
   });
 });
 
+test('private messages are acknowledged over a long path with packet loss', { tags: ['slow'] }, () => {
+  const random = new Random(1);
+  // A datagram that no link repeats has a chance of 23% to pass all links toward the sender.
+  const network = open('line', 15, (from, to) => (from > to && random.chance(0.1) ? DROP : 5));
+  expect(findRoute(network, 'n15')).toBe(true);
+  for (let count = 0; count < 10; count++) {
+    network.act(0, ({ services }) => services.sendPrivate('psst', 'n15'));
+    network.run(10_000);
+  }
+  const { heldMessageCount, undeliveredCount } = network.node(0).services.router;
+  expect([network.node(14).log.end, heldMessageCount, undeliveredCount]).toEqual([10, 0, 0]);
+});
+
 describe('route discovery in the default mode', () => {
   test('a discovery reaches a node 255 hops away, but no node beyond it', { tags: ['slow'] }, () => {
     const network = open('line', 257, () => 0.1);

@@ -306,9 +306,9 @@ export interface CheckpointEntry {
 }
 
 /** A packet that a link can number, send within its window and retransmit. */
-export type BulkPacket = UnicastPacket | HistoryPacket | MemberUpdate;
+export type BulkPacket = UnicastPacket | RouteAck | HistoryPacket | MemberUpdate;
 
-const BULK_KINDS = new Set(['private', 'dataRequest', 'dataReply', 'searchReply', 'history', 'members']);
+const BULK_KINDS = new Set(['private', 'dataRequest', 'dataReply', 'searchReply', 'routeAck', 'history', 'members']);
 
 export function isBulkPacket(packet: { readonly kind: string }): packet is BulkPacket {
   return BULK_KINDS.has(packet.kind);

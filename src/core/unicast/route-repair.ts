@@ -56,6 +56,7 @@ import {
   RouteOutcome,
   routeAck,
   routeRequest,
+  sequenceOf,
   type UnicastPacket,
 } from '../protocol/packet.js';
 import type { SecureRandom } from '../protocol/random.js';
@@ -197,7 +198,7 @@ export class RouteRepair implements PacketRouter, Timer {
     private readonly parts: RoutingComponents,
     private readonly routes: RoutingTable,
     private readonly flooding: Flooding,
-    queues: PacketQueues,
+    private readonly queues: PacketQueues,
   ) {
     const { context, peers, settings } = parts;
     const maxHops = Math.max(settings.hopLimit, LIMITS.hops);
@@ -337,13 +338,25 @@ export class RouteRepair implements PacketRouter, Timer {
     if (route?.ackId && this.parts.settings.extensions) this.sendAck(route.ackId, outcome, from);
   }
 
+  /**
+   * Acknowledges a private message that has arrived before. The first acknowledgment was probably lost, which is likely on
+   * a long path, so in the default mode every link repairs the loss of this one.
+   */
+  acknowledgeAgain(message: PrivateMessage, from: Peer): void {
+    const ackId = this.flooding.isConfirmed ? message.route?.ackId : undefined;
+    if (ackId) this.queues.enqueue(routeAck(ackId, RouteOutcome.delivered), from);
+    else this.acknowledge(message, from);
+  }
+
   /** Applies an acknowledgment to a held packet, or passes it on toward the holder. */
-  onAck({ id, outcome }: RouteAck, from: Peer): void {
+  onAck(ack: RouteAck, from: Peer): void {
+    const { id, outcome } = ack;
     const relayed = this.relayed.get(id);
     if (relayed?.to === from) {
       if (outcome !== RouteOutcome.queued) this.relayed.delete(id);
       else if (++relayed.reportCount > MAX_FORWARDED_REPORTS) return;
-      this.sendAck(id, outcome, relayed.from);
+      if (sequenceOf(ack) === 0) this.sendAck(id, outcome, relayed.from);
+      else this.queues.enqueue(routeAck(id, outcome), relayed.from);
     }
     const held = this.heldByAckId.get(id);
     if (held === undefined) return this.endRouteCheck(id, outcome);

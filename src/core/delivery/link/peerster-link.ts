@@ -70,7 +70,7 @@ const QUICK_RECORD_PROBES = 5;
 const SILENCE_PROBES = 3;
 
 /** The kinds of traffic that take turns in the window. */
-const TURNS = ['rumors', 'private', 'searchReply', 'dataRequest', 'dataReply', 'bestEffort'] as const;
+const TURNS = ['rumors', 'private', 'routeAck', 'searchReply', 'dataRequest', 'dataReply', 'bestEffort'] as const;
 
 interface UnansweredCheckpoint {
   readonly number: number;
