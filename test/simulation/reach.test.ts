@@ -95,7 +95,7 @@ describe('route discovery in the default mode', () => {
 
   test('a discovery stops after its client has stopped waiting', () => {
     const network = open('line', 3);
-    expect(findRoute(network, 'nobody')).toBe(false);
+    expect(findRoute(network, 'absent')).toBe(false);
     const { route_request: requests, flood_status: statuses } = network.counters.byKind;
     const before = requests.packetsOut + statuses.packetsOut;
     network.run(60_000);

@@ -90,8 +90,8 @@ test.each([
   ['readiness', '', 'asking its peers'],
   ['a route', 'absent', 'searching for a route'],
 ])('the timeout ends the wait for %s', async (_, destination, activity) => {
-  // Only a node in the course mode waits for its peers after a restart.
-  const { node, networks } = await start('tree', destination === '');
+  // Only the course mode waits for its peers after a restart. The default mode ends the wait for a route with NO_ROUTE.
+  const { node, networks } = await start('tree', true);
   if (destination === '')
     await networks.restartNodes({ nodes: { names: ['n1'] }, memory: NodeMemory.NODE_MEMORY_LOST });
   await expect(node('n1').sendMessage({ text: 'x', destination, timeout: toDuration(5) })).rejects.toMatchObject({
