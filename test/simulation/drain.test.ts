@@ -103,9 +103,13 @@ describe.each(SETUPS)('a graceful stop (%s)', (setup) => {
       const { network, nodes } = start(setup, setup === 'membership' ? 20 : 4, { seed });
       for (const node of nodes) publish(node, 10);
       const { reports, duration } = stop(network, ...nodes);
-      for (const report of reports) {
+      for (const [index, report] of reports.entries()) {
+        const others = nodes.filter((_, other) => other !== index);
+        const copied = others.map((other) => other.texts().filter((text) => text.startsWith(`n${index} `)).length);
+        // The default mode does not report the messages that another node has confirmed.
+        const expected = setup === 'course' ? 10 : 10 - Math.max(...copied);
         expect(report?.isFailure, replayHint(seed)).toBe(false);
-        expect(report?.remainingMessages, replayHint(seed)).toBeGreaterThanOrEqual(10);
+        expect(report?.remainingMessages, replayHint(seed)).toBeGreaterThanOrEqual(expected);
       }
       expect(duration, replayHint(seed)).toBeLessThan(2_500);
     }

@@ -85,9 +85,9 @@ export class Drain implements Timer {
     this.challenge = MIN_CHALLENGE + context.secureRandom('drain').below(2 ** 31);
     this.undeliveredAtStart = host.router()?.undeliveredCount ?? 0;
     this.watch = host.progress.watch('all', (peer) => this.isRemaining(peer));
-    // Otherwise, a neighbor would take the messages that this node has just received for unconfirmed.
-    if (parts.mode.requiresHandover) host.strategy.flushAcknowledgments?.();
     vector.setStateBit(Capability.draining, true);
+    // The node may stop at once, and the messages that it has just received would then remain unconfirmed.
+    if (parts.mode.requiresHandover) host.strategy.flushAcknowledgments?.();
     host.membership?.setDraining(true);
     this.fire(context.now);
   }
@@ -221,24 +221,21 @@ export class Drain implements Timer {
   };
 
   /** Counts the pending messages that no other node has ever confirmed. */
-  private readonly countUnconfirmed: MessageCounter = (origin, endId) => {
-    const copiesEnd = this.findCopiesEnd(origin, (peer) => this.isDraining(peer));
-    return this.countPending(origin, endId, Math.max(copiesEnd, this.host.progress.confirmedEnd(origin)));
-  };
+  private readonly countUnconfirmed: MessageCounter = (origin, endId) =>
+    this.countPending(origin, endId, this.host.progress.confirmedEnd(origin));
 
   /** Counts the pending messages of which no copy is known on a peer that may still be running. */
   private readonly countLastCopies: MessageCounter = (origin, endId) => {
     if (this.hasSilentSource(origin)) return 0;
-    const copiesEnd = this.findCopiesEnd(origin, (peer) => this.isSilent(peer));
-    return this.countPending(origin, endId, copiesEnd);
+    return this.countPending(origin, endId, this.findSilentCopiesEnd(origin));
   };
 
-  /** Returns the ID below which one of the selected neighbors has confirmed all of an origin's rumors. */
-  private findCopiesEnd(origin: Origin, isSelected: (peer: Peer) => boolean): number {
+  /** Returns the ID below which a silent neighbor has confirmed all of an origin's rumors. */
+  private findSilentCopiesEnd(origin: Origin): number {
     let end = 1;
     for (const { peer, progress } of this.parts.peers.neighbors) {
       const range = progress?.received.get(origin);
-      if (range?.from === 1 && isSelected(peer)) end = Math.max(end, range.to);
+      if (range?.from === 1 && this.isSilent(peer)) end = Math.max(end, range.to);
     }
     return end;
   }

@@ -92,8 +92,8 @@ export class ProgressTracker implements Timer {
   /** The names of this node's current origin and of the earlier epochs that it has restored from its disk. */
   private readonly ownNames: Set<string>;
   /**
-   * The ID below which every rumor of this run has been confirmed by a neighbor that was not draining. Unlike
-   * a `Progress` record, the ID never decreases, and outlives the neighbor.
+   * The ID below which every rumor of this run has been confirmed by some neighbor. Unlike a `Progress`
+   * record, the ID never decreases, and outlives the neighbor.
    */
   private ownConfirmedEnd = 1;
 
@@ -141,7 +141,7 @@ export class ProgressTracker implements Timer {
   }
 
   /**
-   * Returns the first ID of an origin that no staying neighbor has ever confirmed. Only this run's origin has such IDs. The
+   * Returns the first ID of an origin that no other node has ever confirmed. Only this run's origin has such IDs. The
    * other rumors came from another node or from the disk.
    */
   confirmedEnd({ name }: Origin): number {
@@ -318,13 +318,7 @@ export class ProgressTracker implements Timer {
     if (range.to > this.receivedBy(neighbor, origin).to) this.onProgress(neighbor);
     progressOf(neighbor).received.set(origin, range);
     const end = this.confirmedEnd(origin);
-    // A draining neighbor does not hand over what it receives from a node that stays.
-    if (
-      range.to > end &&
-      range.from <= Math.max(end, origin.firstRetainedId) &&
-      !neighbor.supports(Capability.draining)
-    )
-      this.ownConfirmedEnd = range.to;
+    if (range.to > end && range.from <= Math.max(end, origin.firstRetainedId)) this.ownConfirmedEnd = range.to;
   }
 
   private onProgress(neighbor: Neighbor): void {

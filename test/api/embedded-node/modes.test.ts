@@ -22,8 +22,10 @@ test('a peer receives a message that a restarted plain node published before it 
   ]);
 });
 
-test('a plain node closes without an error if its only peer never responded', { tags: ['slow'] }, async () => {
-  const ann = await startNode('Ann', { peers: ['127.0.0.1:9'] });
+test('a node in the course mode closes without an error if its only peer never responded', {
+  tags: ['slow'],
+}, async () => {
+  const ann = await startNode('Ann', { peers: ['127.0.0.1:9'], course: true });
   await ann.send('hello');
   await expect(ann.close()).resolves.toBeUndefined();
 });

@@ -594,8 +594,11 @@ export class Oracle {
     const unseen = (this.features.has('disks') ? [] : log.entries)
       .flatMap(({ message }) => message ?? [])
       .filter((message) => message.receivedAt.size === 1 && !this.mayExpire(message) && isStranded(message));
+    // A node whose peers have all stopped does not report the messages that other nodes had.
+    const isExcused = ({ receivedAt }: Message): boolean =>
+      !hasPeer && receivedAt.size > 1 && !this.features.has('course mode');
     if (reportedCount < Math.max(stranded.length, Math.min(1, unseen.length)))
-      for (const message of [...stranded, ...unseen]) message.droppedBy = node;
+      for (const message of [...stranded, ...unseen]) if (!isExcused(message)) message.droppedBy = node;
     log.live = undefined;
   }
 
