@@ -361,6 +361,7 @@ export class Flooding implements Timer {
   private forward(flood: Flood): void {
     const { context, peers, settings } = this.parts;
     const { hopLimit, probesLinks } = flood.request;
+    peers.departures?.onMissed();
     const waits = new Map<Peer, Wait>();
     let count = 0;
     for (const peer of peers.all) {

@@ -183,6 +183,16 @@ describe('a hub with discovered peers', () => {
     },
   );
 
+  test.each([0, 8])('finds a peer after a partition by a search without anti-entropy (budget: %i)', (budget) => {
+    const { network, hub, leaves, reaches } = openStar(1, { antiEntropy: 0 });
+    const heal = network.rules.add(cut(new Set([0]), new Set([1])));
+    expect(reaches(leaves, 'during', MINUTE_MS)).toBe(false);
+    heal();
+    hub.command(({ services }) => services.searches.start(['file'], budget));
+    network.run(3_000);
+    expect(leaves[0]?.texts()).toContain('during');
+  });
+
   test('finds each of 100 killed peers if it restarts without its peers', { tags: ['slow'] }, () => {
     const { network, leaves, reaches } = openStar(100);
     for (const leaf of leaves) leaf.stop();

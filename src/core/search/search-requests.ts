@@ -212,6 +212,7 @@ export class BudgetSplitter {
   /** Sends a request to the eligible neighbors other than `except`, which is the peer that the request came from. */
   send(request: SearchRequest, except: Peer | undefined): void {
     const { peers } = this.parts;
+    peers.departures?.onMissed();
     const others = [...peers.all].filter((peer) => peer !== except && peers.sendBudgetFor(peer) >= MAX_PROBE_BYTES);
     this.random ??= this.parts.context.random.fork('search');
     splitBudget(request.budget, others.length, this.random).forEach((share, at) => {
