@@ -94,9 +94,12 @@ describe('node client commands', () => {
     ];
     expect(received.lines[1]).toMatch(new RegExp(`^1 +[\\d:.]+ +bob +alice +${bob.info.gossipAddress} +only for you$`));
     expect(outgoing.lines[1]).toMatch(/^1 +[\d:.]+ +bob +alice +- +only for you$/);
-    const lost = await runCommand('send', '--to', 'absent', 'hello?', ...at);
-    expect([lost.status, lost.errorLines]).toEqual([1, [expect.stringContaining('no route to "absent"')]]);
-    const lenient = await runCommand('client', `-UIPort=${at[1]?.split(':')[1]}`, '-msg=hello?', '-dest=absent');
+    // Each command looks for a route until its timeout.
+    const [lost, lenient] = await Promise.all([
+      runCommand('send', '--to', 'absent', 'hello?', ...at),
+      runCommand('client', `-UIPort=${at[1]?.split(':')[1]}`, '-msg=hello?', '-dest=absent'),
+    ]);
+    expect([lost.status, lost.errorLines.at(-1)]).toEqual([1, expect.stringContaining('no route to "absent"')]);
     expect([lenient.status, lenient.errorLines]).toEqual([0, [expect.stringContaining('no route to "absent"')]]);
     await alice.until(({ stdout }) => stdout.split('CLIENT MESSAGE hello? dest absent\n').length === 3);
 

@@ -125,7 +125,7 @@ function noRoute(destination: string, ownName: string, state: MemberState | unde
   const reason =
     destination === ownName
       ? 'the destination is this node'
-      : 'no node with that name was found in time; check the name and that the node is connected, or retry with a longer timeout if there is packet loss (a course node must first publish a message or run with -rtimer)';
+      : 'no node with that name was found in time; check the name and that the node is connected, or retry if the cause may be packet loss (a course node must first publish a message or run with -rtimer)';
   return new PeersterError('NO_ROUTE', `no route to "${destination}": ${reason}`, { destination });
 }
 
