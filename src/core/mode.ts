@@ -48,7 +48,7 @@ export interface Mode extends OriginPolicy {
   /** Returns the first `count` epochs of the same node that were stored after `origin`, and probably follow it. */
   listLaterEpochs?(origin: Origin, count: number): readonly Origin[];
   /** Returns the last epochs of the named node of which this node retains messages. */
-  listRuns?(name: string): readonly Origin[];
+  listRetainedEpochs?(name: string): readonly Origin[];
   /** Called for a run that this node has accepted, or for one rumor that collides with a stored rumor. */
   onReceived(run: RumorRun, from: Peer, isCollision: boolean): void;
   /** Called for each packet that a course node would read as a Status. */

@@ -62,7 +62,8 @@ export class UnicastServices {
    */
   findRoute(destination: string, onEnd: () => void): (() => void) | undefined {
     const [resolved = destination] = this.node.routes.resolveDestinations([destination]);
-    if (this.node.simple || this.node.routes.hasDeparted(resolved) || this.router.hasRoute(resolved)) return undefined;
+    if (this.node.simple || this.node.routes.hasFailedOrLeft(resolved) || this.router.hasRoute(resolved))
+      return undefined;
     return this.router.findRoute(resolved, onEnd);
   }
 

@@ -27,7 +27,7 @@ export function challengeIfUnvalidated({ context, peers, vector }: NodeComponent
 /** Answers a poll whose only entry is a node name without an epoch (T19). Returns undefined if the name has no runs. */
 function listRuns({ mode, vector }: NodeComponents, { want: requested }: Status): Status | undefined {
   const name = requested.length === 1 ? requested[0]?.identifier : undefined;
-  const runs = name === undefined ? undefined : mode.listRuns?.(name);
+  const runs = name === undefined ? undefined : mode.listRetainedEpochs?.(name);
   return name !== undefined && runs?.length
     ? vector.withEntries([want(name, 1), ...runs.map((run) => run.want)])
     : undefined;

@@ -178,7 +178,7 @@ export class DefaultMode implements Mode {
     return this.epochs.listLater(origin, count);
   }
 
-  listRuns(name: string): readonly Origin[] {
+  listRetainedEpochs(name: string): readonly Origin[] {
     return this.epochs
       .list(name)
       .filter(({ hasMessages }) => hasMessages)

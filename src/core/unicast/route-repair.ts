@@ -258,7 +258,7 @@ export class RouteRepair implements PacketRouter, Timer {
     // A message must not overtake those that are waiting for the same route.
     if (this.unrouted.has(message.destination)) this.unrouted.fire(this.parts.context.now);
     const reason = this.transmitBestEffort(message);
-    if (reason !== 'no-route' || this.routes.hasDeparted(message.destination)) return reason;
+    if (reason !== 'no-route' || this.routes.hasFailedOrLeft(message.destination)) return reason;
     this.unrouted.add(message);
     return undefined;
   }
@@ -267,7 +267,7 @@ export class RouteRepair implements PacketRouter, Timer {
     const { destination } = message;
     const routed = this.routes.nextHop(destination);
     const isUsable = routed !== undefined && !this.isUnconfirmed(routed);
-    if (!isUsable && !this.routes.hasDeparted(destination)) this.discover(destination, 'no-route', true);
+    if (!isUsable && !this.routes.hasFailedOrLeft(destination)) this.discover(destination, 'no-route', true);
     const ackId = isUsable && this.supportsRepair(routed) ? this.beginRouteCheck(destination) : 0;
     const nextHop = routed ?? this.findNeighbor(destination);
     return dropReasonOf(this.router.send(message, nextHop, ackId, this.routes.pathTo(destination)));
@@ -727,7 +727,7 @@ export class RouteRepair implements PacketRouter, Timer {
   private endRound(destination: string, discovery: Discovery): void {
     if (++discovery.round < MIN_ROUNDS) return this.startRound(destination, discovery);
     const isAwaited =
-      discovery.waiters.size > 0 && !this.hasRoute(destination) && !this.routes.hasDeparted(destination);
+      discovery.waiters.size > 0 && !this.hasRoute(destination) && !this.routes.hasFailedOrLeft(destination);
     if (isAwaited && this.flooding.isConfirmed) return this.startRound(destination, discovery);
     // On a long or lossy path, a flood takes longer than its round.
     if (this.flooding.isSpreading(discovery.floodId)) return this.extend(discovery, NEARBY_TIMEOUTS);

@@ -62,7 +62,6 @@ interface NeighborSet {
 export interface MemberGraph {
   list(): readonly Member[];
   find(name: string): Member | undefined;
-  count(state: MemberState): number;
   nextHopTo(name: string): Peer | undefined;
 }
 
@@ -105,7 +104,7 @@ export class RoutingTable {
   }
 
   /** Returns whether the destination is a member that has failed or left. */
-  hasDeparted(destination: string): boolean {
+  hasFailedOrLeft(destination: string): boolean {
     return (this.memberStateOf(destination) ?? 'alive') !== 'alive';
   }
 

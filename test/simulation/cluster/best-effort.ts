@@ -38,7 +38,7 @@ export class BestEffortWorkload {
   send(node: number, to: number, bytes = 0): Sent {
     const { network } = this;
     const text = `<best-effort ${this.sent.size}>`.padEnd(bytes, '.');
-    const waitMs = network.node(node).routes.hasDeparted(`n${to}`) ? 0 : MAX_ROUTE_WAIT_MS;
+    const waitMs = network.node(node).routes.hasFailedOrLeft(`n${to}`) ? 0 : MAX_ROUTE_WAIT_MS;
     const sent = { to, waitsUntil: network.now + waitMs, hasArrived: false };
     this.sent.set(text, sent);
     try {
