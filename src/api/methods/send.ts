@@ -218,13 +218,13 @@ export class MessageSender {
   }
 
   /** Waits until the node can assign IDs. Throws TIMED_OUT. */
-  private async prepare(destination: string, timeout: number, signal: AbortSignal | undefined): Promise<void> {
+  private async awaitIds(timeout: number, signal: AbortSignal | undefined): Promise<void> {
     const { control } = this.context;
     const expired = new AbortController();
     const ended = signal === undefined ? expired.signal : AbortSignal.any([expired.signal, signal]);
     const cancelTimer = control.clock.after(timeout, () => {
       control.clock.requestPause?.();
-      expired.abort(control.query((node) => notPreparedError(node, destination)));
+      expired.abort(notPreparedError('asking its peers which message IDs it has used'));
     });
     try {
       await control.ready(ended);
@@ -241,7 +241,7 @@ export class MessageSender {
     const message = { content: messages[0] as Content, destination };
     const isInTime = await awaitRoute(control, message, { ...wait, timeout, signal });
     if (!isInTime && control.query(({ mode }) => mode.kind === 'course'))
-      throw control.query((node) => notPreparedError(node, destination));
+      throw notPreparedError(`searching for a route to "${destination}"`);
   }
 
   /** Publishes the messages. If the node has storage, `request` is persisted with them to deduplicate retries. */
@@ -254,8 +254,7 @@ export class MessageSender {
     const { messages, destination } = submission;
     const { control, resumeTokenAt } = this.context;
     const { storage } = control;
-    const mayWait = destination !== '' || !control.query((node) => node.isSettled);
-    await (mayWait ? this.prepare(destination, wait.timeout, signal) : control.ready());
+    await (control.query((node) => node.isSettled) ? control.ready() : this.awaitIds(wait.timeout, signal));
     if (destination !== '') await this.findRoute(submission, wait, signal);
     /** Publishes the messages from `index` up to `end`, and returns the log position of the last one. */
     const publishRange = (node: Node, index: number, end: number): number => {
@@ -359,11 +358,7 @@ function withIndex(
   return Object.assign(error, { limitName });
 }
 
-function notPreparedError({ isSettled }: Node, destination: string): PeersterError {
-  const activity =
-    isSettled && destination !== ''
-      ? `searching for a route to "${destination}"`
-      : 'asking its peers which message IDs it has used';
+function notPreparedError(activity: string): PeersterError {
   const message = `nothing was published because the node was still ${activity}; retry with a longer timeout`;
   return new PeersterError('TIMED_OUT', message, { replicaCount: '0', id: '0' });
 }
