@@ -604,7 +604,7 @@ export class EmbeddedNode implements AsyncDisposable {
 }
 
 /**
- * Returns the default settings with `overrides` applied. docs/reference/settings.md lists the settings.
+ * Returns the default mode's settings with `overrides` applied. docs/reference/settings.md lists the settings.
  *
  * @throws {PeersterError} `INVALID_SETTING` if a name is unknown, or a value has the wrong type or is out of range.
  */

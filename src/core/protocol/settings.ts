@@ -478,6 +478,7 @@ export type SettingValue = Settings[SettingName];
 export type UncheckedSettings = Readonly<Partial<Record<string, SettingValue>>>;
 
 export const SETTING_NAMES = Object.keys(SETTING_DEFINITIONS) as readonly SettingName[];
+/** The settings of a node in the default mode. The course mode has a lower `hopLimit`. */
 export const DEFAULT_SETTINGS = Object.fromEntries(
   SETTING_NAMES.map((name) => [name, SETTING_DEFINITIONS[name].default]),
 ) as Settings;
