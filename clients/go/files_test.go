@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/peerster/peerster/clients/go"
 	"github.com/peerster/peerster/clients/go/peerstertest"
@@ -73,7 +74,7 @@ func TestRelativeFlagPathUsesWorkingDirectory(t *testing.T) {
 func TestUnknownDestinationAndSourceReturnErrors(t *testing.T) {
 	t.Parallel()
 	ctx, node := testContext(t), createNode(t)
-	if _, err := node.Send(ctx, "hello", peerster.WithDestination("bob")); peerster.ReasonOf(err) != "NO_ROUTE" {
+	if _, err := node.Send(ctx, "hello", peerster.WithDestination("bob"), peerster.WithTimeout(time.Second)); peerster.ReasonOf(err) != "NO_ROUTE" {
 		t.Fatalf("got %v", err)
 	}
 	if _, err := node.Download(ctx, strings.Repeat("ab", 32), "x"); peerster.ReasonOf(err) != "NO_SOURCE" {

@@ -58,7 +58,7 @@ export class UnicastServices {
    * or the caller cancels its wait. `onEnd` is called in the middle of a later step, so it must not call back into the node.
    *
    * @returns A function that cancels the wait, or undefined if a route exists, the name belongs to a member that has
-   *   failed or left, or no neighbor can help.
+   *   failed or left, or, in the course mode, no neighbor can help.
    */
   findRoute(destination: string, onEnd: () => void): (() => void) | undefined {
     const [resolved = destination] = this.node.routes.resolveDestinations([destination]);

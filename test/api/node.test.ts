@@ -81,7 +81,12 @@ test('SendMessage returns the origin and the ID of the message', async () => {
 test.each([
   ['an empty message', { text: '' }, Status.INVALID_ARGUMENT, 'INVALID_TEXT'],
   ['a message over the size limit', { text: 'é'.repeat(4_097) }, Status.INVALID_ARGUMENT, 'TEXT_TOO_LONG'],
-  ['a destination without a route', { text: 'x', destination: 'bob' }, Status.NOT_FOUND, 'NO_ROUTE'],
+  [
+    'a destination without a route',
+    { text: 'x', destination: 'bob', timeout: { nanos: 50_000_000 } },
+    Status.NOT_FOUND,
+    'NO_ROUTE',
+  ],
   [
     'a request ID over the length limit',
     { text: 'x', requestId: 'r'.repeat(129) },

@@ -230,7 +230,7 @@ export class RouteRepair implements PacketRouter, Timer {
 
   /** See `UnicastServices.findRoute`. */
   findRoute(destination: string, onEnd: () => void): (() => void) | undefined {
-    const waiters = this.discover(destination, 'no-route', true)?.waiters.add(onEnd);
+    const waiters = this.discover(destination, 'no-route', true, true)?.waiters.add(onEnd);
     return waiters && (() => void waiters.delete(onEnd));
   }
 
@@ -687,11 +687,13 @@ export class RouteRepair implements PacketRouter, Timer {
   }
 
   /** Returns the discovery for a destination, which is started if necessary, or undefined if none can be started. */
-  private discover(destination: string, failure: Failure, isOwn: boolean): Discovery | undefined {
+  private discover(destination: string, failure: Failure, isOwn: boolean, isAwaited = false): Discovery | undefined {
     const running = this.discoveries.get(destination);
     if (running !== undefined) return running;
     const isOtherNode = destination !== this.parts.context.name && isValidName(destination);
-    if (!isOtherNode || !this.flooding.isAvailable(isOwn)) return undefined;
+    // A client waits even if the node has no peers, because a peer may contact the node soon, for example after a restart.
+    const mayFind = (isAwaited && this.flooding.isConfirmed) || this.flooding.isAvailable(isOwn);
+    if (!isOtherNode || !mayFind) return undefined;
     if (this.discoveries.size >= (isOwn ? 1 : 0.5) * LIMITS.routeDiscoveries) {
       if (isOwn) this.parts.context.outbox.onLimit?.('routeDiscoveries');
       return undefined;

@@ -93,7 +93,6 @@ describe('EmbeddedNode', () => {
   test('a node delivers a private message once it has learned a route to the destination', async () => {
     const a = await startNode('A');
     const b = await startNode('B', { peers: [a.gossipAddress] });
-    await expect(a.send('too early', { destination: 'B' })).rejects.toMatchObject({ reason: 'NO_ROUTE' });
     await b.send('this way');
     await a.awaitRumors({ B: 1 });
     expect(a.routes()).toEqual([{ destination: 'B', nextHop: b.gossipAddress }]);
@@ -105,6 +104,14 @@ describe('EmbeddedNode', () => {
       destination: 'B',
       receivedFrom: a.gossipAddress,
     });
+  });
+
+  test('a private message of a node without peers waits for the destination to contact the node', async () => {
+    const a = await startNode('A');
+    const sent = a.send('early', { destination: 'B' });
+    const b = await startNode('B', { peers: [a.gossipAddress] });
+    await sent;
+    expect((await b.watch({ from: 1 }).next()).value).toMatchObject({ text: 'early', origin: 'A' });
   });
 
   test('EmbeddedNode.search yields each match and ends after the search timeout', async () => {

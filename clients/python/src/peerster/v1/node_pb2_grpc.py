@@ -203,7 +203,7 @@ class NodeServiceServicer(object):
         If the node has no route for a private message, the call looks for one until its timeout or its deadline, or for 10
         seconds if it has neither. An emulated node also stops after 10 seconds if the call has only a deadline. In the course
         mode, the discovery ends after 2.5 seconds. In the default mode, a call through NetworkService fails at once if the
-        network has no node with that name. A node without peers also fails at once.
+        network has no node with that name.
 
         The call does not wait for delivery. The node retransmits the message, but it can be lost.
         While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
