@@ -97,6 +97,20 @@ describe('the default output', () => {
     ]);
     expect(bob.stdout).toMatch(/^\{"ready":true.*\n$/);
   });
+
+  test('a node on a terminal shows the epoch of a publisher that has restarted', async () => {
+    const flags = ['node', '-name=alice', '-UIPort=0', '--gossip-addr=127.0.0.1:0', '-ready'];
+    const alice = new InProcessCommand(flags, { isOutputTerminal: true });
+    onTestFinished(async () => void (await alice.stop()));
+    const { gossipAddress } = await alice.ready();
+    for (const text of ['before', 'after']) {
+      const bob = await programs.localNode('-name=bob', `-peers=${gossipAddress}`);
+      await runCommand('send', text, '-a', bob.info.uiAddress);
+      await alice.until(({ stdout }) => stdout.includes(text));
+      await bob.stop();
+    }
+    expect(alice.stdout).toMatch(/ bob 1: before\n.* bob@[\da-f]{16} 1: after\n$/);
+  });
 });
 
 describe('the startup log line', () => {

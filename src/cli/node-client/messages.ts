@@ -160,8 +160,9 @@ export function formatMessageJson(message: NodeMessage): string {
   return `${JSON.stringify(NodeMessage.toJSON(message))}\n`;
 }
 
-/** Formats a message as one line of text. */
+/** Formats a message as one line of text, and adds its origin to `origins`. */
 export function formatMessage(message: NodeMessage, origins: OriginFormatter): string {
+  origins.add(originOf(message));
   const { id, destination, node, topic } = message;
   // The node name is set when watching all nodes of a network.
   const where = node === '' ? '' : `${escapeName(node)}  `;
@@ -359,7 +360,6 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
     });
     const origins = new OriginFormatter();
     for await (const message of messages) {
-      origins.add(originOf(message));
       io.out(flags.json ? formatMessageJson(message) : formatMessage(message, origins));
     }
   });
