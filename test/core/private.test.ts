@@ -45,6 +45,13 @@ describe('sending private messages', () => {
     expect(node.takeEvents('client').map(({ destination }) => destination)).toEqual(['Ann', 'Absent']);
   });
 
+  test('sendPrivate on a node without peers suggests adding a peer instead of retrying', () => {
+    const node = new NodeHarness({ peers: [] });
+    expect(() => node.run((core) => core.services.sendPrivate('hi', 'Ann'))).toThrow(
+      'no route to "Ann": this node has no peer that supports route discovery; check the name, or add a peer',
+    );
+  });
+
   test.each(['Absent', 'Me', 'x'.repeat(300)])(
     'sendPrivate to %s fails with NO_ROUTE and neither sends nor logs the message',
     (to) => {

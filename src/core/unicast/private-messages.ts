@@ -25,6 +25,8 @@ interface MessageRouter {
   sendBestEffort(message: PrivateMessage): DropReason | undefined;
   /** Returns whether a route to `destination` is known. */
   hasRoute(destination: string): boolean;
+  /** Returns whether any peer may take part in a route discovery. */
+  canFindRoutes(): boolean;
   /** Returns the state of a member, or undefined if `destination` is not a member. */
   memberStateOf(destination: string): MemberState | undefined;
 }
@@ -52,7 +54,7 @@ export class PrivateMessenger {
     const id = this.newId();
     const state = this.router.memberStateOf(destination);
     if (state === 'failed' || state === 'left' || !this.router.hasRoute(destination))
-      throw noRoute(destination, name, state);
+      throw noRoute(destination, name, state, this.router.canFindRoutes());
     if (!this.router.hasRoomFor(destination)) throw privateBacklogError(destination);
     const position = this.record(name, content, destination, undefined);
     this.router.sendMessage(
@@ -116,17 +118,20 @@ export function privateBacklogError(destination: string): PeersterError {
   );
 }
 
-function noRoute(destination: string, ownName: string, state: MemberState | undefined): PeersterError {
-  if (state !== undefined && destination !== ownName)
-    return new PeersterError('NO_ROUTE', `no route to "${destination}": ${MEMBER_REASONS[state]}`, {
-      destination,
-      memberState: state,
-    });
-  const reason =
-    destination === ownName
-      ? 'the destination is this node'
-      : 'no node with that name was found in time; check the name and that the node is connected, or retry if the cause may be packet loss (a course node must first publish a message or run with -rtimer)';
-  return new PeersterError('NO_ROUTE', `no route to "${destination}": ${reason}`, { destination });
+function noRoute(
+  destination: string,
+  ownName: string,
+  state: MemberState | undefined,
+  canFindRoutes: boolean,
+): PeersterError {
+  const error = (reason: string, metadata = {}): PeersterError =>
+    new PeersterError('NO_ROUTE', `no route to "${destination}": ${reason}`, { destination, ...metadata });
+  if (destination === ownName) return error('the destination is this node');
+  if (state !== undefined) return error(MEMBER_REASONS[state], { memberState: state });
+  const reason = canFindRoutes
+    ? 'no node with that name was found in time; check the name and that the node is connected, or retry if the cause may be packet loss'
+    : 'this node has no peer that supports route discovery; check the name, or add a peer';
+  return error(`${reason} (a course node must first publish a message or run with -rtimer)`);
 }
 
 /**

@@ -224,6 +224,10 @@ export class RouteRepair implements PacketRouter, Timer {
     return this.routes.nextHop(destination) !== undefined;
   }
 
+  canFindRoutes(): boolean {
+    return this.flooding.isAvailable(true);
+  }
+
   memberStateOf(destination: string): MemberState | undefined {
     return this.routes.memberStateOf(destination);
   }
