@@ -503,7 +503,8 @@ export class Node implements AsyncDisposable {
    * Searches other nodes for files whose names contain any of the keywords. The search starts when the iteration
    * starts.
    *
-   * @param options - `budget` is the maximum number of nodes to reach. By default, the search expands automatically.
+   * @param options - `budget` is the maximum number of nodes to reach. By default, the search widens until it has
+   *   two full matches or has reached every node. In the course mode, it stops at a budget of 32.
    * @throws {PeersterError} `INVALID_REQUEST`, `TOO_MANY_SEARCHES`, or `INVALID_STATE` in simple mode.
    */
   search(keywords: readonly string[], { budget = 0, ...options }: CallOptions & { budget?: number } = {}): Search {

@@ -272,7 +272,7 @@ export const searchCommand = commanderCommand((io) =>
     .option(...JSON_OPTION)
     .option(
       '--budget <n>',
-      'maximum number of nodes to search (default: expand the search automatically)',
+      'maximum number of nodes to search (default: widen the search until it has two full matches or has reached every node)',
       integerParser(0, Number.MAX_SAFE_INTEGER),
     )
     .action((keywords: string[], flags: SearchFlags) => search(keywords, flags, io)),
