@@ -597,8 +597,9 @@ export class Oracle {
     // A node whose peers have all stopped does not report the messages that other nodes had.
     const isExcused = ({ receivedAt }: Message): boolean =>
       !hasPeer && receivedAt.size > 1 && !this.features.has('course mode');
-    if (reportedCount < Math.max(stranded.length, Math.min(1, unseen.length)))
-      for (const message of [...stranded, ...unseen]) if (!isExcused(message)) message.droppedBy = node;
+    const reportable = stranded.filter((message) => !isExcused(message));
+    if (reportedCount < Math.max(reportable.length, Math.min(1, unseen.length)))
+      for (const message of [...reportable, ...unseen]) message.droppedBy = node;
     log.live = undefined;
   }
 
