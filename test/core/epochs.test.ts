@@ -336,6 +336,17 @@ describe('a node that is waiting for offered messages', () => {
   });
 });
 
+test('a restarted node fetches its earlier runs again if a responsive peer has sent none of them for 150 ms', () => {
+  const node = createNode({ name: 'Ann', peers: [a] });
+  const runs = status([want('Ann', 1), want(ann(1), 2)], LISTED_ORIGINS, DEFAULT_CAPABILITIES);
+  const replyAfter = (ms: number): string[] => {
+    node.wait(ms).clear();
+    node.receive(a, { kind: 'pollReply', status: runs });
+    return node.takePackets('history').map(({ packet }) => packet.history.kind);
+  };
+  expect([0, 10, 100, 50, 100, 50].map(replyAfter)).toEqual([[], ['query'], [], ['fetch'], [], ['fetch']]);
+});
+
 test('a joiner with joinHistory receives two epochs whose publication times contradict their order', () => {
   const range = { kind: 'range', after: '', upTo: undefined } as const;
   const node = createNode({ peers: [a], settings: { joinHistory: 1 } });

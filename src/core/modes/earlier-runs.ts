@@ -25,6 +25,8 @@ const IDLE_TIMEOUT_FACTOR = 2.5;
 const MAX_WAIT_FACTOR = 25;
 /** Interval between repeated polls, and length of the grace period, as a multiple of `idRecoveryTimeout`. */
 const RETRY_FACTOR = 0.25;
+/** Time without progress after which the runs are requested again, as a multiple of `idRecoveryTimeout`. */
+const REFETCH_FACTOR = 0.75;
 /** Maximum number of peers that one round polls. Later rounds poll the other peers. */
 const MAX_POLLED_PEERS = 8;
 
@@ -47,7 +49,8 @@ export class EarlierRuns implements Timer {
   private readonly inquiries = new Map<Peer, Inquiry>();
   /** Time of the first report in monotonic milliseconds, or undefined if no peer has reported. */
   private reportedAt: number | undefined;
-  private isRequested = false;
+  /** Time of the last request for the runs in monotonic milliseconds, or undefined if there was none. */
+  private requestedAt: number | undefined;
   /** Index of the first peer to poll in the next round. */
   private nextPeer = 0;
   /** In monotonic milliseconds. */
@@ -124,12 +127,15 @@ export class EarlierRuns implements Timer {
     if (inquiry.answerCount === 1) return this.poll(from);
     this.reportedAt ??= this.parts.context.now;
     // Each request makes the peer send a window of rumors, so only one peer gets a request.
-    this.isRequested ||= this.request(from);
+    if (this.requestedAt === undefined) this.request('query', from);
+    // On a new link, the peer would retransmit a lost rumor only after the wait has ended. A fetch makes it start over.
+    else if (this.parts.context.now - Math.max(this.requestedAt, this.progressedAt) >= this.timeoutOf(REFETCH_FACTOR))
+      this.request('fetch', from);
   }
 
   /** The earlier runs may be queued behind other history, so any rumor from before the start counts as progress. */
   onReceived({ origin, cluster }: Rumor): void {
-    if (this.state !== 'waiting' || !this.isRequested) return;
+    if (this.state !== 'waiting' || this.requestedAt === undefined) return;
     const { context, wallStartTime } = this.parts;
     if (nodeNameOf(origin) === context.name || (cluster?.publishedAt ?? 0) < wallStartTime) this.recordProgress();
   }
@@ -146,14 +152,14 @@ export class EarlierRuns implements Timer {
     context.outbox.send({ kind: 'poll', status: vector.withEntry(want(context.name, 1)) }, peer);
   }
 
-  /** Asks a peer to send the missing runs ahead of the rest of its history. Returns false if there are none. */
-  private request(peer: Peer): boolean {
-    const { rumors } = this.parts;
+  /** Asks a peer to send the missing runs ahead of the rest of its history. */
+  private request(kind: 'query' | 'fetch', peer: Peer): void {
+    const { context, rumors } = this.parts;
     const ranges = this.listMissing(peer).map(({ identifier }) =>
       historyRequest(identifier, rumors.nextIdOf(identifier)),
     );
-    sendHistory(this.parts, 'query', ranges, peer);
-    return ranges.length > 0;
+    sendHistory(this.parts, kind, ranges, peer);
+    if (ranges.length > 0) this.requestedAt = context.now;
   }
 
   private listMissing(peer: Peer): readonly Want[] {
