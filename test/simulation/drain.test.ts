@@ -283,7 +283,19 @@ test('a plain relay only warns about a message that its source had delivered bef
   const { reports, duration } = stop(network, nodes[1], nodes[2]);
   const warning = { remainingMessages: 1, messagesOnDisk: 0, isFailure: false };
   expect(reports).toEqual([warning, warning]);
-  expect(duration).toBeLessThanOrEqual(1_100);
+  expect(duration).toBeLessThanOrEqual(5_300);
+});
+
+test('a plain relay waits for a briefly silent neighbor if the source has delivered a message and then stopped', () => {
+  const { network, nodes } = start('plain', 3);
+  isolate(network, 0, 4_000);
+  publish(nodes[2], 1);
+  network.run(500);
+  nodes[2].command((node) => node.drain());
+  network.runUntil(() => nodes[2].node.drainReport !== undefined, 500);
+  nodes[2].stop();
+  expect(stop(network, nodes[1]).reports).toEqual([COMPLETE]);
+  expect(nodes[0].texts()).toHaveLength(1);
 });
 
 describe.each(SETUPS)('a neighbor that has declined the history (%s)', (setup) => {

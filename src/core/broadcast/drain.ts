@@ -8,9 +8,10 @@
 // A node cannot tell a crashed peer from a slow one, so its timeout for silent peers depends on what is at stake:
 // - For an *unconfirmed* message, which no other node has had, it waits for every peer that has not announced a stop.
 // - For a *last copy*, which is not on disk and whose other known copies were on nodes that are gone, it waits for the
-//   peers that respond. If a stopping node has handed the message over, it also waits for silent peers that are behind.
+//   peers that respond, and for silent peers that are behind but not yet unreachable.
 // - For any other message, and in the course mode, it waits for at most about one acknowledgment timeout.
-// In the first two cases, the stop fails if the wait is in vain and the message is not on disk.
+// In the first two cases, the stop fails if the wait is in vain and the message is not on disk. However, a silent peer
+// that is missing a last copy causes a failure only if a stopping node has handed that message over.
 //
 // Invariants:
 // 1. Two nodes never rely on each other. A Peerster neighbor counts as remaining only after it has echoed this drain's
@@ -266,7 +267,11 @@ export class Drain implements Timer {
     if (!mode.requiresHandover) return false;
     // A silent peer may be slow, paused or cut off for a moment, so it gets more time if messages depend on it.
     if (this.hasStayingPeer() && (hasPrivateMessages || this.sumOverOrigins(this.countUnconfirmed) > 0)) return true;
-    return this.owesLastCopies();
+    if (this.owesLastCopies()) return true;
+    // A peer that has recently stopped acknowledging may return for the last copies. If it does not, the stop succeeds,
+    // because stopping the rest of a network after a crash is no failure.
+    if (membership !== undefined || this.countUnsaved(this.countLastCopies) === 0) return false;
+    return Array.from(peers.known).some((peer) => this.isSilent(peer) && this.owesResponse(peer));
   }
 
   /** Returns whether this node has last copies that are not on disk, and that some node may be waiting for. */
@@ -291,8 +296,11 @@ export class Drain implements Timer {
    * relayed rumors its peers have, so it suspects a peer that has been silent ever since, or that owes it a response.
    */
   private mayBeBehind(peer: Peer, at: number): boolean {
-    const { heardAt = at, awaitedSince } = this.parts.peers.find(peer) ?? {};
-    return heardAt <= at || awaitedSince !== undefined || this.awaitedAtStart.has(peer);
+    return (this.parts.peers.lastHeard(peer) ?? at) <= at || this.owesResponse(peer);
+  }
+
+  private owesResponse(peer: Peer): boolean {
+    return this.parts.peers.find(peer)?.awaitedSince !== undefined || this.awaitedAtStart.has(peer);
   }
 
   /** Returns whether a peer has responded recently or has not had enough time. An expected response gets more time. */
