@@ -212,8 +212,10 @@ export class UdpNode extends NodeControlBase implements NodeControl {
   /** Runs the drain, and logs its progress and any warning. The caller of `leave` reports a failure. */
   protected override async handOver(): Promise<DrainReport | undefined> {
     const { report } = this.parts;
+    const { durable } = this.node.log;
+    const progressLevel = durable !== undefined && durable.full === undefined ? 'info' : 'warn';
     const logProgress = (): void =>
-      report('warn', 'handing over messages before stopping', { remaining: this.node.countRemainingMessages() });
+      report(progressLevel, 'handing over messages before stopping', { remaining: this.node.countRemainingMessages() });
     const timer = setInterval(logProgress, DRAIN_LOG_INTERVAL_MS);
     const outcome = await super.handOver().finally(() => clearInterval(timer));
     if (outcome === undefined || outcome.remainingMessages === 0 || outcome.isFailure) return outcome;
