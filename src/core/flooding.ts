@@ -57,6 +57,12 @@ export const NEARBY_TIMEOUTS = 0.25;
 const QUERY_TIMEOUTS = { min: 0.1, max: 0.5 };
 
 /**
+ * Maximum number of floods that have an unanswered query to the same neighbor. The responses thus pace the queries.
+ * Without this limit, the queries of many concurrent floods overload a slow neighbor, which then causes more queries.
+ */
+const MAX_QUERIED_FLOODS = 2;
+
+/**
  * Time after which a flood stops waiting for a neighbor that does not respond, as a multiple of `ackTimeout`. The short
  * time covers about 14 queries. The long time applies if other packets of the neighbor arrive, because its link may be slow.
  */
@@ -113,6 +119,8 @@ interface Wait {
   askedAt: number | undefined;
   /** Time of the next query. */
   queryAt: number;
+  /** Whether the timer has sent a query that the neighbor has not answered. */
+  isQueried: boolean;
   /** Whether the neighbor has reported that it is waiting for further nodes. */
   isPending: boolean;
 }
@@ -264,6 +272,7 @@ export class Flooding implements Timer {
     // On a slow link, the responses to the earlier queries are still on their way, and must not repeat the request.
     const delay = Math.min(context.now - (wait.askedAt ?? context.now), QUERY_TIMEOUTS.max * settings.ackTimeout);
     wait.askedAt = undefined;
+    wait.isQueried = false;
     wait.isPending = state === FloodState.pending;
     if (wait.isPending) this.schedule(wait, QUERY_TIMEOUTS.max * settings.ackTimeout);
     else if (isRequested && this.sendRequest(flood, from))
@@ -295,21 +304,38 @@ export class Flooding implements Timer {
 
   /** Queries the neighbors that are not done, and stops waiting for the silent ones. */
   fire(now: number): void {
-    const { peers, settings } = this.parts;
-    const { ackTimeout } = settings;
+    const queryCounts = new Map<Peer, number>();
+    /** For each neighbor, the flood that has been due the longest among those without an unanswered query. */
+    const candidates = new Map<Peer, { readonly flood: Flood; readonly wait: Wait }>();
     let next = Number.POSITIVE_INFINITY;
     for (const flood of [...this.open])
       for (const [peer, wait] of flood.waits ?? []) {
+        if (wait.isQueried) queryCounts.set(peer, (queryCounts.get(peer) ?? 0) + 1);
         if (wait.queryAt > now) next = Math.min(next, wait.queryAt);
         else if (this.isOverdue(flood, peer, wait)) this.endWait(flood, peer);
+        else if (wait.isQueried) this.query(flood, peer, wait);
         else {
-          // The amplification limit may block every further query to an unvalidated peer, which then counts as silent.
-          if (this.sendQuery(flood, peer) || peers.isUnvalidated(peer)) wait.askedAt ??= now;
-          const silence = now - (wait.askedAt ?? now);
-          this.schedule(wait, backOff(silence, QUERY_TIMEOUTS.min * ackTimeout, QUERY_TIMEOUTS.max * ackTimeout));
+          const rival = candidates.get(peer);
+          if (rival === undefined || wait.queryAt < rival.wait.queryAt) candidates.set(peer, { flood, wait });
+          // The timeout runs while a flood waits for its turn. A silent neighbor would otherwise delay the floods in turn.
+          if (wait.isPending) wait.askedAt ??= now;
+          next = Math.min(next, now + this.tickMs);
         }
       }
+    for (const [peer, { flood, wait }] of candidates)
+      if ((queryCounts.get(peer) ?? 0) < MAX_QUERIED_FLOODS) this.query(flood, peer, wait);
     if (this.open.size > 0) this.parts.context.timers.armBy(this, next);
+  }
+
+  private query(flood: Flood, peer: Peer, wait: Wait): void {
+    const { context, peers, settings } = this.parts;
+    const { now } = context;
+    wait.isQueried = true;
+    // The amplification limit may block every further query to an unvalidated peer, which then counts as silent.
+    if (this.sendQuery(flood, peer) || peers.isUnvalidated(peer)) wait.askedAt ??= now;
+    const silence = now - (wait.askedAt ?? now);
+    const { ackTimeout } = settings;
+    this.schedule(wait, backOff(silence, QUERY_TIMEOUTS.min * ackTimeout, QUERY_TIMEOUTS.max * ackTimeout));
   }
 
   private isOverdue({ startedAt }: Flood, peer: Peer, { askedAt }: Wait): boolean {
@@ -322,10 +348,13 @@ export class Flooding implements Timer {
   }
 
   private schedule(wait: Wait, delayMs: number): void {
-    const { context, settings } = this.parts;
-    const tick = Math.ceil(TICK_TIMEOUTS * settings.ackTimeout);
-    wait.queryAt = tick * Math.ceil((context.now + delayMs) / tick);
+    const { context } = this.parts;
+    wait.queryAt = this.tickMs * Math.ceil((context.now + delayMs) / this.tickMs);
     context.timers.armBy(this, wait.queryAt);
+  }
+
+  private get tickMs(): number {
+    return Math.ceil(TICK_TIMEOUTS * this.parts.settings.ackTimeout);
   }
 
   private admit(from: Peer): boolean {
@@ -371,7 +400,12 @@ export class Flooding implements Timer {
         const isSent = this.isConfirmed && probesLinks ? this.sendQuery(flood, peer) : this.sendRequest(flood, peer);
         // A later query makes up for a packet that exceeded the rate limit, except to an address that may be spoofed.
         if (isSent || !peers.isUnvalidated(peer))
-          waits.set(peer, { askedAt: isSent ? context.now : undefined, queryAt: 0, isPending: false });
+          waits.set(peer, {
+            askedAt: isSent ? context.now : undefined,
+            queryAt: 0,
+            isQueried: false,
+            isPending: false,
+          });
       }
     }
     if (!this.isConfirmed) return;

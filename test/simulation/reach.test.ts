@@ -102,3 +102,33 @@ describe('route discovery in the default mode', () => {
     expect(requests.packetsOut + statuses.packetsOut).toBe(before);
   });
 });
+
+describe('concurrent floods', () => {
+  const forEachPair = (size: number, act: (from: number, to: number) => void): void => {
+    for (let from = 0; from < size; from++) for (let to = 0; to < size; to++) if (from !== to) act(from, to);
+  };
+
+  test('do not overload nodes that process only 100 packets per second', () => {
+    const busyUntil = new Array<number>(7).fill(0);
+    const network = open('ring', 7, (_from, to, _bytes, now) => {
+      busyUntil[to] = Math.max(busyUntil[to] as number, now + 50) + 10;
+      return busyUntil[to] - now;
+    });
+    forEachPair(7, (from, to) => network.act(from, ({ services }) => services.findRoute(`n${to + 1}`, () => {})));
+    network.run(10_000);
+    forEachPair(7, (from, to) => expect(network.node(from).routes.nextHop(`n${to + 1}`)).toBeDefined());
+    expect(Math.max(...busyUntil) - network.now).toBeLessThan(1_000);
+  });
+
+  test('find their files despite packet loss', { tags: ['slow'] }, () => {
+    const random = new Random(1);
+    const network = open('grid', 9, () => (random.chance(0.1) ? DROP : 5));
+    const searches: Search[] = [];
+    for (let node = 0; node < 9; node++) share(network, node, `<${node}>`);
+    forEachPair(9, (from, to) =>
+      searches.push(network.act(from, ({ services }) => services.searches.start([`<${to}>`], 0))),
+    );
+    network.runUntil(() => searches.every(({ endReason }) => endReason !== undefined), 120_000);
+    expect(searches.filter(({ matches }) => matches.length === 0)).toHaveLength(0);
+  });
+});
