@@ -344,6 +344,19 @@ class ReplicationStall:
 
 
 @dataclass(frozen=True)
+class UnconfirmedPrivateMessages:
+    """The confirmations that a node is waiting for. Without them, the node sends its private messages again.
+
+    Attributes:
+        next_hops: Addresses of the neighbors that have yet to confirm a message as its next hop.
+        destinations: Names of the nodes that have yet to confirm a message as its destination.
+    """
+
+    next_hops: list[str]
+    destinations: list[str]
+
+
+@dataclass(frozen=True)
 class NodeInfo:
     """A node's identity, settings and counters.
 
@@ -369,6 +382,7 @@ class NodeInfo:
         newest_offset: Offset of the newest message in the log, or 0 if there is none.
         backlog_count: Number of the node's own messages that no reachable peer is known to have.
         backlog_full: True while publishing waits because the backlog has reached its limit.
+        unconfirmed_private_messages: Private messages that the node may still retransmit. None if there are none.
     """
 
     name: str
@@ -392,6 +406,7 @@ class NodeInfo:
     newest_offset: int
     backlog_count: int
     backlog_full: bool
+    unconfirmed_private_messages: UnconfirmedPrivateMessages | None
 
 
 @dataclass(frozen=True)
