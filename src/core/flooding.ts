@@ -62,6 +62,9 @@ const QUERY_TIMEOUTS = { min: 0.1, max: 0.5 };
  */
 const MAX_QUERIED_FLOODS = 2;
 
+/** Maximum number of a flood's queries to a neighbor within the neighbor's usual response time (`Neighbor.lag`). */
+const QUERIES_PER_LAG = 4;
+
 /**
  * Time after which a flood stops waiting for a neighbor that does not respond, as a multiple of `ackTimeout`. The short
  * time covers about 14 queries. The long time applies if other packets of the neighbor arrive, because its link may be slow.
@@ -274,9 +277,9 @@ export class Flooding implements Timer {
     wait.askedAt = undefined;
     wait.isQueried = false;
     wait.isPending = state === FloodState.pending;
-    if (wait.isPending) this.schedule(wait, QUERY_TIMEOUTS.max * settings.ackTimeout);
+    if (wait.isPending) this.schedule(from, wait, QUERY_TIMEOUTS.max * settings.ackTimeout);
     else if (isRequested && this.sendRequest(flood, from))
-      this.schedule(wait, Math.max(delay, QUERY_TIMEOUTS.min * settings.ackTimeout));
+      this.schedule(from, wait, Math.max(delay, QUERY_TIMEOUTS.min * settings.ackTimeout));
   }
 
   /** Reports the state of a flood to a neighbor that has offered its request with the given hop limit. */
@@ -335,7 +338,7 @@ export class Flooding implements Timer {
     if (this.sendQuery(flood, peer) || peers.isUnvalidated(peer)) wait.askedAt ??= now;
     const silence = now - (wait.askedAt ?? now);
     const { ackTimeout } = settings;
-    this.schedule(wait, backOff(silence, QUERY_TIMEOUTS.min * ackTimeout, QUERY_TIMEOUTS.max * ackTimeout));
+    this.schedule(peer, wait, backOff(silence, QUERY_TIMEOUTS.min * ackTimeout, QUERY_TIMEOUTS.max * ackTimeout));
   }
 
   private isOverdue({ startedAt }: Flood, peer: Peer, { askedAt }: Wait): boolean {
@@ -347,8 +350,10 @@ export class Flooding implements Timer {
     return context.now - askedAt >= timeouts * settings.ackTimeout + 2 * peers.lagOf(peer);
   }
 
-  private schedule(wait: Wait, delayMs: number): void {
-    const { context } = this.parts;
+  /** Schedules a wait's next query. On a long path, earlier queries would only duplicate those that are in transit. */
+  private schedule(peer: Peer, wait: Wait, minDelayMs: number): void {
+    const { context, peers } = this.parts;
+    const delayMs = Math.max(minDelayMs, peers.lagOf(peer) / QUERIES_PER_LAG);
     wait.queryAt = this.tickMs * Math.ceil((context.now + delayMs) / this.tickMs);
     context.timers.armBy(this, wait.queryAt);
   }
@@ -413,7 +418,7 @@ export class Flooding implements Timer {
     flood.waits = waits;
     this.waitCount += waits.size;
     this.open.add(flood);
-    for (const wait of waits.values()) this.schedule(wait, QUERY_TIMEOUTS.min * settings.ackTimeout);
+    for (const [peer, wait] of waits) this.schedule(peer, wait, QUERY_TIMEOUTS.min * settings.ackTimeout);
   }
 
   private endWait(flood: Flood, peer: Peer): void {
