@@ -13,7 +13,7 @@ export function attachChecker(network: MemoryNetwork): TrafficChecker {
     usesMongering: true,
     usesStatusExchange: true,
     nameOf: (node) => `n${node}`,
-    settingsOf: () => ({ ...settings({}), gossips: true }),
+    settingsOf: () => ({ ...settings({}, network.mode), gossips: true }),
   });
   const decoder = new TrafficDecoder((name) => /^n\d+$/.test(name));
   decoder.add(checker);
