@@ -42,6 +42,8 @@ export interface WatchHistory {
   readonly mayDecline?: boolean;
   /** Whether the log had already discarded entries when the watch began, so that the start of the history is unknown. */
   readonly isPartial?: boolean;
+  /** Whether damage has erased the last record of an epoch, which the node must then fetch again after later epochs. */
+  readonly hasForgottenEpoch?: boolean;
 }
 
 /** Collects the acknowledged messages of a run, and checks watch histories against them. */
@@ -93,7 +95,8 @@ export class HistoryChecker {
     this.identities.set(text, knownIdentity);
   }
 
-  private checkOrder({ name, events, mayDecline = false, isPartial = false }: WatchHistory): void {
+  private checkOrder(history: WatchHistory): void {
+    const { name, events, mayDecline = false, isPartial = false, hasForgottenEpoch = false } = history;
     const lastIds = new Map<string, number>();
     /** For each epoch, the ID up to which the first message of a later epoch has ruled out further events. */
     const closedIds = new Map<string, number>();
@@ -108,7 +111,7 @@ export class HistoryChecker {
       const [passed] = this.listMessageIds(event, reached + 1, firstId - 1);
       if (passed !== undefined) fail(`passed ${format({ ...event, id: passed })} without a gap`);
       const predecessor = 'text' in event && !lastIds.has(key) ? this.predecessors.get(key) : undefined;
-      if (predecessor !== undefined && this.listMessageIds(event, 1, firstId - 1).length === 0) {
+      if (predecessor !== undefined && !hasForgottenEpoch && this.listMessageIds(event, 1, firstId - 1).length === 0) {
         const previous = keyOf(predecessor);
         if ((lastIds.get(previous) ?? (isPartial ? predecessor.id : 0)) < predecessor.id)
           fail(`received ${first} before ${format(predecessor)} of the previous epoch`);

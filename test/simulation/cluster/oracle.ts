@@ -589,6 +589,9 @@ export class Oracle {
       log.reportingStopAt = startedAt;
       for (const message of unconfirmed) message.isReported = true;
     }
+    // A node whose peers have all announced their stop reports only the messages that no other node has had.
+    const onlyCopies = unconfirmed.filter(({ receivedAt }) => receivedAt.size === 1);
+    if (!hasPeer && reportedCount >= onlyCopies.length) for (const message of onlyCopies) message.isReported = true;
     // Without a report or a gap, a message that the node evicted while it was cut off would vanish silently. Retention
     // on a disk has already logged a warning about it.
     const unseen = (this.features.has('disks') ? [] : log.entries)
@@ -689,6 +692,7 @@ export class Oracle {
       this.allLogs.map(({ name, mayDecline, entries, visibleCount }) => ({
         name,
         mayDecline,
+        hasForgottenEpoch: entries.some(({ mayBeUnidentified, message }) => mayBeUnidentified && message === undefined),
         events: orderRecovered(entries.slice(0, visibleCount)).flatMap(
           ({ message, gap }) => (message && this.toChecked(message)) ?? gap ?? [],
         ),
