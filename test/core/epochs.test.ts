@@ -336,9 +336,23 @@ describe('a node that is waiting for offered messages', () => {
   });
 });
 
+test("a restarted node does not accept the replies to its previous run's polls as a report", () => {
+  const node = createNode({ name: 'Ann', peers: [a] });
+  const replyTwice = (origin: string): boolean => {
+    const runs = status([want('Ann', 1), want(origin, 1)], LISTED_ORIGINS, DEFAULT_CAPABILITIES);
+    node.receive(a, { kind: 'pollReply', status: runs }, { kind: 'pollReply', status: runs });
+    return node.node.isMissingEarlierRuns;
+  };
+  expect([ann(1), node.node.origin].map(replyTwice)).toEqual([true, false]);
+});
+
 test('a restarted node fetches its earlier runs again if a responsive peer has sent none of them for 150 ms', () => {
   const node = createNode({ name: 'Ann', peers: [a] });
-  const runs = status([want('Ann', 1), want(ann(1), 2)], LISTED_ORIGINS, DEFAULT_CAPABILITIES);
+  const runs = status(
+    [want('Ann', 1), want(node.node.origin, 1), want(ann(1), 2)],
+    LISTED_ORIGINS,
+    DEFAULT_CAPABILITIES,
+  );
   const replyAfter = (ms: number): string[] => {
     node.wait(ms).clear();
     node.receive(a, { kind: 'pollReply', status: runs });

@@ -103,7 +103,7 @@ describe('the link handshake', () => {
     answer(node, a, HandshakeType.accept);
     // The poll asks for the node's earlier runs.
     expect(node.takeStatuses()).toMatchObject([
-      { to: a, status: { want: [{ identifier: node.node.name }] } },
+      { to: a, status: { want: [{ identifier: node.node.name }, { identifier: node.node.origin }] } },
       { to: a, status: { scope: { kind: 'all' } } },
     ]);
     expect([node.node.peers.isValidated(a), node.node.membership?.hasJoined]).toEqual([true, true]);

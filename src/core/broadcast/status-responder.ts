@@ -11,7 +11,7 @@ export function respondToStatus(parts: NodeComponents, packet: StatusContent, fr
   if (parts.settings.extensions && packet.kind === 'challenge')
     outbox.send({ kind: 'challengeResponse', response: packet.challenge, status: lookUp(parts, packet.status) }, from);
   if (parts.settings.extensions && packet.kind === 'poll')
-    outbox.send({ kind: 'pollReply', status: listRuns(parts, packet.status) ?? lookUp(parts, packet.status) }, from);
+    outbox.send({ kind: 'pollReply', status: answerPoll(parts, packet.status) }, from);
   challengeIfUnvalidated(parts, from);
   if (parts.settings.extensions && packet.kind === 'capabilityQuery') outbox.send(parts.vector.withEntries([]), from);
 }
@@ -24,13 +24,12 @@ export function challengeIfUnvalidated({ context, peers, vector }: NodeComponent
     context.outbox.send({ kind: 'challenge', challenge, status: vector.withEntries([]) }, peer);
 }
 
-/** Answers a poll whose only entry is a node name without an epoch (T19). Returns undefined if the name has no runs. */
-function listRuns({ mode, vector }: NodeComponents, { want: requested }: Status): Status | undefined {
-  const name = requested.length === 1 ? requested[0]?.identifier : undefined;
-  const runs = name === undefined ? undefined : mode.listRetainedEpochs?.(name);
-  return name !== undefined && runs?.length
-    ? vector.withEntries([want(name, 1), ...runs.map((run) => run.want)])
-    : undefined;
+/** Returns the entries that a poll asks for. If the first of two entries is a node name, adds that node's epochs (T19). */
+function answerPoll(parts: NodeComponents, poll: Status): Status {
+  const answer = lookUp(parts, poll);
+  const name = answer.want.length === 2 ? answer.want[0]?.identifier : undefined;
+  const epochs = name === undefined ? undefined : parts.mode.listRetainedEpochs?.(name);
+  return epochs?.length ? parts.vector.withEntries([...answer.want, ...epochs.map((epoch) => epoch.want)]) : answer;
 }
 
 /** Returns this node's version vector entries for the origins that a partial Status lists. */

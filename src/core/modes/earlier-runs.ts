@@ -119,10 +119,11 @@ export class EarlierRuns implements Timer {
       this.recordProgress();
       return this.poll(from);
     }
-    const { name } = this.parts.context;
-    if (packet.kind !== 'pollReply' || packet.status.want[0]?.identifier !== name) return;
-    const listed = packet.status.want.slice(1, 1 + MAX_LISTED_RUNS);
-    inquiry.runs = listed.filter(({ identifier }) => nodeNameOf(identifier) === name);
+    if (packet.kind !== 'pollReply') return;
+    const { name, origin } = this.parts.context;
+    const [first, second, ...listed] = packet.status.want;
+    if (first?.identifier !== name || second?.identifier !== origin) return;
+    inquiry.runs = listed.slice(0, MAX_LISTED_RUNS).filter(({ identifier }) => nodeNameOf(identifier) === name);
     if (++inquiry.answerCount <= 2) this.recordProgress();
     if (inquiry.answerCount === 1) return this.poll(from);
     this.reportedAt ??= this.parts.context.now;
@@ -149,7 +150,9 @@ export class EarlierRuns implements Timer {
   private poll(peer: Peer): void {
     const { context, vector } = this.parts;
     if (!this.inquiries.has(peer)) this.inquiries.set(peer, { answerCount: 0, runs: [] });
-    context.outbox.send({ kind: 'poll', status: vector.withEntry(want(context.name, 1)) }, peer);
+    // The reply repeats this run's origin, which distinguishes it from a late reply to the previous run.
+    const status = vector.withEntries([want(context.name, 1), want(context.origin, 1)]);
+    context.outbox.send({ kind: 'poll', status }, peer);
   }
 
   /** Asks a peer to send the missing runs ahead of the rest of its history. */

@@ -141,7 +141,10 @@ const listAttacks = ({ originOf, rumorFrom }: TestMode): readonly Attack[] => [
   { what: 'a query about a flood', packet: (time) => floodStatus(time + 1, FloodState.query, 255), toOthers: 0 },
   {
     what: "a poll for the target's earlier runs",
-    packet: () => ({ kind: 'poll', status: status([want('target', 1)], LISTED_ORIGINS, DEFAULT_CAPABILITIES) }),
+    packet: () => ({
+      kind: 'poll',
+      status: status([want('target', 1), want('x', 1)], LISTED_ORIGINS, DEFAULT_CAPABILITIES),
+    }),
     toOthers: 1,
   },
   {
