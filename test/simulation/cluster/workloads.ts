@@ -70,6 +70,7 @@ export class Workloads {
     let problem = 'it has not arrived';
     const core = network.node(node);
     let isWaiting = true;
+    let isDiskFull = false;
     const send = (): void => {
       if (!isWaiting) return;
       isWaiting = false;
@@ -80,6 +81,7 @@ export class Workloads {
       } catch (error) {
         if (!(error instanceof PeersterError)) throw error;
         problem = error.message;
+        isDiskFull = error.code === 'DISK_FAILED';
       }
     };
     const sendAfterStep = (): void => void network.time.at(network.now, send);
@@ -89,6 +91,7 @@ export class Workloads {
     else network.time.at(network.now + DEFAULT_ROUTE_TIMEOUT_MS, send);
     this.add('private messages', {
       poll: () => oracle.privateRecipients.has(text),
+      isExempt: () => isDiskFull,
       describe: () => `the private message from n${node} to n${to} failed: ${problem}`,
     });
   }
