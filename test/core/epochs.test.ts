@@ -336,6 +336,15 @@ describe('a node that is waiting for offered messages', () => {
   });
 });
 
+test('a held message waits up to a minute for a live neighbor that has not answered the polls', () => {
+  const node = createNode().receive(a, message(2, 1, after(1, 1)));
+  const deliveredAfter = (seconds: number): string[] => {
+    for (let left = seconds; left > 0; left--) answerPolls(node.receive(b, status([], LISTED_ORIGINS)), ann(1), 1, 1);
+    return delivered(node);
+  };
+  expect([55, 20].map(deliveredAfter)).toEqual([[], ['gap 1-1', '2.1']]);
+});
+
 test("a restarted node does not accept the replies to its previous run's polls as a report", () => {
   const node = createNode({ name: 'Ann', peers: [a] });
   const replyTwice = (origin: string): boolean => {

@@ -146,12 +146,17 @@ export class EpochOrder implements Timer {
   }
 
   /** Returns whether a live node has offered the missing messages, or may still do so. */
-  private mayArrive({ answers, nextId, previous }: HeldMessage): boolean {
-    const { peers } = this.parts;
+  private mayArrive({ answers, nextId, previous, progressedAt }: HeldMessage): boolean {
+    const { context, peers } = this.parts;
     // A distant member may retain an epoch that the neighbors have discarded or removed.
     if (this.host.isScanningTombstones || this.host.history.isWaitingFor(previous)) return true;
     if ([...answers.values()].some((id) => id > nextId)) return true;
-    return this.listPolled().some((peer) => peers.isLinked(peer) && !answers.has(peer));
+    // An overloaded neighbor answers late. The time limit keeps a peer that never answers from holding the message.
+    const isRecent = context.now - progressedAt < MAX_ANSWER_DELAY_MS;
+    const heardSince = Math.max(progressedAt, context.now - MAX_POLL_INTERVAL_MS);
+    const isLive = (peer: Peer): boolean =>
+      isRecent && peers.isValidated(peer) && (peers.lastHeard(peer) ?? heardSince) > heardSince;
+    return this.listPolled().some((peer) => !answers.has(peer) && (peers.isLinked(peer) || isLive(peer)));
   }
 
   private listPolled(): readonly Peer[] {
@@ -215,4 +220,6 @@ const POLL_INTERVAL_MS = 1_000;
 const MAX_POLL_INTERVAL_MS = 4_000;
 /** Number of answered polls after which a node gives up if no neighbor has any of the missing messages. */
 const MAX_POLLS_WITHOUT_OFFER = 5;
+/** Maximum time to wait for the first answer of a live neighbor that is not a linked member, in milliseconds. */
+const MAX_ANSWER_DELAY_MS = 60_000;
 const MAX_POLLED_PEERS = 64;
