@@ -103,10 +103,7 @@ export class MachineMonitor {
         pressure === undefined
           ? undefined
           : Math.min(1, (pressure - (this.initialPressure ?? 0)) / 1_000 / (performance.now() - this.startedAt)),
-      cpuSteal:
-        ticks &&
-        this.initialTicks &&
-        (ticks.stolen - this.initialTicks.stolen) / Math.max(1, ticks.total - this.initialTicks.total),
+      cpuSteal: ticks && this.initialTicks && computeCpuSteal(this.initialTicks, ticks),
       cpuStarvation: starvation,
       busyProcesses: busyPids.map(describeProcess),
       drops: { proxy: this.sockets.proxy, nodes },
@@ -419,6 +416,17 @@ export function readUdpSockets(text = readProcFile('/proc/net/udp')): SocketDrop
     const queuedBytes = Number.parseInt(columns[4]?.split(':')[1] ?? '', 16);
     return [{ port: Number.parseInt(port, 16), inode: columns[9] as string, drops: Number(columns[12]), queuedBytes }];
   });
+}
+
+/**
+ * Minimum CPU time to which steal time is related, in ticks of 10 ms. In a step that lasts only a few ticks, one stolen
+ * tick would otherwise count as an overload.
+ */
+const MIN_STEAL_SAMPLE_TICKS = 200;
+
+/** Returns the fraction of the CPU time between two readings that other virtual machines took. */
+export function computeCpuSteal(before: CpuTicks, after: CpuTicks): number {
+  return (after.stolen - before.stolen) / Math.max(MIN_STEAL_SAMPLE_TICKS, after.total - before.total);
 }
 
 /** Reads the machine's CPU time from /proc/stat. Returns undefined on systems without /proc. */

@@ -9,6 +9,7 @@ import {
   readCpuUsage,
 } from '../../../../src/testbed/checker/machine/cpu-monitor.js';
 import {
+  computeCpuSteal,
   FloodDetector,
   findOverloadReasons,
   MachineMonitor,
@@ -98,6 +99,13 @@ const HEALTHY = {
   drops: { proxy: 0, nodes: {} },
   unreadNodes: [],
 };
+
+test('one stolen tick in a short step is not an overload, but the same fraction of a long step is', () => {
+  const reasonsAfter = (total: number, stolen: number): string[] =>
+    findOverloadReasons({ ...HEALTHY, cpuSteal: computeCpuSteal({ total: 0, stolen: 0 }, { total, stolen }) }, 1_000);
+  expect(reasonsAfter(4, 1)).toEqual([]);
+  expect(reasonsAfter(400, 100)).toEqual([expect.stringContaining('25% of the CPU time')]);
+});
 
 test('timer stalls, CPU slowdown, CPU steal time, CPU starvation and dropped datagrams each count as machine overload', () => {
   expect(findOverloadReasons(HEALTHY, 1_000)).toEqual([]);
