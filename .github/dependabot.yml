@@ -15,7 +15,7 @@ updates:
       - /clients/go
       - /examples/counter/go
       - /examples/grader
-      - /bench/jetstream
+      - /bench/comparison
       - /scripts/docs/clients/gomarkdoc
       - /studies/seed-search/raftkv
     schedule: { interval: monthly }

@@ -1,7 +1,7 @@
-// Compares Peerster with NATS JetStream while servers fail. bench/jetstream/faults.go runs the scenarios.
+// Compares Peerster with NATS JetStream while servers fail. bench/comparison/faults.go runs the scenarios.
 
 import { type Measurement, metricRow, type Round, readMetric, type Series } from '../harness/measurement.js';
-import { buildPrograms, NODE_VERSION, SYSTEM_NAMES, SYSTEMS, withDriver } from './jetstream-driver.js';
+import { buildPrograms, NODE_VERSION, SYSTEM_NAMES, SYSTEMS, withDriver } from './comparison-driver.js';
 
 /** Flags of the Go program, by job name. */
 const JOBS = {

@@ -1,5 +1,5 @@
 // Compares Peerster with NATS JetStream from the publishing clients to the watching clients. The Go program in
-// bench/jetstream starts five server processes, runs the workload and verifies every delivery. One workload also runs
+// bench/comparison starts five server processes, runs the workload and verifies every delivery. One workload also runs
 // on the floor, a minimal Node.js program with Peerster's shape (see bench/workers/floor.ts).
 //
 // All systems of a workload run at the same time and take turns of about a second, because the speed of a shared machine
@@ -15,7 +15,7 @@ import {
   SYSTEMS,
   type System,
   withDriver,
-} from './jetstream-driver.js';
+} from './comparison-driver.js';
 
 /** Size of a new process's first burst, as a multiple of the workload's `burst`. */
 export const FIRST_BURSTS = 5;

@@ -1,5 +1,5 @@
 // The floor: one server of a minimal Node.js cluster with Peerster's shape. It shows how much of Peerster's cost comes
-// from Node.js, grpc-js and encrypted datagrams. bench/jetstream/floor.go starts five of these servers.
+// from Node.js, grpc-js and encrypted datagrams. bench/comparison/floor.go starts five of these servers.
 //
 //   node floor.js API_ADDRESS UDP_PORT [FOLLOWER_UDP_PORT…]
 //

@@ -66,7 +66,7 @@ check-python-style: venv
 check-python-types: venv
 	cd clients/python && ../../$(VENV)/bin/mypy
 
-# `go vet` omits bench/jetstream, which requires a newer Go than the clients do.
+# `go vet` omits bench/comparison, which requires a newer Go than the clients do.
 check-go-style:
 	! gofmt -l bench clients examples studies test 2>&1 | sed 's/^/gofmt: /' | grep .
 	for module in clients/go clients/go/gossipnode examples/counter/go examples/grader examples/node test/fixtures/go-node \

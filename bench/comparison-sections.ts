@@ -6,10 +6,10 @@ import {
   formatFailureTable,
   formatThirdSystemTable,
   formatWorkloadTables,
-} from './harness/jetstream-report.js';
+} from './harness/comparison-report.js';
 import type { Results } from './harness/results.js';
+import { NATS_VERSION, NODE_VERSION } from './measurements/comparison-driver.js';
 import { FIRST_BURSTS, MEASURED_TURNS, WARM_UP_SINGLES, WARM_UP_TURNS } from './measurements/jetstream.js';
-import { NATS_VERSION, NODE_VERSION } from './measurements/jetstream-driver.js';
 
 export function formatJetStreamSections(results: Results): string {
   return [formatFailures(results), formatHealthyCluster(results), formatFloor(results)].join('\n\n');

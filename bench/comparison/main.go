@@ -1,5 +1,5 @@
-// Command jetstream-bench measures a cluster of Peerster or NATS JetStream servers from the publishing clients to the
-// watching clients, and prints the metrics as JSON. bench/measurements/jetstream-driver.ts runs it. It requires Linux.
+// Command comparison-bench measures a cluster of Peerster or NATS JetStream servers from the publishing clients to the
+// watching clients, and prints the metrics as JSON. bench/measurements/comparison-driver.ts runs it. It requires Linux.
 //
 // A third system, the floor, is a minimal Node.js program that serves as a baseline (see floor.go).
 // The system large-bundles is Peerster with the highest value of the maxBundleBytes setting.

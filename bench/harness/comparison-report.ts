@@ -5,14 +5,14 @@ import { composeFigure } from '../../src/testbed/report/charts/figure.js';
 import { lineStyle, renderChart } from '../../src/testbed/report/charts/plot.js';
 import { color } from '../../src/testbed/report/charts/theme.js';
 import { formatNumber } from '../../src/text/format.js';
+import { SYSTEM_NAMES, SYSTEMS, type System } from '../measurements/comparison-driver.js';
 import { FAILURE_METRICS, SCENARIOS } from '../measurements/failures.js';
 import { METRICS, metricsOf, WORKLOADS } from '../measurements/jetstream.js';
-import { SYSTEM_NAMES, SYSTEMS, type System } from '../measurements/jetstream-driver.js';
 import type { Distribution } from './distribution.js';
 import type { Results } from './results.js';
 
 export const FAILURE_CHART_TITLE = "Messages delivered when Peerster's relay or JetStream's leader is killed";
-/** Time at which the killed server restarts. Equals `faultDuration` in bench/jetstream/faults.go. */
+/** Time at which the killed server restarts. Equals `faultDuration` in bench/comparison/faults.go. */
 const RESTART_SECONDS = 10;
 const CHART_END_SECONDS = 13;
 

@@ -1,4 +1,4 @@
-module jetstream-bench
+module comparison-bench
 
 go 1.26.0
 

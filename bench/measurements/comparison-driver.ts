@@ -1,4 +1,4 @@
-// Builds and runs the Go program in bench/jetstream, which measures five servers of Peerster, JetStream or the floor.
+// Builds and runs the Go program in bench/comparison, which measures five servers of Peerster, JetStream or the floor.
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -14,7 +14,7 @@ import { PROGRAM_PATH } from '../harness/program.js';
 export const NODE_VERSION = `v${NODE_RELEASES[IMAGE_NODE_MAJOR]}`;
 export const NATS_VERSION = 'v2.15.3';
 const NATS_DIRECTORY = resolve(`.cache/go/nats-${NATS_VERSION}`);
-const DRIVER_PATH = resolve('.cache/go/bin/jetstream-bench');
+const DRIVER_PATH = resolve('.cache/go/bin/comparison-bench');
 
 export const SYSTEMS = {
   peerster: { label: 'Peerster', program: PROGRAM_PATH },
@@ -38,7 +38,7 @@ export type DriverCommand = 'burst' | 'latency' | 'singles';
 export interface Driver {
   /** The first line of output. With the `fault` flag, this line has the results of the scenario. */
   readonly initial: Metrics;
-  /** Publishes `count` messages in the way that bench/jetstream/main.go describes, and returns the metrics. */
+  /** Publishes `count` messages in the way that bench/comparison/main.go describes, and returns the metrics. */
   run(command: DriverCommand, count: number): Promise<Metrics>;
 }
 
@@ -46,10 +46,10 @@ export interface Driver {
 export function buildPrograms(): string | undefined {
   installNode(IMAGE_NODE_MAJOR);
   const go = (...args: string[]): boolean =>
-    spawnSync('go', args, { cwd: 'bench/jetstream', stdio: 'inherit', env: { ...process.env, GOBIN: NATS_DIRECTORY } })
+    spawnSync('go', args, { cwd: 'bench/comparison', stdio: 'inherit', env: { ...process.env, GOBIN: NATS_DIRECTORY } })
       .status === 0;
   if (!go('build', '-o', DRIVER_PATH, '.'))
-    return 'cannot build bench/jetstream, which needs Linux and Go 1.26 or later';
+    return 'cannot build bench/comparison, which needs Linux and Go 1.26 or later';
   if (existsSync(SYSTEMS.jetstream.program)) return undefined;
   const module = `github.com/nats-io/nats-server/v2@${NATS_VERSION}`;
   return go('install', module) ? undefined : `cannot install ${module}`;
