@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -199,6 +200,24 @@ func invalidCredentials(cause error, format string, args ...any) error {
 // maxMessageBytes is the receive limit. Reports of large networks exceed gRPC's default of 4 MiB.
 const maxMessageBytes = 64 << 20
 
+// localWindowBytes is the size of the HTTP/2 flow control windows of a connection within one machine. It is also the
+// amount of data that the client buffers for a stream that the application does not read.
+const localWindowBytes = 4 << 20
+
+// isLocal reports whether an address refers to this machine, without resolving host names.
+func isLocal(address string) bool {
+	if strings.HasPrefix(address, "unix:") {
+		return true
+	}
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return false
+	}
+	// Go dials the local system if the host is empty or unspecified.
+	ip := net.ParseIP(host)
+	return host == "" || ip.IsLoopback() || ip.IsUnspecified() || strings.EqualFold(strings.TrimSuffix(host, "."), "localhost")
+}
+
 // dial creates a connection that is established on the first call. The caller's options override the defaults.
 func dial(address string, c config.Connection) (*grpc.ClientConn, error) {
 	if err := checkRealTime(); err != nil {
@@ -217,6 +236,11 @@ func dial(address string, c config.Connection) (*grpc.ClientConn, error) {
 		grpc.WithNoProxy(), // Like the other clients, ignore $HTTPS_PROXY, which is meant for web traffic.
 		grpc.WithChainUnaryInterceptor(requireRealTime, explainDeadline, routeCall),
 		grpc.WithChainStreamInterceptor(requireRealTimeForStream, routeStream),
+	}
+	if isLocal(address) {
+		// By default, gRPC sends a ping after almost every response, to size its windows to the bandwidth-delay product.
+		// Static windows turn these pings off. Remote connections keep them, because their delay is unknown.
+		defaults = append(defaults, grpc.WithStaticStreamWindowSize(localWindowBytes), grpc.WithStaticConnWindowSize(localWindowBytes))
 	}
 	connection, err := grpc.NewClient("passthrough:///"+address, slices.Concat(defaults, resolved, c.DialOptions)...)
 	return connection, wrap(err)
