@@ -83,7 +83,7 @@ import {
   writeUintField,
   writeVarint,
 } from './protobuf.js';
-import { allocateDatagram } from './slab.js';
+import { allocateDatagram, SLAB_BYTES } from './slab.js';
 import { plainStatusSize, readStatus, writeStatus } from './status-message.js';
 
 /** A packet that path-layer.ts handles and that the core never sees. */
@@ -152,7 +152,8 @@ const MAX_LOOP_COPY_BYTES = 256;
  * The block data in a DataReply shares memory with `bytes`. A caller that retains the data must copy it.
  *
  * @param dialect The sender's dialect, which determines the field order of a PrivateMessage.
- * @param isShared Whether rumors keep views of `bytes` as their `encoding` and their binary payload.
+ * @param isShared Whether rumors keep views as their `encoding` and their binary payload. The views refer to `bytes`,
+ *   unless its buffer is much larger than the rumor.
  * @returns The packet, or one of the drop reasons `oversize`, `malformed`, `bad-message-count`, `unknown-kind`,
  *   `bad-status`, `bad-fragment` and `no-key`.
  */
@@ -221,7 +222,7 @@ function isMessageField(field: number): boolean {
 function readMessage(field: number, dialect: Dialect, isShared: boolean): WirePacket | DropReason {
   switch (field) {
     case PACKET_FIELD_NUMBERS.rumor:
-      return readRumor(reader, isShared);
+      return isShared ? readSharedRumor(reader) : readRumor(reader, false);
     case PACKET_FIELD_NUMBERS.status:
       return readStatus(reader);
     case PACKET_FIELD_NUMBERS.bundle:
@@ -380,6 +381,27 @@ export function decodeRumor(bytes: Uint8Array, offset: number, end: number): Rum
   return readRumor(reader, true);
 }
 
+/** Maximum ratio between the size of a large datagram and the size of a rumor that keeps views of the datagram. */
+const MAX_SHARING_RATIO = 16;
+
+const copyReader = new ProtobufReader();
+
+/**
+ * Reads a rumor that keeps views of its bytes. A small rumor in a large datagram is first copied to a slab. The rest of
+ * the datagram may be duplicates or padding, which the rumor would keep alive until the log packs the rumor.
+ */
+function readSharedRumor(reader: ProtobufReader): Rumor {
+  const { buffer, byteOffset } = reader.bytes;
+  const size = reader.end - reader.offset;
+  if (buffer.byteLength <= Math.max(SLAB_BYTES, MAX_SHARING_RATIO * size)) return readRumor(reader, true);
+  const copy = allocateDatagram(size);
+  copy.set(new Uint8Array(buffer, byteOffset + reader.offset, size));
+  copyReader.open(copy, 0, size);
+  const read = readRumor(copyReader, true);
+  if (copyReader.malformed) reader.fail();
+  return read;
+}
+
 const RUMOR_ORIGIN = 0x0a;
 const RUMOR_ID = 0x10;
 const RUMOR_TEXT = 0x1a;
@@ -513,7 +535,7 @@ function readBundle(reader: ProtobufReader, isShared: boolean): Bundle {
     const tag = reader.tag();
     if (tag === BUNDLE_RUMORS) {
       const outer = reader.enter();
-      rumors.push(readRumor(reader, isShared));
+      rumors.push(isShared ? readSharedRumor(reader) : readRumor(reader, false));
       reader.leave(outer);
     } else if (tag === BUNDLE_TREE) {
       const outer = reader.enter();

@@ -43,12 +43,6 @@ import { createVersionNotice, sizeWithEnvelope, withEnvelope, withoutEnvelope } 
 import { counterLabelOf, type PacketCounters } from './packet-counters.js';
 import { PathLayer } from './path-layer.js';
 
-/**
- * Maximum size of a buffer of which received rumors keep views, in bytes. The limit bounds the memory that a small
- * rumor in a padded datagram keeps alive until the log packs it.
- */
-const MAX_SHARED_BUFFER_BYTES = 16_384;
-
 /** Minimum interval between unauthenticated version notices, in milliseconds. */
 const MIN_VERSION_NOTICE_INTERVAL_MS = 10;
 
@@ -67,6 +61,7 @@ export class Endpoint implements Outbox {
     this.sendQueue = new SendQueue(
       (packet, bytes, to) => this.sendWhole(packet, bytes, to),
       () => this.paths,
+      options.host.allowsLoopbackBundles,
     );
     this.node = new Node({ ...options, outbox: this });
     if (encryption === undefined) return;
@@ -105,11 +100,7 @@ export class Endpoint implements Outbox {
 
   /** Decodes the contents of a datagram of `size` bytes and passes the packet to the node. */
   private onPlaintext(bytes: Uint8Array, from: Peer, size: number, now: number): void {
-    const packet = decodePacket(
-      bytes,
-      this.node.peers.dialect(from),
-      bytes.buffer.byteLength <= MAX_SHARED_BUFFER_BYTES,
-    );
+    const packet = decodePacket(bytes, this.node.peers.dialect(from), true);
     if (typeof packet === 'string') return this.drop(packet, from, size);
     this.options.counters.countIn(counterLabelOf(packet), size);
     if (isRumor(packet)) this.sendQueue.cacheReceived(packet, bytes);
@@ -237,6 +228,8 @@ interface EndpointHost extends Pick<Outbox, 'onLimit' | 'onClockWarning' | 'onAd
    * the request. Waking up early is harmless.
    */
   wakeAt(deadline: number): void;
+  /** Returns whether bundles to a peer may have `LOOPBACK_BUNDLE_BYTES` instead of `maxBundleBytes`. */
+  readonly allowsLoopbackBundles?: ((to: Peer) => boolean) | undefined;
 }
 
 interface EndpointOptions extends Omit<NodeOptions, 'outbox'> {
@@ -258,7 +251,10 @@ export class BundlingQueue {
   private queued: { readonly packet: Packet; readonly to: Peer }[] = [];
 
   /** @param paths Returns the path layer of the node whose packets are being flushed. */
-  constructor(private readonly paths: () => PathLayer) {}
+  constructor(
+    private readonly paths: () => PathLayer,
+    private readonly allowsLoopbackBundles?: EndpointHost['allowsLoopbackBundles'],
+  ) {}
 
   add(packet: Packet, to: Peer): void {
     this.queued.push({ packet, to });
@@ -302,8 +298,10 @@ export class BundlingQueue {
     if (wanted <= SAFE_PACKET_BYTES || !peers.hasCapability(to, Capability.fragments)) return standardBytes;
     // Probe the standard size in any case, because the path may not carry a larger size.
     const allowed = this.paths().maxPacketBytes(to, wanted) - BUNDLE_HEADER_BYTES;
-    const minBundles = peers.find(to)?.rtt?.isShortAndLossless(context.now) ? 1 : MIN_LARGE_BUNDLES;
-    const largeBytes = Math.min(maxBytes, Math.floor(bytes / minBundles));
+    // Even a loopback path can be slow or lossy, for example if a test shapes its traffic.
+    const largeBytes = peers.find(to)?.rtt?.isShortAndLossless(context.now)
+      ? Math.min(bytes, this.allowsLoopbackBundles?.(to) ? LOOPBACK_BUNDLE_BYTES - overheadBytes : maxBytes)
+      : Math.min(maxBytes, Math.floor(bytes / MIN_LARGE_BUNDLES));
     if (largeBytes <= standardBytes || allowed < standardBytes) return Math.min(standardBytes, allowed);
     return Math.min(
       largeBytes,
@@ -318,6 +316,12 @@ export class BundlingQueue {
  * without losses is exempt, because its bursts are small only if the nodes are short of CPU time.
  */
 const MIN_LARGE_BUNDLES = 4;
+
+/**
+ * Maximum size of a bundle on loopback, in bytes. On an Ethernet, such a datagram would need 45 IP fragments, and a loss
+ * rate of 0.5% would cancel its gain.
+ */
+export const LOOPBACK_BUNDLE_BYTES = 65_000;
 
 /** Maximum size of the tag and the length that precede the contents of a bundle, in bytes. */
 const BUNDLE_HEADER_BYTES = 5;
@@ -338,8 +342,9 @@ export class SendQueue {
   constructor(
     private readonly transmit: (packet: WirePacket, bytes: Uint8Array, to: Peer) => void,
     private readonly paths: () => PathLayer,
+    allowsLoopbackBundles?: EndpointHost['allowsLoopbackBundles'],
   ) {
-    this.queue = new BundlingQueue(paths);
+    this.queue = new BundlingQueue(paths, allowsLoopbackBundles);
   }
 
   /**

@@ -4,7 +4,7 @@
  * Size of the buffers that small datagrams share, in bytes. The size is modest because one retained datagram keeps its
  * whole slab alive.
  */
-const SLAB_BYTES = 16_384;
+export const SLAB_BYTES = 16_384;
 const MAX_SLAB_DATAGRAM_BYTES = SLAB_BYTES / 8;
 let slab = new Uint8Array(SLAB_BYTES);
 let slabUsed = 0;

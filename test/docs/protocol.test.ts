@@ -16,6 +16,7 @@ import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { MAX_SEARCH_REPLY_BYTES, SEARCH_DEDUP_WINDOW_MS } from '../../src/core/search/search-requests.js';
 import { FULL_MATCH_THRESHOLD, INITIAL_SEARCH_BUDGET, MAX_SEARCH_BUDGET } from '../../src/core/search/searches.js';
 import { RETURN_ROUTE_TIMEOUT_MS } from '../../src/core/unicast/routing-table.js';
+import { LOOPBACK_BUNDLE_BYTES } from '../../src/wire/endpoint.js';
 import { sourcesIn } from '../architecture/sources.js';
 
 const text = readFileSync(new URL('../../docs/reference/protocol.md', import.meta.url), 'utf8');
@@ -84,6 +85,7 @@ describe('docs/reference/protocol.md', () => {
     const formatNumber = (value: number) => value.toLocaleString('en-US');
     const stated: readonly (readonly [string, string])[] = [
       ['X4', `up to ${formatNumber(defaults.maxBundleBytes)} bytes`],
+      ['X4', `up to ${formatNumber(LOOPBACK_BUNDLE_BYTES)} bytes`],
       ['X5', `a delay of ${defaults.ackDelay} ms`],
       ['X7', `larger than ${formatNumber(defaults.maxStatusPartBytes)} bytes`],
       ['P4', `for ${defaults.peerIdlePeriods} periods`],

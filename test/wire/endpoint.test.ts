@@ -208,3 +208,25 @@ test.each([
     expect(sent).toHaveLength(datagrams);
   },
 );
+
+test.each([
+  { isLoopback: true, lossAgeMs: 10_000, datagrams: 2 },
+  { isLoopback: true, lossAgeMs: 9_000, datagrams: 15 },
+  { isLoopback: false, lossAgeMs: 10_000, datagrams: 15 },
+])('bundles exceed maxBundleBytes only on a loopback path without recent losses (%o)', (path) => {
+  const member = peer(1);
+  const { node } = new NodeHarness({ peers: [member] });
+  (node.peers as Peers).link(member, 'Bob', STANDARD_CAPABILITIES);
+  const rtt = node.peers.find(member)?.rtt as RoundTripTime;
+  rtt.addSample(1);
+  rtt.lostAt = node.context.now - path.lossAgeMs;
+  const paths: Pick<PathLayer, 'maxPacketBytes'> = { maxPacketBytes: () => 65_000 };
+  const queue = new BundlingQueue(
+    () => paths as PathLayer,
+    () => path.isLoopback,
+  );
+  for (let id = 1; id <= 30; id++) queue.add(rumor('Ann', id, 'x'.repeat(4_096)), member);
+  const sent: (Packet | Bundle)[] = [];
+  queue.flush(node, (datagram) => sent.push(datagram));
+  expect(sent).toHaveLength(path.datagrams);
+});

@@ -9,7 +9,8 @@ import { detachRumor, type MessageRumor, rumor } from '../../src/core/protocol/p
 import { MessageLog } from '../../src/core/rumors/log.js';
 import type { LogEntry } from '../../src/core/rumors/log-entry.js';
 import { MemorySegments } from '../../src/node/storage/log/memory-segments.js';
-import { cacheEncoding, decode, encode } from '../../src/wire/codec.js';
+import { type Bundle, bundle, cacheEncoding, decode, encode } from '../../src/wire/codec.js';
+import { SLAB_BYTES } from '../../src/wire/slab.js';
 import { variedEntry } from '../support/varied-entries.js';
 
 describe('MemorySegments', () => {
@@ -70,6 +71,22 @@ describe('the encoding of a rumor', () => {
     const detached = detachRumor(received);
     datagram.fill(0);
     expect(encode(detached, 'course')).toEqual(encode(binary(), 'course'));
+  });
+
+  test('keeps a large datagram alive only if the rumor is large too', () => {
+    const sized = (id: number, bytes: number) =>
+      rumor('Ann', id, createContent(new Uint8Array(bytes).fill(id)), undefined, cluster);
+    const rumors = [sized(1, 100), ...Array.from({ length: 15 }, (_, index) => sized(index + 2, 4_096))];
+    const datagram = encode(bundle(rumors), 'course');
+    const received = (decode(datagram, 'course', true) as Bundle).rumors as MessageRumor[];
+    expect(received).toEqual(rumors);
+    const [small, large] = received.map(({ encoding, content }) => [encoding, content.payload] as Uint8Array[]);
+    expect(small?.map(({ buffer }) => buffer.byteLength)).toEqual([SLAB_BYTES, SLAB_BYTES]);
+    expect(large?.map(({ buffer }) => buffer === datagram.buffer)).toEqual([true, true]);
+
+    // Replace the tag of the small rumor's origin with an invalid tag.
+    datagram[datagram.indexOf('A'.charCodeAt(0)) - 2] = 0;
+    expect(decode(datagram, 'course', true)).toBe('malformed');
   });
 
   test('is not inherited by a modified copy', () => {

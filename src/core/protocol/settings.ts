@@ -122,7 +122,8 @@ export const SETTING_DEFINITIONS = {
     description:
       'Maximum size of a bundle (several rumors in one datagram). ' +
       'Larger bundles reduce the overhead per rumor. ' +
-      'A node exceeds 1,400 bytes only in a large transfer, after it has confirmed that the path carries the size.',
+      'A node exceeds 1,400 bytes only in a large transfer, after it has confirmed that the path carries the size. ' +
+      'If this setting is omitted, bundles to loopback addresses have up to 65,000 bytes, except in the course mode and in networks of the testbed.',
     default: 8_900,
     min: 64,
     max: 65_000,

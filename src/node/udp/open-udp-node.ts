@@ -162,6 +162,8 @@ function checkOptions(options: UdpNodeOptions) {
     sync: checkSyncMode(options.sync ?? 'always'),
     retention: options.retention ?? {},
     settings: settings(changes, mode),
+    // The testbed always sets the size, because it emulates other links on loopback.
+    usesLoopbackBundles: changes.maxBundleBytes === undefined && mode.kind !== 'course',
     strategy: chosen ?? strategyOf(fallback),
     seed: seed ?? randomInt(2 ** 48 - 1),
     memory: memoryLimitBytes ?? processMemory(),

@@ -42,7 +42,7 @@ import { MemorySegments } from '../storage/log/memory-segments.js';
 import type { NodeStorage } from '../storage/node-storage.js';
 import type { StorageHost } from '../storage/storage-host.js';
 import { watchAddress } from './address-monitor.js';
-import { type Address, invalidAddress, parseAddress } from './addresses/address.js';
+import { type Address, invalidAddress, isLoopback, parseAddress } from './addresses/address.js';
 import type { AddressBook, UdpPeer } from './addresses/address-book.js';
 import { ConfiguredPeers } from './addresses/configured-peers.js';
 import { parseNumericAddress, resolvePeers } from './addresses/hosts.js';
@@ -421,6 +421,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       host: {
         send: (datagram, to) => (to instanceof ProbePeer ? to.send(datagram) : this.path.send(datagram, to as UdpPeer)),
         wakeAt: (deadline) => this.flushScheduler.wakeAt(deadline),
+        allowsLoopbackBundles: (to) => this.parts.usesLoopbackBundles && isLoopback(to.host),
         onLimit: (name) => this.limits.record(name),
         onClockWarning: createClockWarner(this.parts.report),
         onAddressExpired: ({ address, name }) =>
@@ -467,6 +468,8 @@ interface UdpNodeParts {
   readonly membership: NodeOptions['membership'];
   readonly seeds: SeedList;
   readonly settings: Settings;
+  /** Whether bundles to loopback addresses may exceed `maxBundleBytes`. */
+  readonly usesLoopbackBundles: boolean;
   readonly strategy: DisseminationFactory;
   readonly seed: number;
   readonly memory: number;

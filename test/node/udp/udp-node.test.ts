@@ -8,7 +8,7 @@ import type { StrategyFactory } from '../../../src/core/dissemination/strategy.j
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import { ALL_ORIGINS, Capability, rumor, status } from '../../../src/core/protocol/packet.js';
 import { DatagramBacklog, type UdpNode } from '../../../src/node/udp/udp-node.js';
-import { type OnDatagram, UdpSocket } from '../../../src/node/udp/udp-socket.js';
+import { type DatagramTransport, type OnDatagram, UdpSocket } from '../../../src/node/udp/udp-socket.js';
 import { encode } from '../../../src/wire/codec.js';
 import { close, startUdpNode, waitForMessages } from '../../api/embedded-node/test-nodes.js';
 import { seededBytes } from '../../support/bytes.js';
@@ -54,6 +54,29 @@ describe('UdpNode', () => {
       expect(peersOf(b)).toEqual([a.info.gossipAddress]);
     },
   );
+
+  test.each([
+    { name: 'with default settings', options: {}, isLarge: true },
+    { name: 'if maxBundleBytes is set', options: { settings: { maxBundleBytes: 8_900 } }, isLarge: false },
+    { name: 'in the course mode', options: { course: true, strategy: 'tree' as const }, isLarge: false },
+  ])('sends large datagrams on loopback $name: $isLarge', async ({ options, isLarge }) => {
+    let maxBytes = 0;
+    const wrapSocket = (socket: UdpSocket): DatagramTransport => ({
+      receive: (onDatagram) => socket.receive(onDatagram),
+      send: (bytes, to) => {
+        maxBytes = Math.max(maxBytes, bytes.length);
+        socket.send(bytes, to);
+      },
+    });
+    const a = await startUdpNode('A', options);
+    const b = await startUdpNode('B', { ...options, peers: [a.info.gossipAddress], wrapSocket });
+    // On a busy machine, it can take a while until the path counts as short.
+    for (let count = 1; count <= (isLarge ? 20_000 : 500) && maxBytes <= 9_000; count++) {
+      await publish(b, 'x'.repeat(4_096));
+      if (count % 100 === 0) await waitForMessages(a, count);
+    }
+    expect(maxBytes > 9_000).toBe(isLarge);
+  });
 
   test('a custom strategy can connect to IP addresses that other nodes send, but not to host names or wildcard addresses', async () => {
     const peersByNode = new Map<string, string[]>();

@@ -123,6 +123,8 @@ export function buildNodeFlags(
     `--peers=${peers.join(',')}`,
     `--seed=${seed}`,
     `--set=${formatChangedSettings(requested, mode)}`,
+    // Without an explicit size, the node would take the emulated links for loopback paths.
+    `--set=maxBundleBytes=${requested.maxBundleBytes}`,
     '--ready',
     '--output=text', // Print the same lines as on the other engines, in every mode.
     `--strategy=${strategy.name}`,

@@ -221,7 +221,8 @@ test("buildNodeFlags passes the node's full configuration to the process", () =>
     seed: 7,
     strategy: 'tree',
     directories: { data: '/data' },
-    settings: { antiEntropy: 300, hopLimit: 5 },
+    // An explicit bundle size keeps the node from sending loopback bundles over the emulated links.
+    settings: { antiEntropy: 300, hopLimit: 5, maxBundleBytes: 8_900 },
   });
 });
 
