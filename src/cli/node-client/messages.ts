@@ -8,7 +8,6 @@ import type { Node } from '../../../clients/typescript/src/node.js';
 import { enumToString, stringToEnum } from '../../api/messages/enums.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import {
-  GapReason,
   type MessageFilter,
   MessageKind,
   NodeMessage,
@@ -18,10 +17,8 @@ import {
   Route,
   SendMessageResponse,
 } from '../../gen/peerster/v1/node.js';
-import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { escapeName } from '../../text/escape-name.js';
 import { OriginFormatter, originOf } from '../../text/origin.js';
-import { formatPayload } from '../../text/payload.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
 import {
   checkNotEmpty,
@@ -32,6 +29,7 @@ import {
   readArgument,
   UsageError,
 } from '../io.js';
+import { formatMessage, formatText } from '../output/format-message.js';
 import { formatAge, formatJsonMessage, formatTimeOfDay, printList } from '../output/format-values.js';
 import {
   JSON_OPTION,
@@ -147,31 +145,9 @@ function messageCells(
 }
 
 /** Returns the text of a message, a summary of its binary payload, or a description of a gap. */
-function formatText({ text, data, gap }: NodeMessage): string {
-  if (gap === undefined) return formatPayload(data ?? text);
-  const ids = gap.firstId === gap.lastId ? `ID ${gap.firstId}` : `IDs ${gap.firstId} to ${gap.lastId}`;
-  const loss = gap.reason === GapReason.GAP_REASON_DAMAGED ? 'damaged on disk' : 'no longer available';
-  const reason = gap.reason === GapReason.GAP_REASON_DECLINED ? 'excluded by joinHistory' : loss;
-  return `[gap: skipped ${ids}, ${reason}]`;
-}
-
 /** Formats a message as one line of proto3 JSON. */
 export function formatMessageJson(message: NodeMessage): string {
   return `${JSON.stringify(NodeMessage.toJSON(message))}\n`;
-}
-
-/** Formats a message as one line of text, and adds its origin to `origins`. */
-export function formatMessage(message: NodeMessage, origins: OriginFormatter): string {
-  origins.add(originOf(message));
-  const { id, destination, node, topic } = message;
-  // The node name is set when watching all nodes of a network.
-  const where = node === '' ? '' : `${escapeName(node)}  `;
-  if (message.kind === MessageKind.MESSAGE_KIND_RESET)
-    return `${where}[reset: continuing in a different log; messages may be repeated or missing]\n`;
-  if (message.kind === MessageKind.MESSAGE_KIND_TRUNCATED)
-    return `${where}[truncated: retention has deleted older messages]\n`;
-  const to = destination === '' ? '' : ` to ${escapeName(destination)}`;
-  return `${escapeUnprintable(`${formatTimeOfDay(message.acceptTime)}  ${where}${escapeName(origins.format(originOf(message)))}${id === 0 ? '' : ` ${id}`}${to}${topic && ` on ${topic}`}: ${formatText(message)}`)}\n`;
 }
 
 interface SendFlags extends NodeClientFlags {

@@ -5,7 +5,7 @@ import type { ReadonlyNodeControl } from '../../node/control/node-control.js';
 import { scanLog } from '../../node/log-reader.js';
 import type { LineWriter } from '../../node/logging/line-writer.js';
 import { OriginFormatter } from '../../text/origin.js';
-import { formatMessage } from '../node-client/messages.js';
+import { formatMessage } from '../output/format-message.js';
 
 const ALL_ENTRIES = { filter: {}, messages: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY };
 
