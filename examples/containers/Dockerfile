@@ -13,9 +13,10 @@ RUN ["node", "-e", "fs.symlinkSync('/opt/peerster/peerster.cjs', '/usr/local/bin
 
 USER 65534:65534
 
-# Start a node once so that it saves its code cache, which a container with a read-only file system cannot do.
+# Run a node and a client command once so that they save their code caches, which a container with a read-only file
+# system cannot do.
 ENV XDG_CACHE_HOME=/cache
-RUN ["node", "-e", "const node = child_process.spawn(process.execPath, ['/opt/peerster/peerster.cjs', 'node', '--ui-port=0', '--gossip-addr=127.0.0.1:0', '--ready'], { stdio: ['ignore', 'pipe', 'inherit'] }); node.stdout.once('data', () => node.kill()); node.on('exit', (status) => process.exit(status ?? 1))"]
+RUN ["node", "-e", "const node = child_process.spawn(process.execPath, ['/opt/peerster/peerster.cjs', 'node', '--ui-port=0', '--gossip-addr=127.0.0.1:0', '--ready'], { stdio: ['ignore', 'pipe', 'inherit'] }); node.stdout.once('data', (line) => { child_process.execFileSync(process.execPath, ['/opt/peerster/peerster.cjs', 'status', '--address', JSON.parse(line).uiAddress]); node.kill() }); node.on('exit', (status) => process.exit(status ?? 1))"]
 
 # Flags override these variables. PEERSTER_TLS configures client commands, for example
 # `docker exec alice peerster send hello`.

@@ -1,8 +1,9 @@
 // Builds the program. See docs/design/start-up.md.
 //
-//   peerster.cjs       launcher
-//   peerster-HASH.cjs  bundle
-//   *.cjs.map          source maps
+//   peerster.cjs            launcher
+//   peerster-node-HASH.cjs  bundle of `peerster node`
+//   peerster-main-HASH.cjs  bundle of all commands
+//   *.cjs.map               source maps
 import { createHash } from 'node:crypto';
 import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -15,29 +16,54 @@ import { toIndexMap } from './source-map.mjs';
  * @returns {Promise<import('esbuild').Metafile[]>}
  */
 export async function buildProgram(dist, options) {
-  const bundle = await compile('src/cli/main.ts', dist, {
-    ...options,
-    external: ['esbuild'],
-    // A vm.Script cannot use import(), so external packages are loaded with require().
-    supported: { 'dynamic-import': false },
-  });
-  // Put a content hash in the bundle's file name so that a stale code cache or source map is never used. V8 itself
-  // checks only the length of the source. The launcher contains this file name, so a hash of the launcher identifies
-  // the whole build. Reports, sweeps and grades rely on that.
-  const bundleName = `peerster-${createHash('sha256').update(bundle.code).digest('hex').slice(0, 12)}.cjs`;
+  const bundles = await Promise.all([
+    compileBundle('main', 'src/cli/main.ts', dist, options),
+    compileBundle('node', 'src/cli/node/main.ts', dist, options),
+  ]);
+  const [main, node] = bundles;
   const launcher = await compile('src/cli/launch/launcher.ts', dist, {
     ...options,
     target: 'node12', // An outdated Node.js must be able to parse the launcher in order to report its version.
     banner: { js: '#!/usr/bin/env node' },
-    define: { ...options.define, PEERSTER_BUNDLE: JSON.stringify(bundleName) },
+    define: {
+      ...options.define,
+      PEERSTER_MAIN_BUNDLE: JSON.stringify(main.fileName),
+      PEERSTER_NODE_BUNDLE: JSON.stringify(node.fileName),
+    },
   });
-  writeOutput(join(dist, bundleName), bundle);
+  for (const bundle of bundles) writeOutput(join(dist, bundle.fileName), bundle);
   // The launcher is replaced last, so a process that starts during the build finds a complete program.
   writeOutput(join(dist, 'peerster.cjs'), launcher, 0o755);
   for (const file of readdirSync(dist)) {
-    if (file.startsWith('peerster-') && !file.startsWith(bundleName)) rmSync(join(dist, file), { force: true });
+    const isCurrent = bundles.some(({ fileName }) => file.startsWith(fileName));
+    if (file.startsWith('peerster-') && !isCurrent) rmSync(join(dist, file), { force: true });
   }
-  return [bundle.metafile, launcher.metafile];
+  return [...bundles, launcher].map(({ metafile }) => metafile);
+}
+
+/**
+ * Compiles a bundle for src/cli/launch/bundle.ts.
+ *
+ * @param {string} name
+ * @param {string} entry
+ * @param {string} dist
+ * @param {import('esbuild').BuildOptions} options
+ */
+async function compileBundle(name, entry, dist, options) {
+  const bundle = await compile(entry, dist, {
+    ...options,
+    external: ['esbuild'],
+    // A vm.Script cannot use import(), so external packages are loaded with require().
+    supported: { 'dynamic-import': false },
+    // Adding the CommonJS wrapper at run time would copy the whole source in every process.
+    banner: { js: '(function (require, module, exports) {' },
+    footer: { js: '})' },
+  });
+  // Put a content hash in the bundle's file name so that a stale code cache or source map is never used. V8 itself
+  // checks only the length of the source. The launcher contains these file names, so a hash of the launcher identifies
+  // the whole build. Reports, sweeps and grades rely on that.
+  const hash = createHash('sha256').update(bundle.code).digest('hex').slice(0, 12);
+  return { ...bundle, fileName: `peerster-${name}-${hash}.cjs` };
 }
 
 /**
@@ -66,8 +92,8 @@ async function compile(entry, dist, options) {
 
 /**
  * Escapes the non-ASCII characters that esbuild leaves in regular expressions, such as the arrows in Observable Plot.
- * Even one such character makes V8 store the whole bundle with two bytes per character, in every process. Escaping
- * shifts source map columns, but only on the affected lines.
+ * The launcher reads a bundle as Latin-1, so that V8 stores it with one byte per character. Escaping shifts
+ * source map columns, but only on the affected lines.
  *
  * @param {string} code
  */

@@ -55,7 +55,10 @@ export interface Io {
    *   and the process does not exit immediately.
    */
   stopSignal(endWait?: () => boolean): AbortSignal;
-  /** Hook that a server calls once, just before it reports readiness. The launcher sets it to save the code cache. */
+  /**
+   * Hook that a server calls once, just before it reports readiness. The launcher sets it only if this process must
+   * save the code cache, which contains the functions that have run until then.
+   */
   beforeReady?: () => void;
 }
 

@@ -1,9 +1,7 @@
-// Entry point of the `peerster` program bundle. It loads the requested command, runs it, and converts any error into a
-// message and an exit status.
-import { PeersterError } from '../core/protocol/errors.js';
-import { escapeInvisibleCharacters } from '../core/protocol/names.js';
+// Entry point of the main bundle of the `peerster` program. It loads the requested command and runs it.
 import { type CommandName, formatUnknownCommand, tryPrintHelpOrVersion } from './help.js';
-import { type Command, ErrorWithHint, ExitError, type Io, UsageError } from './io.js';
+import type { Command, Io } from './io.js';
+import { runCommand } from './run-command.js';
 
 /** Loaders by command name. Commands are loaded on demand because test harnesses start hundreds of processes. */
 const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, () => Promise<Command>>> = {
@@ -48,40 +46,11 @@ export async function main(argv: readonly string[], io: Io): Promise<number> {
   const fastStatus = tryPrintHelpOrVersion(argv, io);
   if (fastStatus !== undefined) return fastStatus;
   if (name === 'help') return main([...rest, '--help'], io);
-  if (isLoadable(name as string)) return runCommand(name as keyof typeof LOADERS, rest, io);
+  if (name !== undefined && isLoadable(name)) return runCommand(name, LOADERS[name], rest, io);
   io.err(formatUnknownCommand(name as string));
   return 2;
 }
 
 function isLoadable(name: string): name is keyof typeof LOADERS {
   return Object.hasOwn(LOADERS, name);
-}
-
-async function runCommand(name: keyof typeof LOADERS, argv: readonly string[], io: Io): Promise<number> {
-  try {
-    const command = await LOADERS[name]();
-    return await command(argv, io);
-  } catch (error) {
-    return reportError(name, error, io);
-  }
-}
-
-/** Prints an error to standard error and returns the exit status for it. */
-function reportError(name: string, error: unknown, io: Io): number {
-  if (error instanceof ExitError) return error.status;
-  if (error instanceof UsageError) {
-    io.err(`peerster ${name}: ${toOneLine(error.message)}\n`);
-    return 2;
-  }
-  const message = error instanceof Error ? error.message : String(error);
-  io.err(`peerster ${name}: ${toOneLine(message)}\n`);
-  if (error instanceof ErrorWithHint && error.explanation !== '') io.err(`${error.explanation}\n`);
-  if (!(error instanceof PeersterError) && io.env.PEERSTER_DEBUG !== undefined && error instanceof Error)
-    io.err(`${error.stack}\n`);
-  return 1;
-}
-
-/** Joins the lines of an error message and escapes invisible characters, because messages can quote untrusted input. */
-function toOneLine(message: string): string {
-  return escapeInvisibleCharacters(message.trim().replaceAll('\n', ' '));
 }

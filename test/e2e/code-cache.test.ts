@@ -12,6 +12,8 @@ const SERVER = ['network', 'serve', '--port=0', '--ready'];
 /**
  * Preloaded module that reports whether V8 accepted a cache. If REJECT is set, a changed flag makes V8 reject it.
  * OTHER_OWNER names a function of `fs` that then reports another owner, because only root can change a file's owner.
+ * READ_ONLY makes directories appear read-only, even to root. The module also reports connections to a gRPC API,
+ * which only the warm-up makes.
  */
 const PROBE = `
   const vm = require('node:vm');
@@ -25,6 +27,8 @@ const PROBE = `
       return stats;
     };
   }
+  if (process.env.READ_ONLY) require('node:fs').accessSync = () => { throw new Error('read-only file system'); };
+  require('node:diagnostics_channel').subscribe('net.server.socket', () => require('node:fs').writeSync(2, 'API used\\n'));
   vm.Script = class extends vm.Script {
     constructor(...args) {
       super(...args);
@@ -79,9 +83,19 @@ describe('code cache', () => {
     expect(await startAndKill()).not.toContain('cache hit');
   });
 
-  test("a command without a cache starts from the node's cache and then saves its own", async () => {
+  test('a node runs the path of a message before it saves its cache, and at no other start', async () => {
     const { files, startAndKill } = createHome();
-    await startAndKill();
+    expect(await startAndKill(NODE, { READ_ONLY: '1' })).not.toContain('API used');
+    expect(files()).toEqual([]);
+    const first = await startAndKill([...NODE, '--log-level=debug']);
+    expect(first).toContain('API used');
+    expect(first).not.toContain('cannot warm up');
+    expect(await startAndKill()).not.toContain('API used');
+  });
+
+  test("a command without a cache starts from another command's cache and then saves its own", async () => {
+    const { env, files, startAndKill } = createHome();
+    await programs.start(['completion', 'bash'], env).exited;
     expect(await startAndKill(SERVER)).toContain('cache hit');
     expect(files()).toHaveLength(2);
     expect(await startAndKill(SERVER)).toContain('cache hit');

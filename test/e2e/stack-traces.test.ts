@@ -103,7 +103,7 @@ describe('stack traces of the built program', () => {
   test('stack frames keep their function names if the source maps are missing', async () => {
     const node = programs.run(copyProgram(newDirectory(), /\.map$/), NODE_ARGS, preload(FAIL_UDP_SEND));
     expect(await node.exited).toBe(1);
-    expect(node.stderr).toMatch(/at \w*Udp\w+\.\w+ \(peerster-\w+\.cjs:\d+:\d+\)/);
+    expect(node.stderr).toMatch(/at \w*Udp\w+\.\w+ \(peerster-node-\w+\.cjs:\d+:\d+\)/);
   });
 
   test('a node starts and stops without reading a source map', async () => {
@@ -114,7 +114,7 @@ describe('stack traces of the built program', () => {
     const node = programs.start([...NODE_ARGS, '-ready'], env);
     await node.ready();
     expect(await node.stop()).toBe(0);
-    expect(node.stderr).toMatch(/^read .*peerster-\w+\.cjs$/m);
+    expect(node.stderr).toMatch(/^read .*peerster-node-\w+\.cjs$/m);
     expect(node.stderr).not.toMatch(/\.map$/m);
   });
 });

@@ -1,4 +1,4 @@
-// Runs the program bundle with a V8 code cache, which is created on first use. See docs/design/start-up.md.
+// Runs a bundle with a V8 code cache, which is created on first use. See docs/design/start-up.md.
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename } from 'node:path';
@@ -19,9 +19,9 @@ export function runBundle(path: string, argv: readonly string[], io: Io): Promis
   };
   const cache = new CodeCache(basename(path), command, onError);
   const ownData = cache.read();
-  // The node's cache saves any command from parsing the bundle. It is the only cache in a read-only container.
-  const script = compile(path, ownData ?? new CodeCache(basename(path), 'node', () => {}).read());
-  if (ownData === undefined || script.cachedDataRejected === true) {
+  // Any cache of the bundle saves a command from parsing it. A read-only container has only one cache per bundle.
+  const script = compile(path, ownData ?? cache.readAny());
+  if ((ownData === undefined || script.cachedDataRejected === true) && cache.isWritable()) {
     const save = (): void => cache.write(() => script.createCachedData());
     if (SERVER_COMMANDS.has(command)) io.beforeReady = save;
     // A run that prints help or fails may have compiled little of the command's code.
@@ -33,11 +33,10 @@ export function runBundle(path: string, argv: readonly string[], io: Io): Promis
 }
 
 function compile(path: string, cachedData: Buffer | undefined): Script {
-  // The wrapper has its own line so that positions in stack traces match the file.
-  return new Script(`(function (require, module, exports) {\n${readFileSync(path, 'utf8')}\n})`, {
+  // A bundle is ASCII. Node.js neither decodes a large Latin-1 string nor copies it into the JavaScript heap.
+  return new Script(readFileSync(path, 'latin1'), {
     // V8 restores the name from the code cache, so the name must not depend on where the program is installed.
     filename: basename(path),
-    lineOffset: -1,
     ...(cachedData !== undefined && { cachedData }),
   });
 }

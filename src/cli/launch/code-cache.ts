@@ -4,6 +4,7 @@
 // the current user and its checksum matches. A file consists of the checksum followed by V8's data.
 import { createHash, randomBytes } from 'node:crypto';
 import {
+  accessSync,
   closeSync,
   constants,
   existsSync,
@@ -21,9 +22,9 @@ import { homedir } from 'node:os';
 import { dirname, isAbsolute, join } from 'node:path';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 
-/** Maximum number of files in the cache directory. A file takes about 3 MB. */
+/** Maximum number of files in the cache directory. A file takes 2 to 3 MB. */
 const MAX_FILES = 48;
-const CHECKSUM_BYTES = 32;
+const CHECKSUM_BYTES = 20;
 /** Matches the names of caches and of the temporary files that a killed process can leave behind. */
 const FILE_NAME = /^[\da-f]{32}\.cache(\.[\da-f]+)?$/;
 
@@ -38,25 +39,33 @@ export class CodeCache {
 
   /** Returns V8's data, or undefined if the cache is missing, corrupt or not private. */
   read(): Buffer | undefined {
-    try {
-      const name = this.fileName();
-      const path = join(openDirectory(), name);
-      if (!existsSync(path)) return undefined;
-      const content = readPrivateFile(path);
-      const data = content.subarray(CHECKSUM_BYTES);
-      if (!checksum(name, data).equals(content.subarray(0, CHECKSUM_BYTES))) throw new Error(`${path} is corrupt`);
-      return data;
-    } catch (error) {
-      this.onError(error as Error);
-      return undefined;
-    }
+    return this.attempt((directory) => readCache(directory, this.fileName()));
   }
 
-  /** Replaces the cache atomically. Calls `serialize`, which is slow, only if the directory is writable. */
+  /** Like `read`, but returns the cache of another command that uses the same bundle. */
+  readAny(): Buffer | undefined {
+    return this.attempt((directory) => {
+      const [prefix, ownName] = [this.bundleKey(), this.fileName()];
+      const name = readdirSync(directory).find(
+        (other) => other !== ownName && other.startsWith(prefix) && other.endsWith('.cache'),
+      );
+      return name === undefined ? undefined : readCache(directory, name);
+    });
+  }
+
+  /** Reports whether the process may create files in the cache directory. */
+  isWritable(): boolean {
+    const check = (directory: string): boolean => {
+      accessSync(directory, constants.W_OK);
+      return true;
+    };
+    return this.attempt(check) ?? false;
+  }
+
+  /** Replaces the cache atomically. Calls `serialize`, which is slow, only if the file can be created. */
   write(serialize: () => Buffer): void {
-    try {
+    this.attempt((directory) => {
       const name = this.fileName();
-      const directory = openDirectory();
       const tempPath = join(directory, `${name}.${randomBytes(8).toString('hex')}`);
       const fd = openSync(tempPath, 'wx', 0o600);
       try {
@@ -68,26 +77,54 @@ export class CodeCache {
         rmSync(tempPath, { force: true });
       }
       removeOldestFiles(directory);
+    });
+  }
+
+  /** Calls `action` with the path of the cache directory. Reports any error and returns undefined for it. */
+  private attempt<T>(action: (directory: string) => T): T | undefined {
+    try {
+      return action(openDirectory());
     } catch (error) {
       this.onError(error as Error);
+      return undefined;
     }
   }
 
-  /**
-   * Derives the file name from everything that the cache depends on. V8's own check is not enough. Two Node.js builds
-   * can share a V8 version, and V8 crashes if one of them loads a cache that the other created.
-   */
   private fileName(): string {
+    return `${this.bundleKey()}${shortHash(this.command)}.cache`;
+  }
+
+  /**
+   * Hashes everything that the validity of a cache depends on. V8's own check is not enough. Two Node.js builds can
+   * share a V8 version, and V8 crashes if one of them loads a cache that the other created.
+   */
+  private bundleKey(): string {
     const { versions, platform, arch, execPath, execArgv, env } = process;
     const runtime = [versions, platform, arch, statSync(execPath).size];
-    const key = JSON.stringify([this.bundleName, this.command, runtime, execArgv, env['NODE_OPTIONS']]);
-    return `${createHash('sha256').update(key).digest('hex').slice(0, 32)}.cache`;
+    return shortHash(JSON.stringify([this.bundleName, runtime, execArgv, env['NODE_OPTIONS']]));
   }
 }
 
-/** The checksum covers the file name, so that a cache is not accepted under the name of another cache. */
+function shortHash(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 16);
+}
+
+/** Returns V8's data, or undefined if the file is missing. Throws if the file is corrupt or not private. */
+function readCache(directory: string, name: string): Buffer | undefined {
+  const path = join(directory, name);
+  if (!existsSync(path)) return undefined;
+  const content = readPrivateFile(path);
+  const data = content.subarray(CHECKSUM_BYTES);
+  if (!checksum(name, data).equals(content.subarray(0, CHECKSUM_BYTES))) throw new Error(`${path} is corrupt`);
+  return data;
+}
+
+/**
+ * The checksum covers the file name, so that a cache is not accepted under the name of another cache. It detects only
+ * accidents, and every start computes it, so it uses SHA-1, which is faster than SHA-256.
+ */
 function checksum(name: string, data: Buffer): Buffer {
-  return createHash('sha256').update(name).update(data).digest();
+  return createHash('sha1').update(name).update(data).digest();
 }
 
 /** Returns the path of the cache directory, which is created if missing. Throws if the directory is not private. */

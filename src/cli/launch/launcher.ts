@@ -7,10 +7,12 @@ import { tryPrintHelpOrVersion } from '../help.js';
 import { ignoreStraySignals, systemIo } from '../io.js';
 import { installStackTraceMapping } from './stack-traces.js';
 
-/** File name of the program bundle, defined by scripts/build/program.mjs. */
-declare const PEERSTER_BUNDLE: string;
+/** File names of the main bundle and the node's bundle, defined by scripts/build/program.mjs. */
+declare const PEERSTER_MAIN_BUNDLE: string;
+declare const PEERSTER_NODE_BUNDLE: string;
 
-const bundlePath = join(__dirname, PEERSTER_BUNDLE);
+const argv = process.argv.slice(2);
+const bundlePath = join(__dirname, argv[0] === 'node' ? PEERSTER_NODE_BUNDLE : PEERSTER_MAIN_BUNDLE);
 installStackTraceMapping(__filename, bundlePath);
 
 // Node's default handler would print a long line of generated code above the stack trace.
@@ -21,7 +23,6 @@ process.on('uncaughtException', (error: unknown) => {
 });
 
 const io = systemIo();
-const argv = process.argv.slice(2);
 const status = tryPrintHelpOrVersion(argv, {
   out: createDirectWriter(1, (text) => io.out(text)),
   err: createDirectWriter(2, (text) => io.err(text)),

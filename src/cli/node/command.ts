@@ -35,6 +35,7 @@ import { formatCredentials, programName } from '../output/format-values.js';
 import { logProcessErrorsAsJson } from '../output/process-errors.js';
 import { findWebUiFile } from '../web-files.js';
 import { createNodeParser, type NodeArguments, type NodeOutputFormat, parseNodeArguments } from './flags.js';
+import { warmUp } from './warm-up.js';
 
 /** The `peerster node` command, which runs until it receives a stop signal or a Shutdown call. */
 export const nodeCommand = commanderCommand((io) => {
@@ -63,6 +64,11 @@ async function run(options: NodeArguments, io: Io): Promise<void> {
       stopRequestedAt = performance.now();
       if (isClosing && attachable === undefined) daemon.beginShutdown();
     };
+    // A failed warm-up only leaves a less complete code cache.
+    if (beforeReady !== undefined)
+      await warmUp(stop).catch((error: Error) =>
+        logger.log('debug', `cannot warm up the code cache: ${error.message}`),
+      );
     const runner = new NodeRunner({ ...options, limits }, outputs, stop, onEnd, attachable);
     io.stopSignal(() => runner.skipHandover());
     await runner.run();
@@ -162,7 +168,7 @@ class NodeRunner {
       writeEvents(node, options.output, outputs.lineWriter);
       node.onEvent(loggedEventKinds(outputs.logger), createEventLogger(outputs.logger));
       if (outputs.printsMessages) {
-        // Imported on demand because the module loads the client commands. Restored messages are not printed again.
+        // Imported on demand because only a terminal needs it. Restored messages are not printed again.
         const start = node.query(({ log }) => log.next);
         (await import('./print-messages.js')).printMessages(node, start, outputs.lineWriter);
       }

@@ -1,0 +1,44 @@
+// Runs a command, and converts any error into a message and an exit status.
+import { PeersterError } from '../core/protocol/errors.js';
+import { escapeInvisibleCharacters } from '../core/protocol/names.js';
+import { type Command, ErrorWithHint, ExitError, type Io, UsageError } from './io.js';
+
+/**
+ * Loads and runs a command. Errors are printed to standard error instead of being thrown.
+ *
+ * @param argv The arguments after the command's name.
+ * @returns The exit status.
+ */
+export async function runCommand(
+  name: string,
+  load: () => Promise<Command>,
+  argv: readonly string[],
+  io: Io,
+): Promise<number> {
+  try {
+    const command = await load();
+    return await command(argv, io);
+  } catch (error) {
+    return reportError(name, error, io);
+  }
+}
+
+/** Prints an error to standard error and returns the exit status for it. */
+function reportError(name: string, error: unknown, io: Io): number {
+  if (error instanceof ExitError) return error.status;
+  if (error instanceof UsageError) {
+    io.err(`peerster ${name}: ${toOneLine(error.message)}\n`);
+    return 2;
+  }
+  const message = error instanceof Error ? error.message : String(error);
+  io.err(`peerster ${name}: ${toOneLine(message)}\n`);
+  if (error instanceof ErrorWithHint && error.explanation !== '') io.err(`${error.explanation}\n`);
+  if (!(error instanceof PeersterError) && io.env.PEERSTER_DEBUG !== undefined && error instanceof Error)
+    io.err(`${error.stack}\n`);
+  return 1;
+}
+
+/** Joins the lines of an error message and escapes invisible characters, because messages can quote untrusted input. */
+function toOneLine(message: string): string {
+  return escapeInvisibleCharacters(message.trim().replaceAll('\n', ' '));
+}
