@@ -97,6 +97,9 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'start.help.ratio': { atMost: 2.5 },
   'start.client.ratio': { atMost: 5 },
   'start.ready.ratio': { atMost: 5 },
+  'start.delivery.ratio': { atMost: 5 },
+  // Loading the main bundle through a decoded copy of its source adds 17 MB. Unlike the times, this row has little noise.
+  'start.ready.memory': { atMost: 29 },
   // This guard is an absolute time, because it separates a few round trips from the 50 ms after which a node asks again.
   'first-message.default': { atMost: 25 },
 

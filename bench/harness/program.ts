@@ -20,6 +20,7 @@ export const programArgs = (...args: string[]): string[] => [PROGRAM_PATH, ...ar
 
 interface RunningNode {
   readonly uiPort: string;
+  readonly gossipAddress: string;
   readonly pid: number;
   /** Time from the start of the process to its ready line. */
   readonly milliseconds: number;
@@ -46,9 +47,10 @@ export async function startNode(...flags: readonly string[]): Promise<RunningNod
   );
   const line = await firstLine(child, child.stdout);
   const milliseconds = performance.now() - start;
-  const { uiAddress } = JSON.parse(line) as { uiAddress: string };
+  const { uiAddress, gossipAddress } = JSON.parse(line) as { uiAddress: string; gossipAddress: string };
   return {
     uiPort: uiAddress.slice(uiAddress.lastIndexOf(':') + 1),
+    gossipAddress,
     pid: child.pid as number,
     milliseconds,
     stop: () => stop(child),
