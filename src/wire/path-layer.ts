@@ -138,9 +138,12 @@ export class PathLayer {
 
   private probeIfDue(size: ProbedSize, to: Peer, wantedBytes: number): void {
     const { now } = this.node.context;
-    if (now - size.demandSince >= DEMAND_PERIOD_MS) [size.demandBytes, size.demandSince] = [0, now];
+    const requiredBytes = TRAFFIC_PER_PROBE_BYTE * size.bytes;
+    // The end of one burst pays for the first probe of the next burst, which then regains the size in one round trip.
+    const isPrepaid = size.attempts === 0 && size.demandBytes >= requiredBytes;
+    if (!isPrepaid && now - size.demandSince >= DEMAND_PERIOD_MS) [size.demandBytes, size.demandSince] = [0, now];
     size.demandBytes += wantedBytes;
-    if (now < size.dueAt || size.demandBytes < TRAFFIC_PER_PROBE_BYTE * size.bytes) return;
+    if (now < size.dueAt || size.demandBytes < requiredBytes) return;
     size.demandBytes = 0;
     size.attempts++;
     size.dueAt =

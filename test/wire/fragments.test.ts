@@ -9,7 +9,7 @@ import { MAX_CLUSTER_NAME_BYTES } from '../../src/wire/cluster-name.js';
 import { decode, encode, encodedSize, type WirePacket } from '../../src/wire/codec.js';
 import { sizeWithEnvelope } from '../../src/wire/envelope.js';
 import { type Fragment, Reassembler, splitPacket } from '../../src/wire/fragments.js';
-import { pathProbe } from '../../src/wire/message-format.js';
+import { type PathProbe, pathProbe } from '../../src/wire/message-format.js';
 import { PathLayer } from '../../src/wire/path-layer.js';
 import { NodeHarness, peer } from '../core/node-harness.js';
 import { seededBytes } from '../support/bytes.js';
@@ -116,6 +116,26 @@ describe('fragments and probes at an endpoint', () => {
       paths.maxPacketBytes(peer(1), 8_000);
     }
     expect(sent).toHaveLength(probeCount);
+  });
+
+  test('the first large packet after a pause causes a probe only if a burst preceded the pause', () => {
+    const harness = new NodeHarness({ peers: [peer(1)] });
+    const probes: PathProbe[] = [];
+    const paths = new PathLayer(harness.node, (packet) => probes.push(packet as PathProbe));
+    const sendAndAcknowledge = (count: number): void => {
+      for (let index = 0; index < count; index++) {
+        paths.maxPacketBytes(peer(1), 8_000);
+        for (const { id } of probes) paths.receive(pathProbe(id), peer(1));
+      }
+    };
+    sendAndAcknowledge(10);
+    const probeCounts = [probes.length];
+    for (let pause = 0; pause < 2; pause++) {
+      harness.wait(10_000);
+      sendAndAcknowledge(1);
+      probeCounts.push(probes.length);
+    }
+    expect(probeCounts).toEqual([1, 2, 2]);
   });
 
   test('a node without extensions drops fragments and probes', () => {
