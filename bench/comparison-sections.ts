@@ -1,18 +1,60 @@
-// The sections of docs/studies/benchmarks.md that compare Peerster with NATS JetStream and with the floor.
+// The sections of docs/studies/benchmarks.md that compare Peerster with other systems and with the floor.
 
 import { formatNumber } from '../src/text/format.js';
 import {
   FAILURE_CHART_TITLE,
   formatFailureTable,
+  formatNewClusterTable,
+  formatNodeGain,
   formatThirdSystemTable,
   formatWorkloadTables,
 } from './harness/comparison-report.js';
 import type { Results } from './harness/results.js';
-import { NATS_VERSION, NODE_VERSION } from './measurements/comparison-driver.js';
+import { NATS_VERSION, NODE_VERSION, SERF_VERSION } from './measurements/comparison-driver.js';
 import { FIRST_BURSTS, MEASURED_TURNS, WARM_UP_SINGLES, WARM_UP_TURNS } from './measurements/jetstream.js';
+import { CALL_COUNT, LATENCY_SAMPLES, SERF_LATENCY_SAMPLES } from './measurements/new-cluster.js';
 
-export function formatJetStreamSections(results: Results): string {
-  return [formatFailures(results), formatHealthyCluster(results), formatFloor(results)].join('\n\n');
+export function formatComparisonSections(results: Results): string {
+  return [formatNewCluster, formatFailures, formatHealthyCluster, formatFloor]
+    .map((format) => format(results))
+    .join('\n\n');
+}
+
+function formatNewCluster(results: Results): string {
+  return `## New nodes and single calls
+
+A test harness starts new nodes with the default settings and publishes one message per call. In this benchmark, a Go
+client starts five servers on loopback, watches each of them, and publishes 100-byte messages at one of them. No system
+is warmed up, encrypts its traffic or stores messages on disk, and every call waits for one server. Each cell shows the
+median and the range of the rounds. Every round starts each system once.
+
+${formatNewClusterTable(results)}
+
+Peerster delivers a message much sooner than Serf, but is slower than both kinds of NATS, and needs the most memory. The
+[floor](#a-healthy-cluster-beside-a-minimal-nodejs-program), a Node.js program without any protocol, shows how much of
+that cost comes from the platform.
+
+**Use a recent Node.js version.** Peerster and the floor run on Node.js ${NODE_VERSION}, which gives a harness
+${formatNodeGain(results)} the call rate of Node.js 20, depending on the round.
+
+- **Time from the start to the first delivery** runs from the start of the first process until all five watchers have the
+  first message. It includes Serf's join, and JetStream's election and the creation of its stream and consumers. In some
+  rounds, JetStream elects a leader only after an election timeout of several seconds.
+- **Latency until delivery everywhere** is the median time from a call until all five watchers have its message, over the
+  next ${LATENCY_SAMPLES} messages (${SERF_LATENCY_SAMPLES} for Serf). Each call follows the delivery of the previous message.
+- **Calls per second** is the rate of ${CALL_COUNT} further calls, each of which follows the response to the previous call.
+  Serf responds when it has queued an event and gossips far fewer events per second, so its rate is not a rate of
+  deliveries. With the other systems, a run fails unless every watcher receives all of these messages in order.
+- **Memory per server** is the mean resident memory after those calls. It includes the pages of the executable, which the
+  five servers share.
+
+| System | Setup | A call returns when | Copies that are stored |
+| --- | --- | --- | --- |
+| Peerster | \`--peers\` lists the other nodes. The default output goes to \`/dev/null\`, and only errors are logged. | The node has stored the message | Five |
+| Serf ${SERF_VERSION} | User events with the default \`lan\` profile | The agent has queued the event | Recent events only |
+| JetStream ${NATS_VERSION} | A stream in memory with the default of one replica | The stream has stored the message | One |
+| Core NATS ${NATS_VERSION} | One subject | The server has answered a flush | None |
+| Floor | One server forwards to the other four | The server has stored the message | Five |`;
 }
 
 function formatFailures(results: Results): string {
@@ -20,7 +62,7 @@ function formatFailures(results: Results): string {
 
 Five servers on one machine store every message on disk. A publisher starts a call with a 100-byte message every 20 ms,
 and a watcher reads from a second server. Some of the other three servers fail for ten seconds, and are then restarted
-or resumed. Both systems use their default timeouts. Peerster runs on Node.js ${NODE_VERSION}, and nats-server has version
+or resumed. Both systems encrypt the traffic between their servers and use their default timeouts. Peerster runs on Node.js ${NODE_VERSION}, and nats-server has version
 ${NATS_VERSION}. A run fails unless the
 watcher receives every acknowledged message exactly once.
 
@@ -84,8 +126,8 @@ Each cluster first receives one burst of
 ${FIRST_BURSTS} times that size, then warms up for ${WARM_UP_TURNS} turns, and is then measured for ${MEASURED_TURNS} turns. The
 workloads with bursts of 2,000 messages or fewer may not fully reach the steady state.
 
-**The acknowledgments differ.** In every workload except the two on disk, Peerster acknowledges a message when one node has
-it, whereas JetStream waits for three servers. Peerster's values are therefore never bold in those workloads.
+**Both systems give the same acknowledgment.** In every workload, they encrypt the traffic between their servers, store five
+copies of a message, and acknowledge it when three servers have it. Peerster's default is to wait for one node.
 
 Each cell shows the median and the range of the turns. A ratio is Peerster ÷ JetStream within one turn. The better value
 is bold if the ranges do not overlap. A difference of less than 15% proves little. The tables for a new process and for
@@ -105,35 +147,36 @@ ${formatWorkloadTables(results)}
 
 | | Peerster | JetStream |
 | --- | --- | --- |
-| Traffic between servers | Encrypted with a cluster key | Not encrypted |
+| Traffic between servers | AES-GCM with a cluster key | AES-GCM in TLS 1.3 |
+| Traffic between a client and its server | Not encrypted | Not encrypted |
 | Publishing a batch | BatchSendMessages with 250 messages | 250 asynchronous publish calls. A single publisher connects to the stream's leader. |
 | One call at a time | SendMessage | A synchronous publish call to the stream's leader |
 | Watching | WatchRumors | A pull consumer without acknowledgments, placed on the watcher's own server |
-| In memory | Acknowledged by the publisher's node | Five replicas, acknowledged by three |
+| In memory | \`min_replicas\` 3 | Five replicas, acknowledged by three |
 | On disk | \`--data\` with \`--sync=interval\` (the default is \`always\`) and \`min_replicas\` 3 | Five replicas, acknowledged by three, with the default sync interval |
 
-Peerster is furthest behind with large messages. The likely cause is that it pays for a system call and a new cipher object for each datagram,
-which holds at most two 4 kB messages, whereas JetStream writes many messages at once to an unencrypted TCP connection.
-Loopback carries datagrams of that size, and so does an Ethernet path that allows IP fragments. On a path that drops IP
-fragments, Peerster [splits the packets itself](../reference/protocol.md#u-datagram-size), and pays for more datagrams
-than these results show.
+Peerster pays for a system call and a new cipher object for each datagram, whereas JetStream writes many messages at
+once to a TCP connection. That difference matters most with large messages.
 
 ### Large bundles
 
-In the workload with 4 kB messages, a second Peerster cluster runs in the same turns with \`--set=maxBundleBytes=65000\`.
-Loopback carries such datagrams without IP fragmentation, so the results do not predict the effect on a real network.
-Large bundles are faster if the ratio of the rates is below 1.
+**The rate with 4 kB messages needs loopback.** Peerster sends bundles of up to 65,000 bytes only on loopback. On other
+paths, a bundle has at most \`maxBundleBytes\`, because the loss of one IP fragment loses the whole datagram. To show
+how much of the rate depends on loopback, a second Peerster cluster runs in the same turns and gossips through the
+address of a network interface. Its nodes send small bundles, although the datagrams still do not leave the machine. On a path that drops IP fragments, Peerster
+[splits the packets itself](../reference/protocol.md#u-datagram-size), and pays for still more datagrams.
 
-${formatThirdSystemTable(results, 'large-bundles', 'Large bundles')}`;
+${formatThirdSystemTable(results, 'small-bundles')}`;
 }
 
 function formatFloor(results: Results): string {
   return `## A healthy cluster, beside a minimal Node.js program
 
 The *floor* (\`bench/workers/floor.ts\`) accepts messages through grpc-js, sends them to the other four servers in
-AES-GCM datagrams, and streams them to the watchers. It has no validation, membership, retransmission or disk storage.
+datagrams, and streams them to the watchers. In this table, it also encrypts the datagrams and waits for three servers. It has
+no validation, membership, retransmission or disk storage.
 The floor therefore estimates the cost of the platform, and the ratio shows what Peerster adds. All three systems run
 in the same turns with the same Go program.
 
-${formatThirdSystemTable(results, 'floor', 'Floor')}`;
+${formatThirdSystemTable(results, 'floor')}`;
 }

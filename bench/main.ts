@@ -2,15 +2,24 @@
 //
 // Both commands run the selected measurements and print each result beside its guard. `make bench` also saves the
 // results and regenerates the benchmark page and the README's table. `make bench-check` writes nothing and fails if a
-// guard is missed.
+// guard is missed. `make bench` also writes nothing if --only names single jobs or if BENCH_BASELINE is set.
 
 import { parseArgs } from 'node:util';
 import type { Measurement } from './harness/measurement.js';
 import { writePages } from './harness/report.js';
-import { hasFailed, loadResults, type Results, rowResultsOf, saveResults, summarize } from './harness/results.js';
+import {
+  hasFailed,
+  jobsReadBy,
+  loadResults,
+  type Results,
+  rowResultsOf,
+  saveResults,
+  summarize,
+} from './harness/results.js';
 import { concatRounds, runRounds } from './harness/rounds.js';
 import { formatTable } from './harness/table.js';
 import { MEASUREMENTS } from './measurements/all.js';
+import { BASELINE_PROGRAM } from './measurements/comparison-driver.js';
 import { THRESHOLDS } from './thresholds.js';
 
 const { values } = parseArgs({
@@ -22,11 +31,12 @@ const { values } = parseArgs({
   },
 });
 const names = values.only?.split(',');
-const unknown = names?.find((name) => !MEASUREMENTS.some((each) => each.name === name));
-if (unknown !== undefined)
-  exitWithUsageError(
-    `invalid --only value "${unknown}": must be one of ${MEASUREMENTS.map(({ name }) => name).join(', ')}`,
-  );
+for (const name of names ?? []) {
+  const owner = MEASUREMENTS.find((each) => name.startsWith(`${each.name}.`));
+  const choices = owner?.jobs.map((job) => `${owner.name}.${job.name}`) ?? MEASUREMENTS.map((each) => each.name);
+  if (!choices.includes(name))
+    exitWithUsageError(`invalid --only value "${name}": must be one of ${choices.join(', ')}`);
+}
 if (values.reps !== undefined && !/^[1-9]\d*$/.test(values.reps))
   exitWithUsageError(`invalid --reps value "${values.reps}": must be a positive integer`);
 const rowIds = new Set(MEASUREMENTS.flatMap(({ rows }) => rows.map(({ id }) => id)));
@@ -34,7 +44,9 @@ const unusedGuard = Object.keys(THRESHOLDS).find((id) => !rowIds.has(id));
 if (unusedGuard !== undefined)
   exitWithUsageError(`bench/thresholds.ts: no measurement has the row "${unusedGuard}"; rename or remove its guard`);
 
-const selected = MEASUREMENTS.filter(({ name, isOptIn }) => names?.includes(name) ?? !isOptIn);
+const selected = MEASUREMENTS.flatMap(select);
+const shouldSave =
+  !values.check && BASELINE_PROGRAM === undefined && selected.every((each) => MEASUREMENTS.includes(each));
 const results: Results = values.check && !values.saved ? {} : loadResults();
 /** Names of the measurements that could not run. */
 const incomplete: string[] = [];
@@ -49,12 +61,22 @@ for (const measurement of selected) {
     incomplete.push(measurement.name);
   }
 }
-if (!values.check) console.log(`Wrote ${writePages(results).join(' and ')}.`);
+if (shouldSave) console.log(`Wrote ${writePages(results).join(' and ')}.`);
 
 const failed = rowResultsOf(selected, results).filter(hasFailed);
 if (failed.length > 0) console.log(`Failed guards:\n\n${formatTable(failed, 'id')}\n`);
 if (incomplete.length > 0) console.log(`Could not run: ${incomplete.join(', ')}`);
 process.exit(incomplete.length > 0 || (values.check && failed.length > 0) ? 1 : 0);
+
+/** Returns the measurement if it is selected, or a copy with only the jobs that --only names as MEASUREMENT.JOB. */
+function select(measurement: Measurement): Measurement[] {
+  if (names?.includes(measurement.name) ?? !measurement.isOptIn) return [measurement];
+  const isSelected = (job: string) => names?.includes(`${measurement.name}.${job}`);
+  const jobs = measurement.jobs.filter(({ name }) => isSelected(name));
+  const rows = measurement.rows.filter((row) => jobsReadBy(row).every(isSelected));
+  const { series: _, ...withoutSeries } = measurement;
+  return jobs.length === 0 ? [] : [{ ...withoutSeries, jobs, rows }];
+}
 
 /** Runs a measurement and adds it to `results`. Saves immediately, so that an interrupted run keeps its results. */
 async function measure(measurement: Measurement): Promise<void> {
@@ -74,7 +96,7 @@ async function measure(measurement: Measurement): Promise<void> {
     results[measurement.name] = summarize(measurement, concatRounds(rounds, more));
   }
   console.error(`${measurement.name}: took ${Math.round((performance.now() - startedAt) / 1_000)} s`);
-  if (!values.check) saveResults(results);
+  if (shouldSave) saveResults(results);
 }
 
 function exitWithUsageError(message: string): never {

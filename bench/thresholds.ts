@@ -8,6 +8,16 @@ export type Threshold = { readonly atLeast: number } | { readonly atMost: number
 
 /** Thresholds by row ID. A row without a threshold is informational. */
 export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
+  // The floor runs on the same Node.js version, so its ratios isolate Peerster's own cost. JetStream's first delivery
+  // is no baseline, because it depends on an election.
+  'new-cluster.latency.floor-ratio': { atMost: 4.5 },
+  'new-cluster.calls.floor-ratio': { atLeast: 0.2 },
+  'new-cluster.calls.node-20-ratio': { atLeast: 1 },
+  'new-cluster.first-delivery.floor-ratio': { atMost: 3 },
+  'new-cluster.memory.floor-ratio': { atMost: 1.5 },
+  // Serf's latency is its gossip interval on any hardware, so this guard only detects a delivery that waits for a timer.
+  'new-cluster.latency.serf-ratio': { atMost: 0.25 },
+
   // A node takes more than a second to detect a failed neighbor. Deliveries and calls must not wait for that.
   // These guards are absolute times, because they separate one protocol timeout from another.
   'failures.leader.pause.peerster': { atMost: 500 },
@@ -55,11 +65,9 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'gossip.mongering.ratio': { atMost: 3 },
   'gossip.plain.ratio': { atMost: 6 },
 
-  // SendMessage takes 1.8 to 2.2 times the CPU time of a gRPC echo, depending on the run. The three `send` guards
-  // leave room for this noise.
-  'send.memory.ratio': { atMost: 2.6 },
-  'send.disk.ratio': { atMost: 2.6 },
-  'send.tls.ratio': { atMost: 2.6 },
+  'send.memory.ratio': { atMost: 2.2 },
+  'send.disk.ratio': { atMost: 2.2 },
+  'send.tls.ratio': { atMost: 2.2 },
   'batch.memory.ratio': { atLeast: 20 },
   'batch.disk.ratio': { atLeast: 20 },
   'watch.live.ratio': { atLeast: 0.4 },

@@ -41,7 +41,7 @@ type acknowledgment struct {
 
 // A faultRun records the calls and deliveries of one run. Messages are numbered from 0.
 type faultRun struct {
-	cluster cluster
+	cluster logCluster
 
 	mutex           sync.Mutex
 	acknowledgments []acknowledgment
@@ -51,7 +51,7 @@ type faultRun struct {
 
 // measureFault returns the longest pause between deliveries and the time to catch up in milliseconds, and the number of
 // failed calls. Each metric "delivered@T" is the number of deliveries until T seconds after the start of the fault.
-func measureFault(c cluster) map[string]float64 {
+func measureFault(c logCluster) map[string]float64 {
 	r := &faultRun{cluster: c, deliveredAt: map[uint64]time.Time{}}
 	c.watch(watcherServer, r.receive)
 	ctx, stopPublishing := context.WithCancel(context.Background())
@@ -89,7 +89,7 @@ func measureFault(c cluster) map[string]float64 {
 }
 
 // injectFault starts the fault that -fault names. It returns the affected servers and the function that repairs one.
-func injectFault(c cluster) (affected []int, repair func(server int)) {
+func injectFault(c logCluster) (affected []int, repair func(server int)) {
 	signal, repair := syscall.SIGKILL, restartServer
 	switch *fault {
 	case "leader":

@@ -1,18 +1,15 @@
-// Runs the floor (bench/workers/floor.ts), which implements only the two RPCs that the healthy workload calls.
+// Runs the floor (bench/workers/floor.ts), which implements only the RPCs that publish and watch messages.
 
 package main
 
 import (
-	"context"
 	"errors"
 	"net"
-
-	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
 
 func startFloor() cluster {
-	if *onDisk || *publishers > 1 || *replicas > 1 || *sequential || *fault != "" {
-		check(errors.New("-disk, -publishers, -replicas, -sequential and -fault are not supported"))
+	if *onDisk || *publishers > 1 || *fault != "" {
+		check(errors.New("-disk, -publishers and -fault are not supported"))
 	}
 	addresses := freeAddresses(2 * serverCount)
 	c := &peersterCluster{apiAddresses: addresses[:serverCount]}
@@ -26,16 +23,16 @@ func startFloor() cluster {
 		args := []string{*program, address, udpPorts[i]}
 		if i == 0 {
 			args = append(args, udpPorts[1:]...)
+		} else if i < int(*replicas) {
+			args = append(args, "--replica")
+		}
+		if *encrypt {
+			args = append(args, "--encrypt")
 		}
 		startServer(*node, args...)
 	}
 	for i := range serverCount {
-		client := c.connect(i)
-		retry("starting the server", func() error {
-			_, err := client.BatchSendMessages(context.Background(), &pb.BatchSendMessagesRequest{})
-			return err
-		})
-		c.publishers = append(c.publishers, client)
+		c.publishers = append(c.publishers, c.connect(i))
 	}
 	return c
 }

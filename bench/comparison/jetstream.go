@@ -1,8 +1,9 @@
-// Runs NATS servers with one JetStream stream that has a replica on every server.
+// Runs NATS servers with one JetStream stream. With -replicas=3, the stream has a replica on every server, and a majority
+// acknowledges each message. With -replicas=1, the stream has one replica, which is JetStream's default.
 //
-// The setup avoids work that JetStream does not need for this workload. The routes are not encrypted. In a healthy
-// cluster, a single publisher connects to the leader of the stream. Each consumer runs on the server that its watcher
-// is connected to, keeps its state in memory, and needs no acknowledgments.
+// The setup avoids work that JetStream does not need for this workload. In a healthy cluster, a single publisher
+// connects to the leader of the stream. Each consumer keeps its state in memory, needs no acknowledgments, and runs on
+// the server that its watcher is connected to if that server has a replica.
 
 package main
 
@@ -11,22 +12,19 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
-	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
 const (
 	streamName = "bench"
-	subject    = "m"
+	majority   = serverCount/2 + 1
 	// A request gets no response if it arrives before the servers have elected a leader or created their replicas.
 	setupRequestTimeout = 500 * time.Millisecond
+	// With -cold, the wait for a lost request adds to the measured time.
+	coldRequestTimeout = 100 * time.Millisecond
 	// prefetchMessages is four times the default, so that a consumer does not wait for its next pull request.
 	prefetchMessages = 2000
 )
@@ -39,22 +37,16 @@ type jetStreamCluster struct {
 }
 
 func startJetStream() cluster {
-	addresses := freeAddresses(3 * serverCount)
-	c := &jetStreamCluster{addresses: addresses[:serverCount], monitorAddresses: addresses[serverCount : 2*serverCount]}
-	routeAddresses := addresses[2*serverCount:]
-	var names []string
-	for i, address := range c.addresses {
-		host, port, err := net.SplitHostPort(address)
-		check(err)
-		_, monitorPort, err := net.SplitHostPort(c.monitorAddresses[i])
-		check(err)
-		names = append(names, serverName(i))
-		store := filepath.Join(*directory, serverName(i))
-		startServer(*program, "--name", serverName(i), "--addr", host, "--port", port, "--log", store+".log",
-			"--jetstream", "--store_dir", store, "--cluster_name", "bench", "--cluster", "nats://"+routeAddresses[i],
-			"--routes", "nats://"+strings.Join(routeAddresses, ",nats://"), "--http_port", monitorPort)
+	if *replicas != 1 && *replicas != majority {
+		check(fmt.Errorf("invalid -replicas value %d: must be 1 or %d", *replicas, majority))
 	}
-	leader := slices.Index(names, createStream(c.connect(0)))
+	c := &jetStreamCluster{}
+	c.addresses, c.monitorAddresses = startNATSServers(true)
+	leaderName := createStream(c.connect(0))
+	leader := 0
+	for serverName(leader) != leaderName {
+		leader++
+	}
 	c.addresses[0], c.addresses[leader] = c.addresses[leader], c.addresses[0]
 	c.monitorAddresses[0], c.monitorAddresses[leader] = c.monitorAddresses[leader], c.monitorAddresses[0]
 	servers[0], servers[leader] = servers[leader], servers[0]
@@ -80,6 +72,9 @@ func createStream(client jetstream.JetStream) (leader string) {
 	config := jetstream.StreamConfig{
 		Name: streamName, Subjects: []string{subject}, Replicas: serverCount, Storage: jetstream.MemoryStorage,
 	}
+	if *replicas == 1 {
+		config.Replicas = 1
+	}
 	if *onDisk {
 		config.Storage = jetstream.FileStorage
 	}
@@ -97,12 +92,11 @@ func createStream(client jetstream.JetStream) (leader string) {
 }
 
 func (c *jetStreamCluster) connect(server int) jetstream.JetStream {
-	var connection *nats.Conn
-	retry("connecting", func() (err error) {
-		connection, err = nats.Connect(c.addresses[server], nats.NoReconnect())
-		return err
-	})
-	client, err := jetstream.New(connection, jetstream.WithDefaultTimeout(setupRequestTimeout))
+	timeout := setupRequestTimeout
+	if *cold {
+		timeout = coldRequestTimeout
+	}
+	client, err := jetstream.New(connectNATS(c.addresses[server]), jetstream.WithDefaultTimeout(timeout))
 	check(err)
 	return client
 }
@@ -114,12 +108,23 @@ func (c *jetStreamCluster) watch(server int, receive func([]byte)) {
 		consumer, err = createLocalConsumer(client)
 		return err
 	})
+	// If the first pull request found no route to a consumer on another server, the client would repeat it after 30 s.
+	retry("reaching the consumer", func() error {
+		batch, err := consumer.FetchNoWait(1)
+		if err != nil {
+			return err
+		}
+		for range batch.Messages() { // The stream is still empty, so this loop only waits for the response.
+		}
+		return batch.Error()
+	})
 	_, err := consumer.Consume(
 		func(message jetstream.Msg) { receive(message.Data()) }, jetstream.PullMaxMessages(prefetchMessages))
 	check(err)
 }
 
 // createLocalConsumer creates consumers until JetStream, which places them at random, picks the client's own server.
+// If the stream has one replica, every consumer runs on that replica's server.
 func createLocalConsumer(client jetstream.JetStream) (jetstream.Consumer, error) {
 	ctx := context.Background()
 	config := jetstream.ConsumerConfig{
@@ -131,7 +136,7 @@ func createLocalConsumer(client jetstream.JetStream) (jetstream.Consumer, error)
 			return nil, fmt.Errorf("cannot create a consumer: %w", err)
 		}
 		info := consumer.CachedInfo()
-		if info.Cluster.Leader == client.Conn().ConnectedServerName() {
+		if *replicas == 1 || info.Cluster.Leader == client.Conn().ConnectedServerName() {
 			return consumer, nil
 		}
 		if err := client.DeleteConsumer(ctx, streamName, info.Name); err != nil {

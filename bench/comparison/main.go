@@ -1,8 +1,8 @@
-// Command comparison-bench measures a cluster of Peerster or NATS JetStream servers from the publishing clients to the
-// watching clients, and prints the metrics as JSON. bench/measurements/comparison-driver.ts runs it. It requires Linux.
+// Command comparison-bench measures a cluster of five servers from the publishing clients to the watching clients, and
+// prints the metrics as JSON. bench/measurements/comparison-driver.ts runs it. It requires Linux.
 //
-// A third system, the floor, is a minimal Node.js program that serves as a baseline (see floor.go).
-// The system large-bundles is Peerster with the highest value of the maxBundleBytes setting.
+// The servers are Peerster, NATS JetStream, core NATS, Serf or the floor, which is a minimal Node.js program that serves
+// as a baseline (see floor.go).
 //
 // The servers keep running while the program reads one command per line from its standard input, so that the caller can
 // let several clusters take turns. The program prints one line when the cluster is ready, and one for each command:
@@ -10,8 +10,11 @@
 //	burst COUNT      publishes COUNT messages as fast as possible
 //	latency COUNT    publishes COUNT messages one at a time, with a pause before each
 //	singles COUNT    does the same without the pauses, which is a faster warm-up
+//	calls COUNT      makes COUNT calls with one message each, and waits only for the response before the next call
 //
-// The program fails unless every watcher receives every message once, unchanged and in the order of its sender.
+// With -cold, the cluster is ready when a first message has reached all watchers, and the first line reports that time.
+// The program fails unless every watcher receives every message once, unchanged and in the order of its sender. The only
+// exception is Serf, whose deliveries are not verified after a calls command.
 // With -fault, the program runs the workload in faults.go instead.
 package main
 
@@ -22,6 +25,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -47,15 +51,18 @@ const (
 )
 
 var (
-	system     = flag.String("system", "", "system to measure: peerster, large-bundles, jetstream or floor")
-	program    = flag.String("program", "", "path of peerster.cjs, nats-server or floor.js")
+	system     = flag.String("system", "", "system to measure: peerster, jetstream, nats, serf or floor")
+	program    = flag.String("program", "", "path of peerster.cjs, nats-server, serf or floor.cjs")
 	node       = flag.String("node", "node", "path of Node.js")
 	directory  = flag.String("directory", "", "empty directory for keys and data")
 	onDisk     = flag.Bool("disk", false, "store the messages on disk")
 	size       = flag.Int("bytes", 100, "payload size, at least 8")
 	publishers = flag.Int("publishers", 1, "number of servers that have a publisher")
 	watchers   = flag.Int("watchers", 1, "number of watchers on each server")
-	replicas   = flag.Uint("replicas", 1, "number of Peerster nodes that store a message before it is acknowledged")
+	replicas   = flag.Uint("replicas", 1, "number of servers that store a message before it is acknowledged")
+	encrypt    = flag.Bool("encrypt", false, "encrypt the traffic between the servers")
+	cold       = flag.Bool("cold", false, "start the servers as a test harness does, and time the first delivery")
+	noLoopback = flag.Bool("no-loopback", false, "let Peerster nodes gossip through an address of this machine other than loopback")
 	sequential = flag.Bool("sequential", false, "publish one message per call, with one call in flight, instead of batches")
 	fault      = flag.String("fault", "", "fault to inject: leader, other, relay or freeze")
 )
@@ -64,10 +71,15 @@ var (
 type cluster interface {
 	// watch opens a connection to a server and calls receive sequentially with the payload of each new message.
 	watch(server int, receive func(payload []byte))
+	// send publishes one message at a server, and returns the sequence number in the acknowledgment, or 0 if it has none.
+	send(ctx context.Context, server int, payload []byte) (uint64, error)
+}
+
+// A logCluster is a cluster that stores its messages. Batches and faults require it.
+type logCluster interface {
+	cluster
 	// publish sends the payloads in order to a server and waits until the server has acknowledged all of them.
 	publish(server int, payloads [][]byte)
-	// send publishes one message at a server, and returns the sequence number in the acknowledgment.
-	send(ctx context.Context, server int, payload []byte) (uint64, error)
 	// lastStored returns the sequence number of the last message from publisherServer that a server has stored.
 	lastStored(server int) (uint64, error)
 	// relay returns the server through which the messages of publisherServer reach watcherServer.
@@ -84,32 +96,52 @@ type workload struct {
 	// pending is the number of outstanding deliveries. The watcher that reduces it to zero sends the time to delivered.
 	pending   atomic.Int64
 	delivered chan time.Time
+	// isOverloaded is set once Serf has accepted more events than it can gossip. It then drops and reorders events.
+	isOverloaded atomic.Bool
 }
 
 func main() {
 	log.SetFlags(0)
 	flag.Parse()
 	time.AfterFunc(runTimeout, func() { log.Fatalf("%s did not finish in %v", *system, runTimeout) })
+	startedAt := time.Now()
 	var c cluster
 	switch *system {
 	case "peerster":
 		c = startPeerster()
-	case "large-bundles":
-		c = startPeerster("--set=maxBundleBytes=65000")
 	case "jetstream":
 		c = startJetStream()
+	case "nats":
+		c = startCoreNATS()
+	case "serf":
+		c = startSerf()
 	case "floor":
 		c = startFloor()
 	default:
-		log.Fatalf("invalid -system value %q: must be peerster, large-bundles, jetstream or floor", *system)
+		log.Fatalf("invalid -system value %q: must be peerster, jetstream, nats, serf or floor", *system)
 	}
 	output := json.NewEncoder(os.Stdout)
 	if *fault == "" {
-		newWorkload(c).serve(output)
+		newWorkload(c).serve(output, startedAt)
 	} else {
-		check(output.Encode(measureFault(c)))
+		check(output.Encode(measureFault(requireLog(c))))
 	}
 	stopServers()
+}
+
+// requireSingleCalls exits if the flags ask for more than unencrypted single calls of one publisher.
+func requireSingleCalls() {
+	if !*sequential || *onDisk || *encrypt || *publishers > 1 || *replicas > 1 {
+		check(errors.New("-sequential is required, and -disk, -encrypt, -publishers and -replicas are not supported"))
+	}
+}
+
+func requireLog(c cluster) logCluster {
+	withLog, ok := c.(logCluster)
+	if !ok {
+		check(errors.New("batches and faults are not supported"))
+	}
+	return withLog
 }
 
 // newWorkload connects the watchers of a workload.
@@ -128,8 +160,13 @@ func newWorkload(c cluster) *workload {
 }
 
 // serve runs the commands on the standard input until the input ends.
-func (w *workload) serve(output *json.Encoder) {
-	check(output.Encode(struct{}{}))
+func (w *workload) serve(output *json.Encoder, startedAt time.Time) {
+	initial := map[string]float64{}
+	if *cold {
+		w.deliver(1)
+		initial["first-delivery"] = time.Since(startedAt).Seconds() * 1000
+	}
+	check(output.Encode(initial))
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
 		var command string
 		var count int
@@ -142,8 +179,10 @@ func (w *workload) serve(output *json.Encoder) {
 			check(output.Encode(w.measureLatency(count, latencyPause)))
 		case "singles":
 			check(output.Encode(w.measureLatency(count, 0)))
+		case "calls":
+			check(output.Encode(w.measureCalls(count)))
 		default:
-			log.Fatalf("invalid command %q: must be burst, latency or singles", command)
+			log.Fatalf("invalid command %q: must be burst, latency, singles or calls", command)
 		}
 	}
 }
@@ -173,6 +212,23 @@ func (w *workload) measureLatency(count int, pause time.Duration) map[string]flo
 	return map[string]float64{"latency": latencies[count/2].Seconds() * 1000}
 }
 
+// measureCalls returns the calls per second of one caller, and the mean resident memory of a server afterward in MB.
+func (w *workload) measureCalls(count int) map[string]float64 {
+	w.isOverloaded.Store(*system == "serf")
+	w.pending.Add(int64(count * serverCount * *watchers))
+	start := time.Now()
+	w.publishSequentially(count)
+	elapsed := time.Since(start)
+	if !w.isOverloaded.Load() {
+		<-w.delivered
+	}
+	_, residentBytes := serverUsage()
+	return map[string]float64{
+		"calls":  float64(count) / elapsed.Seconds(),
+		"memory": float64(residentBytes) / serverCount / 1e6,
+	}
+}
+
 // deliver publishes count messages, and returns the time until all watchers have them.
 func (w *workload) deliver(count int) time.Duration {
 	w.pending.Add(int64(count * serverCount * *watchers))
@@ -198,12 +254,13 @@ func (w *workload) publishSequentially(count int) {
 
 // publishBatches divides count messages among the concurrent senders, and waits for all acknowledgments.
 func (w *workload) publishBatches(count int) {
+	c := requireLog(w.cluster)
 	var senders sync.WaitGroup
 	for sender := range min(len(w.sent), count) {
 		share := (count + len(w.sent) - 1 - sender) / len(w.sent)
 		senders.Go(func() {
 			for left := share; left > 0; left -= batchSize {
-				w.cluster.publish(sender/sendersPerPublisher, w.nextPayloads(sender, min(left, batchSize)))
+				c.publish(sender/sendersPerPublisher, w.nextPayloads(sender, min(left, batchSize)))
 			}
 		})
 	}
@@ -225,6 +282,9 @@ func (w *workload) nextPayloads(sender, count int) [][]byte {
 func (w *workload) newVerifier(watcher int) func([]byte) {
 	next := make([]uint32, len(w.sent))
 	return func(payload []byte) {
+		if w.isOverloaded.Load() {
+			return
+		}
 		if len(payload) != len(w.template) || !bytes.Equal(payload[headerBytes:], w.template[headerBytes:]) {
 			log.Fatalf("watcher %d received a payload of %d bytes that was not published", watcher, len(payload))
 		}

@@ -1,4 +1,4 @@
-// Runs Peerster nodes with a cluster key.
+// Runs Peerster nodes.
 
 package main
 
@@ -9,11 +9,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 
+	peerster "github.com/peerster/peerster/clients/go"
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
-	"google.golang.org/grpc/credentials/insecure"
 )
 
 type peersterCluster struct {
@@ -22,22 +23,33 @@ type peersterCluster struct {
 	gossipAddresses []string
 }
 
-// startPeerster starts nodes that have the default settings, unless extraFlags changes them.
-func startPeerster(extraFlags ...string) cluster {
-	key := filepath.Join(*directory, "cluster.key")
-	if output, err := exec.Command(*node, *program, "cluster-key", "create", key).CombinedOutput(); err != nil {
-		check(fmt.Errorf("cannot create a cluster key: %w: %s", err, output))
+// startPeerster starts nodes that have the default settings.
+func startPeerster() cluster {
+	commonFlags := []string{"--log-level=error"}
+	if !*cold {
+		commonFlags = append(commonFlags, "--output=none")
+	}
+	if *encrypt {
+		key := filepath.Join(*directory, "cluster.key")
+		if output, err := exec.Command(*node, *program, "cluster-key", "create", key).CombinedOutput(); err != nil {
+			check(fmt.Errorf("cannot create a cluster key: %w: %s", err, output))
+		}
+		commonFlags = append(commonFlags, "--cluster-key="+key)
 	}
 	addresses := freeAddresses(2 * serverCount)
 	c := &peersterCluster{apiAddresses: addresses[:serverCount], gossipAddresses: addresses[serverCount:]}
+	if *noLoopback {
+		for i, address := range c.gossipAddresses {
+			c.gossipAddresses[i] = strings.Replace(address, "127.0.0.1", interfaceAddress(), 1)
+		}
+	}
 	for i, address := range c.apiAddresses {
 		_, port, err := net.SplitHostPort(address)
 		check(err)
 		args := []string{
 			*program, "node", "--name=" + serverName(i), "--ui-port=" + port, "--gossip-addr=" + c.gossipAddresses[i],
-			"--cluster-key=" + key, "--output=none", "--log-level=error",
 		}
-		args = slices.Concat(args, c.topologyFlags(i), extraFlags)
+		args = slices.Concat(args, c.topologyFlags(i), commonFlags)
 		if *onDisk {
 			// JetStream also acknowledges a message without waiting for a sync.
 			args = append(args, "--data="+filepath.Join(*directory, serverName(i)), "--sync=interval")
@@ -46,7 +58,9 @@ func startPeerster(extraFlags ...string) cluster {
 	}
 	for i := range serverCount {
 		client := c.connect(i)
-		retry("joining the cluster", func() error { return checkMembers(client) })
+		if !*cold {
+			retry("joining the cluster", func() error { return checkMembers(client) })
+		}
 		c.publishers = append(c.publishers, client)
 	}
 	return c
@@ -54,15 +68,18 @@ func startPeerster(extraFlags ...string) cluster {
 
 // topologyFlags returns the flags that determine a node's neighbors. Five members that join through a seed are all
 // neighbors, so none has to relay. The relay fault therefore uses fixed links, without the link between the clients'
-// servers.
+// servers. With -cold, the nodes have fixed links to each other and no membership protocol, which is the default.
 func (c *peersterCluster) topologyFlags(server int) []string {
-	if *fault != "relay" {
+	if *fault != "relay" && !*cold {
 		return []string{"--join=" + c.gossipAddresses[0]}
 	}
-	hasClient := func(server int) bool { return server == publisherServer || server == watcherServer }
-	flags := []string{"--membership"}
+	var flags []string
+	var unlinked []int
+	if *fault == "relay" {
+		flags, unlinked = []string{"--membership"}, []int{publisherServer, watcherServer}
+	}
 	for peer, address := range c.gossipAddresses {
-		if peer != server && !(hasClient(peer) && hasClient(server)) {
+		if peer != server && !(slices.Contains(unlinked, peer) && slices.Contains(unlinked, server)) {
 			flags = append(flags, "--peers="+address)
 		}
 	}
@@ -87,19 +104,20 @@ func checkMembers(client pb.NodeServiceClient) error {
 	return nil
 }
 
+// connect uses Peerster's Go client, so that the connection has the same options as a user's connection.
 func (c *peersterCluster) connect(server int) pb.NodeServiceClient {
 	// By default, gRPC backs off for seconds after a refused connection, which would add to the time to catch up.
 	reconnect := grpc.WithConnectParams(grpc.ConnectParams{
-		Backoff:           backoff.Config{BaseDelay: retryInterval, Multiplier: 1, MaxDelay: retryInterval},
+		Backoff:           backoff.Config{BaseDelay: retryInterval(), Multiplier: 1, MaxDelay: retryInterval()},
 		MinConnectTimeout: retryTimeout,
 	})
-	connection, err := grpc.NewClient(c.apiAddresses[server], grpc.WithTransportCredentials(insecure.NewCredentials()), reconnect)
+	client, err := peerster.Connect(c.apiAddresses[server], peerster.WithDialOptions(reconnect))
 	check(err)
-	return pb.NewNodeServiceClient(connection)
+	return client.RPC
 }
 
 func (c *peersterCluster) watch(server int, receive func([]byte)) {
-	stream, err := c.connect(server).WatchRumors(context.Background(), &pb.WatchRumorsRequest{})
+	stream, err := c.connect(server).WatchRumors(context.Background(), &pb.WatchRumorsRequest{}, grpc.WaitForReady(true))
 	check(err)
 	_, err = stream.Recv() // The first response confirms the subscription.
 	check(err)

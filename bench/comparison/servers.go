@@ -6,6 +6,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
+	"log"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -18,8 +20,7 @@ import (
 )
 
 const (
-	retryTimeout  = 45 * time.Second
-	retryInterval = 50 * time.Millisecond
+	retryTimeout = 45 * time.Second
 	// clockTick is the unit of CPU time in /proc (USER_HZ).
 	clockTick = 10 * time.Millisecond
 )
@@ -53,8 +54,9 @@ func startProcess(name string, args []string) *exec.Cmd {
 // stopServers kills the servers and waits for them, so that they no longer write to the directory.
 func stopServers() {
 	stopping.Store(true)
+	log.SetOutput(io.Discard) // Serf's client logs each broken connection.
 	for _, server := range servers {
-		check(server.Process.Kill())
+		_ = server.Process.Kill() // Kill fails only if the server has already exited.
 	}
 	for _, server := range servers {
 		_ = server.Wait() // The error only reports the signal.
@@ -100,6 +102,27 @@ func freeAddresses(count int) (addresses []string) {
 	return addresses
 }
 
+// interfaceAddress returns an IPv4 address of this machine that is not a loopback address.
+func interfaceAddress() string {
+	addresses, err := net.InterfaceAddrs()
+	check(err)
+	for _, address := range addresses {
+		if network, ok := address.(*net.IPNet); ok && network.IP.To4() != nil && !network.IP.IsLoopback() {
+			return network.IP.String()
+		}
+	}
+	log.Fatal("-no-loopback needs a network interface with an IPv4 address")
+	return ""
+}
+
+// retryInterval returns the pause between attempts. It is shorter with -cold, because it adds to the measured time.
+func retryInterval() time.Duration {
+	if *cold {
+		return 10 * time.Millisecond
+	}
+	return 50 * time.Millisecond
+}
+
 // retry repeats a step until it succeeds, and exits with its last error after retryTimeout.
 func retry(activity string, step func() error) {
 	deadline := time.Now().Add(retryTimeout)
@@ -107,6 +130,6 @@ func retry(activity string, step func() error) {
 		if time.Now().After(deadline) {
 			check(fmt.Errorf("%s did not finish in %v: %w", activity, retryTimeout, err))
 		}
-		time.Sleep(retryInterval)
+		time.Sleep(retryInterval())
 	}
 }

@@ -1,6 +1,7 @@
-// Formats the comparisons with NATS JetStream for README.md and docs/studies/benchmarks.md.
+// Formats the comparisons with other systems for README.md and docs/studies/benchmarks.md.
 
 import * as Plot from '@observablehq/plot';
+import { IMAGE_NODE_MAJOR } from '../../scripts/lib/node-versions.mjs';
 import { composeFigure } from '../../src/testbed/report/charts/figure.js';
 import { lineStyle, renderChart } from '../../src/testbed/report/charts/plot.js';
 import { color } from '../../src/testbed/report/charts/theme.js';
@@ -8,6 +9,7 @@ import { formatNumber } from '../../src/text/format.js';
 import { SYSTEM_NAMES, SYSTEMS, type System } from '../measurements/comparison-driver.js';
 import { FAILURE_METRICS, SCENARIOS } from '../measurements/failures.js';
 import { METRICS, metricsOf, WORKLOADS } from '../measurements/jetstream.js';
+import { NEW_CLUSTER_METRICS, NEW_CLUSTER_SYSTEMS } from '../measurements/new-cluster.js';
 import type { Distribution } from './distribution.js';
 import type { Results } from './results.js';
 
@@ -16,25 +18,57 @@ export const FAILURE_CHART_TITLE = "Messages delivered when Peerster's relay or 
 const RESTART_SECONDS = 10;
 const CHART_END_SECONDS = 13;
 
-/** The rows of the README's table. Each ID lacks the name of the system. */
+/** The rows of the README's table that follow the new cluster. Each ID lacks the name of the system. */
 const README_ROWS = [
+  { id: 'jetstream.base.rate', label: 'Warm batches in memory (messages/s)' },
+  { id: 'jetstream.disk.rate', label: 'Warm batches on disk (messages/s)' },
+  { id: 'jetstream.large.rate', label: 'Warm batches of 4 kB messages (messages/s)' },
   { id: 'failures.relay.pause', label: 'Pause if the relay or leader is killed (ms)' },
   { id: 'failures.other.pause', label: 'Pause if another server is killed (ms)' },
-  { id: 'failures.other.catch-up', label: 'Time for a killed server to restart and catch up (ms)' },
-  { id: 'jetstream.base.rate', label: 'Messages per second, in memory, batches of 250' },
-  { id: 'jetstream.base.first-rate', label: 'Messages per second, in memory, batches of 250, new process' },
-  { id: 'jetstream.disk.rate', label: 'Messages per second, on disk, batches of 250' },
-  { id: 'jetstream.sequential.rate', label: 'Messages per second, on disk, one call at a time' },
-  { id: 'jetstream.disk.latency', label: 'Latency of one message, on disk (ms)' },
+  { id: 'failures.other.catch-up', label: 'Restart and catch-up of a killed server (ms)' },
 ];
 /** Matches the rows that have no winner, because the two values come with different guarantees. */
 const INCOMPARABLE_ROWS = /^failures\.(freeze-local\.|freeze\.(pause|failed))/;
-/** Matches the rows in which Peerster cannot win, because it waits for fewer acknowledgments than JetStream. */
-const UNREPLICATED_ROWS = /^jetstream\.(?!(disk|sequential)\.)/;
 
-export function formatReadmeTable(results: Results): string {
-  const rows = README_ROWS.map(({ id, label }) => [label, ...formatPair(results, id)]);
-  return formatMarkdownTable(['100-byte messages: median (range)', 'Peerster', 'JetStream'], rows);
+/** Returns the README's table of medians, and the paragraph that explains it. */
+export function formatReadmeResults(results: Results): string {
+  const systems = ['peerster', 'jetstream', 'nats', 'serf', 'floor'] as const;
+  const newClusterRows = NEW_CLUSTER_METRICS.map((metric) => ({
+    id: `new-cluster.${metric.name}`,
+    label: formatMetric(metric),
+  }));
+  const rows = [...newClusterRows, ...README_ROWS].map(({ id, label }) => [
+    label,
+    ...systems.map((system) => {
+      const row = findRow(results, `${id}.${system}`);
+      return row === undefined ? '' : formatValue(row.median);
+    }),
+  ]);
+  return `${formatMarkdownTable(['Five servers, 100-byte messages: median', ...systems.map(formatHeading)], rows)}
+
+The first four rows use new default servers and single calls, which Serf only queues. Node.js ${IMAGE_NODE_MAJOR}, used here, gives a harness
+${formatNodeGain(results)} the call rate of Node.js 20. In the other rows, both sides encrypt and wait for three copies, but not for a disk sync
+(\`--sync=interval\`), and the clients' own servers never fail. The 4 kB rate needs loopback, where Peerster sends larger datagrams. See
+[all benchmarks](docs/studies/benchmarks.md) and the comparisons with [Serf](docs/studies/serf.md) and [other tools](docs/concepts/comparison.md).`;
+}
+
+/** Returns the range of the factors by which the current Node.js version makes more calls per second than Node.js 20. */
+export function formatNodeGain(results: Results): string {
+  const row = findRow(results, 'new-cluster.calls.node-20-ratio');
+  return row === undefined ? 'an unmeasured multiple of' : `${row.min.toFixed(1)} to ${row.max.toFixed(1)} times`;
+}
+
+/** Returns the table of the new cluster, with one row per system. */
+export function formatNewClusterTable(results: Results): string {
+  const rows = NEW_CLUSTER_SYSTEMS.map((system) => [
+    formatHeading(system),
+    ...NEW_CLUSTER_METRICS.map(({ name }) => formatRow(results, `new-cluster.${name}.${system}`)),
+  ]);
+  return formatMarkdownTable(['System', ...NEW_CLUSTER_METRICS.map(formatMetric)], rows);
+}
+
+function formatHeading(system: System): string {
+  return SYSTEMS[system].label.replace(/^(?:the )?(.)/, (_, initial: string) => initial.toUpperCase());
 }
 
 export function formatFailureTable(results: Results): string {
@@ -64,7 +98,8 @@ export function formatWorkloadTables(results: Results): string {
 }
 
 /** Returns the table of the workload that `system` runs beside Peerster and JetStream. */
-export function formatThirdSystemTable(results: Results, system: System, heading: string): string {
+export function formatThirdSystemTable(results: Results, system: System): string {
+  const heading = formatHeading(system);
   const rows = WORKLOADS.filter(({ thirdSystem }) => thirdSystem === system).flatMap((workload) =>
     metricsOf(workload)
       .filter((metric) => metric.name !== 'memory')
@@ -81,7 +116,7 @@ export function formatThirdSystemTable(results: Results, system: System, heading
   );
 }
 
-function formatMetric({ label, unit }: (typeof METRICS)[number]): string {
+function formatMetric({ label, unit }: { readonly label: string; readonly unit: string }): string {
   return unit === '/s' ? label : `${label} (${unit})`;
 }
 
@@ -123,7 +158,6 @@ function formatPair(results: Results, id: string): string[] {
   return rows.map((row, index) => {
     const other = rows[1 - index];
     if (row === undefined || other === undefined) return 'not measured';
-    if (SYSTEM_NAMES[index] === 'peerster' && UNREPLICATED_ROWS.test(id)) return formatRange(row);
     const isBetter = isHigherBetter ? row.min > other.max : row.max < other.min;
     // Declare no winner between two single samples, because their difference may be noise.
     return isBetter && (row.min < row.max || other.min < other.max) && !INCOMPARABLE_ROWS.test(id)
@@ -137,8 +171,11 @@ function findRow(results: Results, id: string): Distribution | undefined {
 }
 
 function formatRange({ median, min, max }: Distribution): string {
-  const format = (value: number) => formatNumber(Number(value.toPrecision(3)));
-  return min === max ? format(median) : `${format(median)} (${format(min)} to ${format(max)})`;
+  return min === max ? formatValue(median) : `${formatValue(median)} (${formatValue(min)} to ${formatValue(max)})`;
+}
+
+function formatValue(value: number): string {
+  return formatNumber(Number(value.toPrecision(3)));
 }
 
 function formatMarkdownTable(headings: readonly string[], rows: readonly string[][]): string {

@@ -3,10 +3,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { barChart } from '../../src/testbed/report/charts/bars.js';
 import { composeFigure } from '../../src/testbed/report/charts/figure.js';
-import { formatJetStreamSections } from '../comparison-sections.js';
+import { formatComparisonSections } from '../comparison-sections.js';
 import { type Chart, HEADLINES } from '../headlines.js';
 import { MEASUREMENTS } from '../measurements/all.js';
-import { drawFailureChart, formatReadmeTable } from './comparison-report.js';
+import { drawFailureChart, formatReadmeResults } from './comparison-report.js';
 import { type Results, type RowResult, rowResultsOf } from './results.js';
 import { formatTable } from './table.js';
 
@@ -24,7 +24,7 @@ function writeReadmeTable(results: Results): string {
   const readme = readFileSync(README_PATH, 'utf8');
   if (!README_TABLE.test(readme))
     throw new Error(`${README_PATH} is missing the markers ${README_TABLE}; restore them`);
-  const fill = (_: string, start: string, end: string) => [start, formatReadmeTable(results), end].join('\n\n');
+  const fill = (_: string, start: string, end: string) => [start, formatReadmeResults(results), end].join('\n\n');
   writeFileSync(README_PATH, readme.replace(README_TABLE, fill));
   return README_PATH;
 }
@@ -44,7 +44,7 @@ function writePage(results: Results): string {
 Each comparison runs Peerster and a baseline side by side, and shows the median of its rounds. Absolute numbers
 depend on the hardware. Measured on: ${[...environments].join('; ')}.
 
-${formatJetStreamSections(results)}
+${formatComparisonSections(results)}
 
 ${sections.join('\n\n')}
 
@@ -65,10 +65,20 @@ ${formatTable(guards, 'description')}
 
 \`ARGS="--only=gossip,send --reps=5"\` selects benchmarks and sets the number of rounds. The slow benchmarks of the link
 proxy (\`links\`) and the web UI (\`page\`, \`page-memory\`) run only if \`--only\` names them. Use an idle machine. A result
-is \`invalid\` if the kernel dropped datagrams in every attempt because a receive buffer overflowed. The
-\`failures\` and \`jetstream\` benchmarks need Linux and Go 1.26 or later, install nats-server and the container image's
-Node.js version into \`.cache\`, and take up to about ten minutes each. They keep runs with dropped datagrams, because
-recovery is part of their result. \`ARGS=--only=failures,jetstream\` reproduces the README's table.
+is \`invalid\` if the kernel dropped datagrams in every attempt because a receive buffer overflowed.
+
+\`ARGS=--only=new-cluster,jetstream,failures\` reproduces the README's table. These three benchmarks need Linux and Go 1.26
+or later, install nats-server, Serf and two Node.js versions into \`.cache\`, and take up to about ten minutes each.
+\`jetstream\` and \`failures\` keep runs with dropped datagrams, because recovery is part of their result.
+
+The following options help to evaluate a change. The first two only print their results.
+
+- \`--only\` also accepts single jobs. For example, \`jetstream.base,jetstream.disk,jetstream.large\` selects the batches
+  in memory, on disk and with 4 kB messages.
+- \`BENCH_BASELINE=PATH\` in the environment runs another build's \`peerster.cjs\` in the same rounds of \`new-cluster\` and
+  \`jetstream\`. The rows that end in \`baseline-ratio\` divide this build's result by the other build's result.
+- \`--only=jetstream-unequal\` runs those three batch workloads in the setup of earlier results. JetStream
+  then uses no TLS, and Peerster waits for only one node unless it stores on disk.
 `;
   writeFileSync(PAGE_PATH, page);
   return PAGE_PATH;

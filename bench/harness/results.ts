@@ -79,7 +79,7 @@ function verdictOf({ median, isInvalid }: RowSummary, threshold: Threshold | und
 }
 
 /** Returns the names of the jobs that a row uses. Rows do not declare their jobs, so a proxy records the reads. */
-function jobsReadBy(row: Row): string[] {
+export function jobsReadBy(row: Row): string[] {
   const read: string[] = [];
   const anyMetrics = new Proxy({}, { get: () => 1 });
   row.value(new Proxy({}, { get: (_, job: string) => (read.push(job), anyMetrics) }));

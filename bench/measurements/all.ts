@@ -8,10 +8,11 @@ import { files } from './files.js';
 import { firstMessage } from './first-message.js';
 import { fixtures, fixturesMemory } from './fixtures.js';
 import { gossip } from './gossip.js';
-import { jetstream } from './jetstream.js';
+import { jetstream, jetstreamUnequal } from './jetstream.js';
 import { latency } from './latency.js';
 import { links } from './links.js';
 import { log } from './log.js';
+import { newCluster } from './new-cluster.js';
 import { page, pageMemory } from './page.js';
 import { send } from './send.js';
 import { stalled } from './stalled.js';
@@ -19,8 +20,10 @@ import { start } from './start.js';
 import { watch } from './watch.js';
 
 export const MEASUREMENTS: readonly Measurement[] = [
+  newCluster,
   failures,
   jetstream,
+  jetstreamUnequal,
   gossip,
   latency,
   encryption,

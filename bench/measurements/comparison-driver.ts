@@ -1,26 +1,44 @@
-// Builds and runs the Go program in bench/comparison, which measures five servers of Peerster, JetStream or the floor.
+// Builds and runs the Go program in bench/comparison, which measures five servers of Peerster or another system.
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
+import { buildSync } from 'esbuild';
 import { IMAGE_NODE_MAJOR, installNode, NODE_RELEASES } from '../../scripts/lib/node-versions.mjs';
 import type { Metrics } from '../harness/measurement.js';
-import { withDirectory, workerPath } from '../harness/process.js';
+import { withDirectory } from '../harness/process.js';
 import { PROGRAM_PATH } from '../harness/program.js';
 
 /** The Node.js version of the container image, on which Peerster and the floor run. */
 export const NODE_VERSION = `v${NODE_RELEASES[IMAGE_NODE_MAJOR]}`;
 export const NATS_VERSION = 'v2.15.3';
-const NATS_DIRECTORY = resolve(`.cache/go/nats-${NATS_VERSION}`);
+export const SERF_VERSION = 'v0.11.0';
+/** The oldest supported Node.js version. */
+const OLD_NODE_MAJOR = 20;
+const NATS_PATH = resolve(`.cache/go/nats-${NATS_VERSION}/nats-server`);
+const SERF_PATH = resolve(`.cache/go/serf-${SERF_VERSION}/serf`);
+const FLOOR_PATH = resolve('.cache/bench/floor.cjs');
 const DRIVER_PATH = resolve('.cache/go/bin/comparison-bench');
 
+/** Path of another build's peerster.cjs, which then runs in the same turns as this build. */
+export const BASELINE_PROGRAM = process.env.BENCH_BASELINE || undefined;
+export const BASELINE_SYSTEMS = BASELINE_PROGRAM === undefined ? [] : (['baseline'] as const);
+
+/** The label of each system, and the flags that select it in the Go program. */
 export const SYSTEMS = {
-  peerster: { label: 'Peerster', program: PROGRAM_PATH },
-  'large-bundles': { label: 'large bundles', program: PROGRAM_PATH },
-  jetstream: { label: 'JetStream', program: `${NATS_DIRECTORY}/nats-server` },
-  floor: { label: 'the floor', program: workerPath('floor') },
+  peerster: { label: 'Peerster', flags: { system: 'peerster', program: PROGRAM_PATH } },
+  'node-20': { label: `Peerster on Node.js ${OLD_NODE_MAJOR}`, flags: { system: 'peerster', program: PROGRAM_PATH } },
+  'small-bundles': {
+    label: 'small bundles',
+    flags: { system: 'peerster', program: PROGRAM_PATH, 'no-loopback': true },
+  },
+  baseline: { label: 'the other build', flags: { system: 'peerster', program: BASELINE_PROGRAM } },
+  jetstream: { label: 'JetStream', flags: { system: 'jetstream', program: NATS_PATH } },
+  nats: { label: 'core NATS', flags: { system: 'nats', program: NATS_PATH } },
+  serf: { label: 'Serf', flags: { system: 'serf', program: SERF_PATH } },
+  floor: { label: 'the floor', flags: { system: 'floor', program: FLOOR_PATH } },
 };
 export type System = keyof typeof SYSTEMS;
 /** The systems that run every workload and fault. */
@@ -32,33 +50,41 @@ interface DriverFlags {
   readonly [flag: string]: string | number | boolean;
 }
 
-export type DriverCommand = 'burst' | 'latency' | 'singles';
+export type DriverCommand = 'burst' | 'latency' | 'singles' | 'calls';
 
 /** A running Go program with its five servers. Calls must not overlap. */
 export interface Driver {
-  /** The first line of output. With the `fault` flag, this line has the results of the scenario. */
+  /** The first line of output. It has the results of the `fault` flag, or the first delivery of the `cold` flag. */
   readonly initial: Metrics;
   /** Publishes `count` messages in the way that bench/comparison/main.go describes, and returns the metrics. */
-  run(command: DriverCommand, count: number): Promise<Metrics>;
+  readonly run: (command: DriverCommand, count: number) => Promise<Metrics>;
 }
 
-/** Builds the Go program, and installs Node.js and nats-server. Throws or returns the reason if a step fails. */
+/** Builds the Go program and the floor, and installs the other programs. Throws or returns the reason if a step fails. */
 export function buildPrograms(): string | undefined {
-  installNode(IMAGE_NODE_MAJOR);
-  const go = (...args: string[]): boolean =>
-    spawnSync('go', args, { cwd: 'bench/comparison', stdio: 'inherit', env: { ...process.env, GOBIN: NATS_DIRECTORY } })
-      .status === 0;
-  if (!go('build', '-o', DRIVER_PATH, '.'))
+  if (BASELINE_PROGRAM !== undefined && !existsSync(BASELINE_PROGRAM))
+    return `invalid BENCH_BASELINE value "${BASELINE_PROGRAM}": must be the path of a built peerster.cjs`;
+  for (const major of [IMAGE_NODE_MAJOR, OLD_NODE_MAJOR]) installNode(major);
+  // Like Peerster, the floor starts from a bundle that includes its packages.
+  buildSync({ entryPoints: ['bench/workers/floor.ts'], outfile: FLOOR_PATH, bundle: true, platform: 'node' });
+  const go = (args: readonly string[], env = {}): boolean =>
+    spawnSync('go', args, { cwd: 'bench/comparison', stdio: 'inherit', env: { ...process.env, ...env } }).status === 0;
+  if (!go(['build', '-o', DRIVER_PATH, '.']))
     return 'cannot build bench/comparison, which needs Linux and Go 1.26 or later';
-  if (existsSync(SYSTEMS.jetstream.program)) return undefined;
-  const module = `github.com/nats-io/nats-server/v2@${NATS_VERSION}`;
-  return go('install', module) ? undefined : `cannot install ${module}`;
+  const servers = [
+    [NATS_PATH, `github.com/nats-io/nats-server/v2@${NATS_VERSION}`],
+    [SERF_PATH, `github.com/hashicorp/serf/cmd/serf@${SERF_VERSION}`],
+  ] as const;
+  for (const [path, module] of servers)
+    if (!existsSync(path) && !go(['install', module], { GOBIN: dirname(path) })) return `cannot install ${module}`;
+  return undefined;
 }
 
 /** Starts the Go program, calls `action` when the cluster is ready, and stops the program afterward. */
 export function withDriver<T>(flags: DriverFlags, action: (driver: Driver) => Promise<T> | T): Promise<T> {
   return withDirectory(async (directory) => {
-    const values = { program: SYSTEMS[flags.system].program, node: installNode(IMAGE_NODE_MAJOR), directory, ...flags };
+    const node = installNode(flags.system === 'node-20' ? OLD_NODE_MAJOR : IMAGE_NODE_MAJOR);
+    const values = { node, directory, ...flags, ...SYSTEMS[flags.system].flags };
     const args = Object.entries(values).map(([flag, value]) => `-${flag}=${value}`);
     const child = spawn(DRIVER_PATH, args);
     // The servers share this pipe, so `close` waits until they no longer write to the directory.

@@ -6,12 +6,12 @@ import { buildPrograms, NODE_VERSION, SYSTEM_NAMES, SYSTEMS, withDriver } from '
 /** Flags of the Go program, by job name. */
 const JOBS = {
   'leader.peerster': { system: 'peerster', fault: 'leader', replicas: 3 },
-  'leader.jetstream': { system: 'jetstream', fault: 'leader' },
+  'leader.jetstream': { system: 'jetstream', fault: 'leader', replicas: 3 },
   'relay.peerster': { system: 'peerster', fault: 'relay', replicas: 3 },
   'other.peerster': { system: 'peerster', fault: 'other', replicas: 3 },
-  'other.jetstream': { system: 'jetstream', fault: 'other' },
+  'other.jetstream': { system: 'jetstream', fault: 'other', replicas: 3 },
   'freeze.peerster': { system: 'peerster', fault: 'freeze', replicas: 3 },
-  'freeze.jetstream': { system: 'jetstream', fault: 'freeze' },
+  'freeze.jetstream': { system: 'jetstream', fault: 'freeze', replicas: 3 },
   'freeze-local.peerster': { system: 'peerster', fault: 'freeze', replicas: 1 },
 } as const;
 
@@ -67,7 +67,7 @@ export const failures: Measurement = {
     name,
     // The receive buffer of a frozen node overflows.
     toleratesDrops: true,
-    run: () => withDriver({ ...flags, disk: true }, ({ initial }) => initial),
+    run: () => withDriver({ ...flags, disk: true, encrypt: true }, ({ initial }) => initial),
   })),
   rows: SCENARIOS.flatMap((scenario) =>
     FAILURE_METRICS.flatMap(({ name, label, unit }) =>

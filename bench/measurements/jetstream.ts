@@ -7,6 +7,7 @@
 
 import { type Measurement, type Metrics, type Round, type Row, readMetric } from '../harness/measurement.js';
 import {
+  BASELINE_SYSTEMS,
   buildPrograms,
   type Driver,
   type DriverCommand,
@@ -26,11 +27,18 @@ export const MEASURED_TURNS = 9;
 export const WARM_UP_SINGLES = 300;
 const LATENCY_SAMPLES = 30;
 
+type Flags = Readonly<Record<string, number | boolean>>;
+
+/** All systems encrypt the traffic between their servers, and acknowledge a message when three servers have it. */
+const COMMON_FLAGS: Flags = { encrypt: true, replicas: 3 };
+
 interface Workload {
   readonly name: string;
   readonly label: string;
-  /** Flags of the Go program. */
-  readonly flags: Readonly<Record<string, number | boolean>>;
+  /** Flags of the Go program, in addition to `COMMON_FLAGS`. */
+  readonly flags: Flags;
+  /** Flags that replace the others for JetStream. */
+  readonly jetStreamFlags?: Flags;
   /** Number of messages that a system publishes in one turn. */
   readonly burst: number;
   /** Set if the workload also measures the latency and the memory. */
@@ -44,22 +52,35 @@ export const WORKLOADS: readonly Workload[] = [
   { name: 'base', label: 'In memory', flags: {}, burst: 20_000, isDetailed: true, thirdSystem: 'floor' },
   {
     name: 'disk',
-    label: 'On disk, three acknowledgments',
-    flags: { disk: true, replicas: 3 },
+    label: 'On disk',
+    flags: { disk: true },
     burst: 20_000,
     isDetailed: true,
   },
   {
     name: 'sequential',
-    label: 'On disk, three acknowledgments, one call at a time',
-    // The wait for each acknowledgment limits this rate, so both systems must wait for the same number of servers.
-    flags: { disk: true, replicas: 3, sequential: true },
+    label: 'On disk, one call at a time',
+    flags: { disk: true, sequential: true },
     burst: 500,
   },
-  { name: 'large', label: '4 kB messages', flags: { bytes: 4_000 }, burst: 2_000, thirdSystem: 'large-bundles' },
+  { name: 'large', label: '4 kB messages', flags: { bytes: 4_000 }, burst: 2_000, thirdSystem: 'small-bundles' },
   { name: 'publishers', label: 'Five publishers', flags: { publishers: 5 }, burst: 15_000 },
   { name: 'watchers', label: '100 watchers', flags: { watchers: 20 }, burst: 2_000 },
 ];
+
+/**
+ * The three batch workloads in the setup of earlier results, so that those results stay comparable.
+ * JetStream does not encrypt its routes, and Peerster waits for only one node unless it stores on disk.
+ */
+const UNEQUAL_WORKLOADS: readonly Workload[] = WORKLOADS.filter(({ name }) =>
+  ['base', 'disk', 'large'].includes(name),
+).map(({ name, label, flags, burst }) => ({
+  name,
+  label: `${label}, unequal setup`,
+  flags: { ...flags, replicas: flags.disk ? 3 : 1 },
+  jetStreamFlags: { encrypt: false, replicas: 3 },
+  burst,
+}));
 
 export const METRICS = [
   { name: 'rate', label: 'Messages per second', unit: '/s', isHigherBetter: true, turns: MEASURED_TURNS },
@@ -72,8 +93,13 @@ export const METRICS = [
 /** The results of one turn, by system. */
 type Turn = ReadonlyMap<System, Metrics>;
 
-function systemsOf({ thirdSystem }: Workload): readonly System[] {
-  return thirdSystem ? [...SYSTEM_NAMES, thirdSystem] : SYSTEM_NAMES;
+/** Returns the systems that run a workload beside Peerster and JetStream. */
+function otherSystemsOf({ thirdSystem }: Workload): readonly System[] {
+  return thirdSystem ? [thirdSystem, ...BASELINE_SYSTEMS] : BASELINE_SYSTEMS;
+}
+
+function systemsOf(workload: Workload): readonly System[] {
+  return [...SYSTEM_NAMES, ...otherSystemsOf(workload)];
 }
 
 /** Returns the metrics that a workload measures. */
@@ -85,9 +111,8 @@ export function metricsOf({ isDetailed }: Workload): (typeof METRICS)[number][] 
 function runWorkload(workload: Workload, drivers: ReadonlyMap<System, Driver> = new Map()): Promise<Metrics> {
   const system = systemsOf(workload)[drivers.size];
   if (system === undefined) return measure(workload, drivers);
-  return withDriver({ system, ...workload.flags }, (driver) =>
-    runWorkload(workload, new Map(drivers).set(system, driver)),
-  );
+  const flags = { ...COMMON_FLAGS, ...workload.flags, ...(system === 'jetstream' && workload.jetStreamFlags) };
+  return withDriver({ system, ...flags }, (driver) => runWorkload(workload, new Map(drivers).set(system, driver)));
 }
 
 async function measure({ burst, isDetailed }: Workload, drivers: ReadonlyMap<System, Driver>): Promise<Metrics> {
@@ -121,9 +146,9 @@ function flattenTurns(turns: readonly Turn[], metric: string, name = metric): Me
 }
 
 /** Returns the rows of a workload, each of which has one sample per turn. */
-function rowsOf(workload: Workload): Row[] {
+function rowsOf(measurement: string, workload: Workload): Row[] {
   return metricsOf(workload).flatMap(({ name, label, unit, turns }) => {
-    const id = `jetstream.${workload.name}.${name}`;
+    const id = `${measurement}.${workload.name}.${name}`;
     const description = `${workload.label}: ${label}`;
     const samplesOf = (round: Round, system: System): number[] =>
       Array.from({ length: turns }, (_, turn) => readMetric(round, workload.name, `${name}.${system}@${turn}`));
@@ -144,24 +169,41 @@ function rowsOf(workload: Workload): Row[] {
     });
     return [
       ratioRow('jetstream', 'ratio'),
-      ...(workload.thirdSystem ? [ratioRow(workload.thirdSystem, `${workload.thirdSystem}-ratio`)] : []),
+      ...otherSystemsOf(workload).map((system) => ratioRow(system, `${system}-ratio`)),
       ...systemsOf(workload).map(valueRow),
     ];
   });
 }
 
-export const jetstream: Measurement = {
-  name: 'jetstream',
-  description: 'Five server processes with Go publishers and watchers, beside NATS JetStream with five replicas',
-  // The turns are the repetitions. Another round would have to warm up new processes.
-  repetitions: 1,
-  nodeVersion: NODE_VERSION,
-  checkPrerequisites: buildPrograms,
-  jobs: WORKLOADS.map((workload) => ({
-    name: workload.name,
-    // A user's cluster also has to recover from the datagrams that its own load causes the kernel to drop.
-    toleratesDrops: true,
-    run: () => runWorkload(workload),
-  })),
-  rows: WORKLOADS.flatMap(rowsOf),
+function measurementOf(name: string, description: string, workloads: readonly Workload[]): Measurement {
+  return {
+    name,
+    description,
+    // The turns are the repetitions. Another round would have to warm up new processes.
+    repetitions: 1,
+    nodeVersion: NODE_VERSION,
+    checkPrerequisites: buildPrograms,
+    jobs: workloads.map((workload) => ({
+      name: workload.name,
+      // A user's cluster also has to recover from the datagrams that its own load causes the kernel to drop.
+      toleratesDrops: true,
+      run: () => runWorkload(workload),
+    })),
+    rows: workloads.flatMap((workload) => rowsOf(name, workload)),
+  };
+}
+
+export const jetstream = measurementOf(
+  'jetstream',
+  'Five server processes with Go publishers and watchers, beside NATS JetStream with five replicas',
+  WORKLOADS,
+);
+
+export const jetstreamUnequal: Measurement = {
+  ...measurementOf(
+    'jetstream-unequal',
+    'Batches beside NATS JetStream without TLS. In memory, Peerster waits for one node and JetStream for three',
+    UNEQUAL_WORKLOADS,
+  ),
+  isOptIn: true,
 };

@@ -1,0 +1,58 @@
+// Measures what a test harness does: it starts five default nodes and publishes with single calls. Serf, JetStream, core
+// NATS and the floor run the same workload. Every round starts new processes, so nothing is warmed up.
+
+import { type Job, type Measurement, metricRow, ratioRow } from '../harness/measurement.js';
+import {
+  BASELINE_SYSTEMS,
+  buildPrograms,
+  NODE_VERSION,
+  SYSTEMS,
+  type System,
+  withDriver,
+} from './comparison-driver.js';
+
+/** Number of messages whose latency is measured. Serf gets fewer, because each of them waits for a gossip interval. */
+export const LATENCY_SAMPLES = 150;
+export const SERF_LATENCY_SAMPLES = 10;
+export const CALL_COUNT = 500;
+
+export const NEW_CLUSTER_SYSTEMS = ['peerster', 'node-20', 'serf', 'jetstream', 'nats', 'floor'] as const;
+
+export const NEW_CLUSTER_METRICS = [
+  { name: 'latency', label: 'Latency until delivery everywhere', unit: 'ms' },
+  { name: 'calls', label: 'Calls per second', unit: '/s' },
+  { name: 'first-delivery', label: 'Time from the start to the first delivery', unit: 'ms' },
+  { name: 'memory', label: 'Memory per server', unit: 'MB' },
+] as const;
+
+const systems: readonly System[] = [...BASELINE_SYSTEMS, ...NEW_CLUSTER_SYSTEMS];
+
+function jobOf(system: System): Job {
+  return {
+    name: system,
+    run: () =>
+      withDriver({ system, cold: true, sequential: true }, async ({ initial, run }) => ({
+        ...initial,
+        ...(await run('singles', system === 'serf' ? SERF_LATENCY_SAMPLES : LATENCY_SAMPLES)),
+        ...(await run('calls', CALL_COUNT)),
+      })),
+  };
+}
+
+export const newCluster: Measurement = {
+  name: 'new-cluster',
+  description: 'Five newly started default nodes with single calls, beside Serf, JetStream, core NATS and the floor',
+  repetitions: 5,
+  nodeVersion: NODE_VERSION,
+  checkPrerequisites: buildPrograms,
+  jobs: systems.map(jobOf),
+  rows: NEW_CLUSTER_METRICS.flatMap(({ name, label, unit }) =>
+    systems.flatMap((system) => {
+      const id = `new-cluster.${name}.${system}`;
+      const description = `New cluster: ${label}`;
+      const value = metricRow(id, `${description}, ${SYSTEMS[system].label}`, unit, [system, name]);
+      if (system === 'peerster') return value;
+      return [value, ratioRow(`${id}-ratio`, `${description} ÷ ${SYSTEMS[system].label}`, name, ['peerster', system])];
+    }),
+  ),
+};
