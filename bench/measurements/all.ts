@@ -1,5 +1,6 @@
 import type { Measurement } from '../harness/measurement.js';
 import { batch } from './batch.js';
+import { collections } from './collections.js';
 import { emulated } from './emulated.js';
 import { encryption } from './encryption.js';
 import { loopEvents, loopSeeds } from './event-loop.js';
@@ -29,6 +30,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   encryption,
   send,
   batch,
+  collections,
   watch,
   files,
   stalled,

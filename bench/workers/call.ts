@@ -9,6 +9,8 @@ import { createPayload } from './messages.js';
 
 type NodeClient = Client<typeof NodeServiceDefinition>;
 
+type Batches = Readonly<Record<'batches' | 'batchSize' | 'inFlight' | 'minReplicas', number>>;
+
 /** gRPC clients by server name. */
 const clients = new Map<string, NodeClient>();
 let streams: AsyncIterator<WatchRumorsResponse>[] = [];
@@ -34,6 +36,16 @@ handleRequests({
     };
     await Promise.all(Array.from({ length: inFlight }, sendLoop));
     return { calls, seconds: (performance.now() - start) / 1000 };
+  },
+
+  /** Publishes a fixed number of batches, with `inFlight` calls in progress. */
+  async publish({ name, batches, batchSize, inFlight, minReplicas }: Batches & { readonly name: string }) {
+    const request = { texts: new Array<string>(batchSize).fill(createPayload(0)), minReplicas };
+    let calls = 0;
+    const sendLoop = async (): Promise<void> => {
+      while (calls++ < batches) await clientOf(name).batchSendMessages(request);
+    };
+    await Promise.all(Array.from({ length: inFlight }, sendLoop));
   },
 
   /** Opens `watchers` streams and waits until the server has confirmed each subscription. */
