@@ -30,7 +30,7 @@ func (c pingCounter) Write(data []byte) (int, error) {
 	return c.Conn.Write(data)
 }
 
-func TestClientSendsBDPPingsOnlyToRemoteServers(t *testing.T) {
+func TestClientSendsBandwidthPingsOnlyToRemoteServers(t *testing.T) {
 	t.Parallel()
 	server := peerstertest.StartNode(t, "alice").Address()
 	for address, isRemote := range map[string]bool{
