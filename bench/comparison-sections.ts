@@ -11,7 +11,7 @@ import {
 } from './harness/comparison-report.js';
 import type { Results } from './harness/results.js';
 import { NATS_VERSION, NODE_VERSION, SERF_VERSION } from './measurements/comparison-driver.js';
-import { FIRST_BURSTS, MEASURED_TURNS, WARM_UP_SINGLES, WARM_UP_TURNS } from './measurements/jetstream.js';
+import { FIRST_BURSTS, MEASURED_TURNS, PAUSE_MS, WARM_UP_SINGLES, WARM_UP_TURNS } from './measurements/jetstream.js';
 import { CALL_COUNT, LATENCY_SAMPLES, SERF_LATENCY_SAMPLES } from './measurements/new-cluster.js';
 
 export function formatComparisonSections(results: Results): string {
@@ -138,6 +138,8 @@ ${formatWorkloadTables(results)}
 - **Messages per second** counts a burst from its first publish call until the last watcher has the last message. Each
   publisher keeps four batches of 250 messages in flight. With **one call at a time**, the publisher instead sends one
   message and waits for its acknowledgment before it sends the next message. The rate **in a new process** is that of the first burst.
+- **After a pause**, a cluster has been idle for at least ${PAUSE_MS / 1_000} s. V8 uses such a pause to shrink the heap, and
+  discards the optimized code that refers to collected objects. The next burst has to compile that code again.
 - **Server CPU per delivery** is the CPU time of all servers during a burst. A delivery is one message reaching one
   watcher.
 - **Median latency** is the time until a single message has reached all watchers, after a further warm-up with

@@ -77,8 +77,6 @@ The following options help to evaluate a change. The first two only print their 
   in memory, on disk and with 4 kB messages.
 - \`BENCH_BASELINE=PATH\` in the environment runs another build's \`peerster.cjs\` in the same rounds of \`new-cluster\` and
   \`jetstream\`. The rows that end in \`baseline-ratio\` divide this build's result by the other build's result.
-- \`--only=jetstream-unequal\` runs those three batch workloads in the setup of earlier results. JetStream
-  then uses no TLS, and Peerster waits for only one node unless it stores on disk.
 `;
   writeFileSync(PAGE_PATH, page);
   return PAGE_PATH;

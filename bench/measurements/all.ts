@@ -9,7 +9,7 @@ import { files } from './files.js';
 import { firstMessage } from './first-message.js';
 import { fixtures, fixturesMemory } from './fixtures.js';
 import { gossip } from './gossip.js';
-import { jetstream, jetstreamUnequal } from './jetstream.js';
+import { jetstream } from './jetstream.js';
 import { latency } from './latency.js';
 import { links } from './links.js';
 import { log } from './log.js';
@@ -24,7 +24,6 @@ export const MEASUREMENTS: readonly Measurement[] = [
   newCluster,
   failures,
   jetstream,
-  jetstreamUnequal,
   gossip,
   latency,
   encryption,

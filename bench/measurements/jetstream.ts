@@ -5,6 +5,7 @@
 // All systems of a workload run at the same time and take turns of about a second, because the speed of a shared machine
 // drifts by a factor of two. Each ratio compares two results of the same turn.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Measurement, type Metrics, type Round, type Row, readMetric } from '../harness/measurement.js';
 import {
   BASELINE_SYSTEMS,
@@ -26,6 +27,9 @@ export const MEASURED_TURNS = 9;
 /** Number of single messages in a turn that warms up the systems, and in a turn that measures the latency. */
 export const WARM_UP_SINGLES = 300;
 const LATENCY_SAMPLES = 30;
+/** Length of a pause, in milliseconds. Within this time, links become idle and V8 shrinks its heap. */
+export const PAUSE_MS = 20_000;
+const PAUSED_TURNS = 3;
 
 type Flags = Readonly<Record<string, number | boolean>>;
 
@@ -37,11 +41,9 @@ interface Workload {
   readonly label: string;
   /** Flags of the Go program, in addition to `COMMON_FLAGS`. */
   readonly flags: Flags;
-  /** Flags that replace the others for JetStream. */
-  readonly jetStreamFlags?: Flags;
   /** Number of messages that a system publishes in one turn. */
   readonly burst: number;
-  /** Set if the workload also measures the latency and the memory. */
+  /** Set if the workload also measures the metrics that are marked as detailed. */
   readonly isDetailed?: true;
   /** A system that also runs the workload. The floor supports one publisher and has no disk storage. */
   readonly thirdSystem?: System;
@@ -68,26 +70,27 @@ export const WORKLOADS: readonly Workload[] = [
   { name: 'watchers', label: '100 watchers', flags: { watchers: 20 }, burst: 2_000 },
 ];
 
-/**
- * The three batch workloads in the setup of earlier results, so that those results stay comparable.
- * JetStream does not encrypt its routes, and Peerster waits for only one node unless it stores on disk.
- */
-const UNEQUAL_WORKLOADS: readonly Workload[] = WORKLOADS.filter(({ name }) =>
-  ['base', 'disk', 'large'].includes(name),
-).map(({ name, label, flags, burst }) => ({
-  name,
-  label: `${label}, unequal setup`,
-  flags: { ...flags, replicas: flags.disk ? 3 : 1 },
-  jetStreamFlags: { encrypt: false, replicas: 3 },
-  burst,
-}));
-
 export const METRICS = [
   { name: 'rate', label: 'Messages per second', unit: '/s', isHigherBetter: true, turns: MEASURED_TURNS },
   { name: 'first-rate', label: 'Messages per second in a new process', unit: '/s', isHigherBetter: true, turns: 1 },
+  {
+    name: 'paused-rate',
+    label: 'Messages per second after a pause',
+    unit: '/s',
+    isHigherBetter: true,
+    turns: PAUSED_TURNS,
+    isDetailed: true,
+  },
   { name: 'cpu', label: 'Server CPU per delivery', unit: 'µs', isHigherBetter: false, turns: MEASURED_TURNS },
-  { name: 'latency', label: 'Median latency', unit: 'ms', isHigherBetter: false, turns: MEASURED_TURNS },
-  { name: 'memory', label: 'Memory per message', unit: 'bytes', isHigherBetter: false, turns: 1 },
+  {
+    name: 'latency',
+    label: 'Median latency',
+    unit: 'ms',
+    isHigherBetter: false,
+    turns: MEASURED_TURNS,
+    isDetailed: true,
+  },
+  { name: 'memory', label: 'Memory per message', unit: 'bytes', isHigherBetter: false, turns: 1, isDetailed: true },
 ] as const;
 
 /** The results of one turn, by system. */
@@ -104,14 +107,14 @@ function systemsOf(workload: Workload): readonly System[] {
 
 /** Returns the metrics that a workload measures. */
 export function metricsOf({ isDetailed }: Workload): (typeof METRICS)[number][] {
-  return METRICS.filter(({ name }) => isDetailed || (name !== 'latency' && name !== 'memory'));
+  return METRICS.filter((metric) => isDetailed || !('isDetailed' in metric));
 }
 
 /** Starts the clusters of all remaining systems, and then measures them. */
 function runWorkload(workload: Workload, drivers: ReadonlyMap<System, Driver> = new Map()): Promise<Metrics> {
   const system = systemsOf(workload)[drivers.size];
   if (system === undefined) return measure(workload, drivers);
-  const flags = { ...COMMON_FLAGS, ...workload.flags, ...(system === 'jetstream' && workload.jetStreamFlags) };
+  const flags = { ...COMMON_FLAGS, ...workload.flags };
   return withDriver({ system, ...flags }, (driver) => runWorkload(workload, new Map(drivers).set(system, driver)));
 }
 
@@ -133,7 +136,17 @@ async function measure({ burst, isDetailed }: Workload, drivers: ReadonlyMap<Sys
   if (!isDetailed) return metrics;
   await takeTurns(WARM_UP_TURNS, 'singles', WARM_UP_SINGLES);
   const singles = await takeTurns(MEASURED_TURNS, 'latency', LATENCY_SAMPLES);
-  return { ...metrics, ...flattenTurns(first, 'memory'), ...flattenTurns(singles, 'latency') };
+  const paused: Turn[] = [];
+  while (paused.length < PAUSED_TURNS) {
+    await sleep(PAUSE_MS);
+    paused.push(...(await takeTurns(1, 'burst', burst)));
+  }
+  return {
+    ...metrics,
+    ...flattenTurns(first, 'memory'),
+    ...flattenTurns(singles, 'latency'),
+    ...flattenTurns(paused, 'rate', 'paused-rate'),
+  };
 }
 
 /** Returns one metric of each turn and system, under the name `NAME.SYSTEM@TURN`. */
@@ -146,9 +159,9 @@ function flattenTurns(turns: readonly Turn[], metric: string, name = metric): Me
 }
 
 /** Returns the rows of a workload, each of which has one sample per turn. */
-function rowsOf(measurement: string, workload: Workload): Row[] {
+function rowsOf(workload: Workload): Row[] {
   return metricsOf(workload).flatMap(({ name, label, unit, turns }) => {
-    const id = `${measurement}.${workload.name}.${name}`;
+    const id = `jetstream.${workload.name}.${name}`;
     const description = `${workload.label}: ${label}`;
     const samplesOf = (round: Round, system: System): number[] =>
       Array.from({ length: turns }, (_, turn) => readMetric(round, workload.name, `${name}.${system}@${turn}`));
@@ -175,35 +188,18 @@ function rowsOf(measurement: string, workload: Workload): Row[] {
   });
 }
 
-function measurementOf(name: string, description: string, workloads: readonly Workload[]): Measurement {
-  return {
-    name,
-    description,
-    // The turns are the repetitions. Another round would have to warm up new processes.
-    repetitions: 1,
-    nodeVersion: NODE_VERSION,
-    checkPrerequisites: buildPrograms,
-    jobs: workloads.map((workload) => ({
-      name: workload.name,
-      // A user's cluster also has to recover from the datagrams that its own load causes the kernel to drop.
-      toleratesDrops: true,
-      run: () => runWorkload(workload),
-    })),
-    rows: workloads.flatMap((workload) => rowsOf(name, workload)),
-  };
-}
-
-export const jetstream = measurementOf(
-  'jetstream',
-  'Five server processes with Go publishers and watchers, beside NATS JetStream with five replicas',
-  WORKLOADS,
-);
-
-export const jetstreamUnequal: Measurement = {
-  ...measurementOf(
-    'jetstream-unequal',
-    'Batches beside NATS JetStream without TLS. In memory, Peerster waits for one node and JetStream for three',
-    UNEQUAL_WORKLOADS,
-  ),
-  isOptIn: true,
+export const jetstream: Measurement = {
+  name: 'jetstream',
+  description: 'Five server processes with Go publishers and watchers, beside NATS JetStream with five replicas',
+  // The turns are the repetitions. Another round would have to warm up new processes.
+  repetitions: 1,
+  nodeVersion: NODE_VERSION,
+  checkPrerequisites: buildPrograms,
+  jobs: WORKLOADS.map((workload) => ({
+    name: workload.name,
+    // A user's cluster also has to recover from the datagrams that its own load causes the kernel to drop.
+    toleratesDrops: true,
+    run: () => runWorkload(workload),
+  })),
+  rows: WORKLOADS.flatMap(rowsOf),
 };
