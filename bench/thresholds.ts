@@ -52,6 +52,12 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'jetstream.base.first-rate.ratio': { atLeast: 0.4 },
   'jetstream.base.memory.peerster': { atMost: 1_100 },
 
+  // If V8 ignores the flag, these ratios are about 1.
+  'collections.node-20.ratio': { atMost: 0.7 },
+  'collections.node-22.ratio': { atMost: 0.7 },
+  'collections.node-24.ratio': { atMost: 0.7 },
+  'collections.node-26.ratio': { atMost: 0.7 },
+
   'latency.tree.bare-ratio': { atMost: 4 },
   'latency.tree.gossipsub-ratio': { atMost: 0.15 },
   'latency.mongering.gossipsub-ratio': { atMost: 2 },

@@ -9,8 +9,8 @@ import { withWorkers } from '../harness/process.js';
 import { programArgs, startNode } from '../harness/program.js';
 
 const LOAD = { batches: 1_500, batchSize: 100, inFlight: 4, minReplicas: 2 };
-/** A full log keeps the live data constant. While the live data grows, V8 enlarges the heap quickly by default too. */
-const SMALL_LOG = '--set=maxLogEntries=20000';
+/** V8 chooses this limit in a container with 512 MiB. An explicit limit makes the counts independent of the machine. */
+const HEAP_LIMIT = '--max-old-space-size=256';
 const NODE_FLAGS = ['--ui-port=0', '--gossip-addr=127.0.0.1:0', '--ready', '--output=none', '--log-level=error'];
 
 /** A module that prints the number of full collections when its process exits. */
@@ -26,7 +26,7 @@ const COUNTER = `
 function run(major: number, ...v8Flags: readonly string[]): Promise<Metrics> {
   return withWorkers(async (start) => {
     const counter = `--import=data:text/javascript,${encodeURIComponent(COUNTER)}`;
-    const args = [...v8Flags, counter, ...programArgs('node', '--name=publisher', SMALL_LOG, ...NODE_FLAGS)];
+    const args = [HEAP_LIMIT, ...v8Flags, counter, ...programArgs('node', '--name=publisher', ...NODE_FLAGS)];
     const node = spawn(installNode(major), args, { stdio: ['ignore', 'pipe', 'inherit'] });
     const lines = createInterface({ input: node.stdout })[Symbol.asyncIterator]();
     const readLine = async (): Promise<string> => {
@@ -51,8 +51,9 @@ function run(major: number, ...v8Flags: readonly string[]): Promise<Metrics> {
 
 export const collections: Measurement = {
   name: 'collections',
-  description: `Full garbage collections of a peerster node process that publishes ${LOAD.batches} batches of ${LOAD.batchSize} messages to one peer, with a full log`,
-  repetitions: 3,
+  description: `Full garbage collections of a peerster node process that publishes ${LOAD.batches} batches of ${LOAD.batchSize} messages to one peer`,
+  // Unlike times, the counts hardly depend on the load of the machine.
+  repetitions: 1,
   jobs: NODE_MAJORS.flatMap((major) => [
     { name: `node-${major}`, toleratesDrops: true, run: () => run(major) },
     // The command respects this flag, and 0 is its default value.
