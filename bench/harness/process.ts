@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 const WORKERS = fileURLToPath(new URL('workers', import.meta.url));
 
 /** Returns the path of the bundle that run.mjs builds from bench/workers/NAME.ts. */
-export const workerPath = (name: string): string => join(WORKERS, `${name}.js`);
+const workerPath = (name: string): string => join(WORKERS, `${name}.js`);
 
 interface WorkerReply {
   readonly value?: unknown;
