@@ -25,12 +25,14 @@ function formatNewCluster(results: Results): string {
 
 A test harness starts new nodes with the default settings and publishes one message per call. In this benchmark, a Go
 client starts five servers on loopback, watches each of them, and publishes 100-byte messages at one of them. No system
-is warmed up, encrypts its traffic or stores messages on disk, and every call waits for one server. Each cell shows the
-median and the range of the rounds. Every round starts each system once.
+receives warm-up traffic, encrypts its traffic or stores messages on disk, and every call waits for one server. Each cell
+shows the median and the range of the rounds. Every round starts each system once, and Peerster keeps its
+[code cache](../design/start-up.md#code-cache) between rounds.
 
 ${formatNewClusterTable(results)}
 
-Peerster delivers a message much sooner than Serf, but is slower than both kinds of NATS, and needs the most memory. The
+Peerster has a much lower latency than Serf, but is slower than both kinds of NATS. It needs the most memory, and takes
+longer to start than Serf and core NATS. The
 [floor](#a-healthy-cluster-beside-a-minimal-nodejs-program), a Node.js program without any protocol, shows how much of
 that cost comes from the platform.
 

@@ -46,10 +46,10 @@ export function formatReadmeResults(results: Results): string {
   ]);
   return `${formatMarkdownTable(['Five servers, 100-byte messages: median', ...systems.map(formatHeading)], rows)}
 
-The first four rows use new default servers and single calls, which Serf only queues. Node.js ${IMAGE_NODE_MAJOR}, used here, gives a harness
-${formatNodeGain(results)} the call rate of Node.js 20. In the other rows, both sides encrypt and wait for three copies, but not for a disk sync
-(\`--sync=interval\`), and the clients' own servers never fail. The 4 kB rate needs loopback, where Peerster sends larger datagrams. See
-[all benchmarks](docs/studies/benchmarks.md) and the comparisons with [Serf](docs/studies/serf.md) and [other tools](docs/concepts/comparison.md).`;
+All servers share one machine. The first four rows use new servers with default settings and single calls, which Serf only queues. Node.js ${IMAGE_NODE_MAJOR},
+used here, gives a harness ${formatNodeGain(results)} the call rate of Node.js 20. In the other rows, the systems encrypt and wait for three copies, but not for a disk
+sync (\`--sync=interval\`, which is not Peerster's default). The clients' own servers never fail. The 4 kB rate needs loopback, where Peerster sends larger
+datagrams. See [all benchmarks](docs/studies/benchmarks.md) and the comparisons with [Serf](docs/studies/serf.md) and [other tools](docs/concepts/comparison.md).`;
 }
 
 /** Returns the range of the factors by which the current Node.js version makes more calls per second than Node.js 20. */
