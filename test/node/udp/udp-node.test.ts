@@ -70,12 +70,15 @@ describe('UdpNode', () => {
     });
     const a = await startUdpNode('A', options);
     const b = await startUdpNode('B', { ...options, peers: [a.info.gossipAddress], wrapSocket });
-    // On a busy machine, it can take a while until the path counts as short.
-    for (let count = 1; count <= (isLarge ? 20_000 : 500) && maxBytes <= 9_000; count++) {
-      await publish(b, 'x'.repeat(4_096));
-      if (count % 100 === 0) await waitForMessages(a, count);
-    }
-    expect(maxBytes > 9_000).toBe(isLarge);
+    let count = 0;
+    const sendBurst = async (): Promise<boolean> => {
+      for (let index = 0; index < 100; index++) await publish(b, 'x'.repeat(4_096));
+      await waitForMessages(a, (count += 100));
+      return maxBytes > 9_000;
+    };
+    for (let burst = 0; burst < 5; burst++) await sendBurst();
+    // On a busy machine, a late acknowledgment counts as a loss, which rules out large datagrams for ten seconds.
+    await expect.poll(sendBurst, { interval: 200 }).toBe(isLarge);
   });
 
   test('a custom strategy can connect to IP addresses that other nodes send, but not to host names or wildcard addresses', async () => {
