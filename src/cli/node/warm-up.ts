@@ -60,7 +60,8 @@ export async function warmUp(stop: AbortSignal): Promise<void> {
       const send = call(senderSession, 'SendMessage', SendMessageRequest.encode(request).finish());
       await Promise.all([once(watch, 'data', { signal }), once(send, 'close', { signal })]);
     }
-    // Closing the server would fail the watch, and the stack trace of that error would load the source map.
+    // Closing the server would fail the watch, and the stack trace of that error would load the source map. The
+    // response to one more call shows that the server has seen the cancellation.
     watch.close(constants.NGHTTP2_CANCEL);
     await once(call(receiverSession, 'GetNode', new Uint8Array()), 'close', { signal });
   } finally {
