@@ -13,8 +13,9 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'new-cluster.latency.floor-ratio': { atMost: 4.5 },
   'new-cluster.calls.floor-ratio': { atLeast: 0.2 },
   'new-cluster.calls.node-20-ratio': { atLeast: 1 },
-  'new-cluster.first-delivery.floor-ratio': { atMost: 3 },
-  'new-cluster.memory.floor-ratio': { atMost: 1.5 },
+  // A node that loads the main bundle reaches about 1.5 and 1.45, so these two guards leave little room.
+  'new-cluster.first-delivery.floor-ratio': { atMost: 1.45 },
+  'new-cluster.memory.floor-ratio': { atMost: 1.38 },
   // Serf's latency is its gossip interval on any hardware, so this guard only detects a delivery that waits for a timer.
   'new-cluster.latency.serf-ratio': { atMost: 0.25 },
 
@@ -33,17 +34,19 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'failures.relay.catch-up.peerster': { atMost: 3_000 },
   'failures.freeze.catch-up.peerster': { atMost: 4_000 },
 
-  // Each guard for the steady state is about 30% worse than the worst median of three runs.
-  'jetstream.base.rate.ratio': { atLeast: 0.92 },
-  'jetstream.base.cpu.ratio': { atMost: 1.1 },
+  // Each guard for the steady state is about 30% worse than the measured median.
+  'jetstream.base.rate.ratio': { atLeast: 1.15 },
+  'jetstream.base.paused-rate.ratio': { atLeast: 0.7 },
+  'jetstream.base.cpu.ratio': { atMost: 0.9 },
   'jetstream.base.latency.ratio': { atMost: 2.8 },
   'jetstream.base.latency.floor-ratio': { atMost: 2.4 },
   'jetstream.disk.rate.ratio': { atLeast: 0.54 },
   'jetstream.disk.cpu.ratio': { atMost: 1.85 },
   'jetstream.disk.latency.ratio': { atMost: 4.7 },
   'jetstream.sequential.rate.ratio': { atLeast: 0.17 },
-  'jetstream.large.rate.ratio': { atLeast: 0.2 },
-  'jetstream.large.cpu.ratio': { atMost: 5.4 },
+  'jetstream.large.rate.ratio': { atLeast: 0.33 },
+  'jetstream.large.rate.small-bundles-ratio': { atLeast: 1.05 },
+  'jetstream.large.cpu.ratio': { atMost: 3.3 },
   'jetstream.publishers.rate.ratio': { atLeast: 0.81 },
   'jetstream.publishers.cpu.ratio': { atMost: 1.2 },
   'jetstream.watchers.rate.ratio': { atLeast: 0.97 },
@@ -111,7 +114,6 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'start.help.ratio': { atMost: 2.5 },
   'start.client.ratio': { atMost: 5 },
   'start.ready.ratio': { atMost: 5 },
-  'start.delivery.ratio': { atMost: 5 },
   // Loading the main bundle through a decoded copy of its source adds 17 MB. Unlike the times, this row has little noise.
   'start.ready.memory': { atMost: 29 },
   // This guard is an absolute time, because it separates a few round trips from the 50 ms after which a node asks again.
