@@ -21,6 +21,24 @@ test('the failure report has one line for the initial join and one for a failure
   );
 });
 
+test('the failure report omits membership and convergence as long as all messages are best-effort', async () => {
+  const { networks, node } = await startTestServer();
+  await networks.createNetwork({ shape: { $case: 'networkFile', value: 'nodes: 3\njoin: [n1]' }, seed: 1n });
+  await networks.awaitConverged({});
+  await node('n1').sendMessage({ text: 'vote', destination: 'n2', bestEffort: true });
+  await networks.advance({ duration: toDuration(100) });
+  await networks.crashNodes({ nodes: { names: ['n3'] } });
+  await networks.advance({ duration: toDuration(10_000) });
+  await networks.addFaults({ faults: [{ kind: { $case: 'linkFailure', value: {} } }] });
+  await networks.restartNodes({ nodes: { names: ['n3'] } });
+  const { text } = await networks.getFailureReport({});
+  expect(text).toMatch(/n1 sends best-effort to n2: vote\n.*killed: n3/);
+  expect(text).not.toMatch(/member|converged/);
+
+  await node('n1').sendMessage({ text: 'news' });
+  expect((await networks.getFailureReport({})).text).toMatch(/members: n3 unreachable[^]*not converged:/);
+});
+
 test('requesting a failure report does not change an emulated run', async () => {
   const [interrupted, whole] = [await runFile(CLUSTER, 6_000), await runFile(CLUSTER, 20_000)];
   await interrupted.networks.advance({ duration: toDuration(14_000) });

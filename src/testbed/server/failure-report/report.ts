@@ -80,16 +80,31 @@ function render(
 }
 
 async function summarize(hosted: HostedNetwork, call: CallContext): Promise<string> {
-  const lines = [...describeConditions(hosted), ...formatTimeline(hosted), ...describeClocks(hosted)];
+  return [
+    ...describeConditions(hosted),
+    ...formatTimeline(hosted),
+    ...describeClocks(hosted),
+    ...(usesOnlyBestEffort(hosted) ? [] : await describeConvergence(hosted, call)),
+    ...(await describePrograms(hosted.engine)),
+  ].join('\n');
+}
+
+/**
+ * Reports whether the test has used the network only for best-effort messages. The applications then run their own
+ * protocol, and the membership and the convergence of the nodes would displace the messages that explain a failure.
+ */
+function usesOnlyBestEffort({ trace: { totals }, tracer }: HostedNetwork): boolean {
+  return totals.bestEffort > 0 && totals.bestEffort === totals.sends && tracer.downloads.size === 0;
+}
+
+async function describeConvergence(hosted: HostedNetwork, call: CallContext): Promise<string[]> {
   const { converged, description, deliveries } = await explain(hosted, ExplainRequest.create(), call);
-  if (!converged || deliveries.length > 0) {
-    const reasons = description.split('\n');
-    const omitted = reasons.splice(MAX_EXPLANATION_LINES).length;
-    if (omitted > 0)
-      reasons.push(`and ${formatCount(omitted, 'more line')}; the network's explain method returns all lines`);
-    lines.push(converged ? 'not delivered:' : 'not converged:', ...reasons.map((reason) => `  ${reason}`));
-  }
-  return [...lines, ...(await describePrograms(hosted.engine))].join('\n');
+  if (converged && deliveries.length === 0) return [];
+  const reasons = description.split('\n');
+  const omitted = reasons.splice(MAX_EXPLANATION_LINES).length;
+  if (omitted > 0)
+    reasons.push(`and ${formatCount(omitted, 'more line')}; the network's explain method returns all lines`);
+  return [converged ? 'not delivered:' : 'not converged:', ...reasons.map((reason) => `  ${reason}`)];
 }
 
 function describeConditions({ engine, faults, randomFaults, clockOffsets }: HostedNetwork): string[] {
@@ -127,7 +142,8 @@ function formatTimeline(hosted: HostedNetwork): string[] {
   });
   const lines = [...shown.values()].flat();
   const { initialJoin: join } = hosted.trace;
-  if (join !== undefined) lines.push({ ...join, text: `members: initial join${formatEnd(join)}`, count: 1 });
+  if (join !== undefined && !usesOnlyBestEffort(hosted))
+    lines.push({ ...join, text: `members: initial join${formatEnd(join)}`, count: 1 });
   const end = formatSeconds(hosted.engine.time.now);
   return [
     `timeline${omitted.length === 0 ? '' : ` (omitted: ${omitted.join(', ')})`}:`,
@@ -161,7 +177,9 @@ function listCategories(hosted: HostedNetwork): Category[] {
     latest('earlier fault change', faults.total, faults.changes.map(toLine)),
     latest('earlier node change', nodes.total, nodes.changes.map(toLine)),
     latest('earlier link change', links.total, links.changes.map(toLine)),
-    latest('earlier member change', members.total, describeMemberChanges(members.changes)),
+    ...(usesOnlyBestEffort(hosted)
+      ? []
+      : [latest('earlier member change', members.total, describeMemberChanges(members.changes))]),
     latest('earlier log line', totals.logs, logs.slice(-MAX_TIMELINE_LINES).map(describeLogLine)),
     createMessageCategory(hosted),
   ];

@@ -142,8 +142,8 @@ export class Trace {
   /** A sample of the sends that precede `traffic`. */
   sampledSends: Send[] = [];
   readonly logs: Note[] = [];
-  /** Numbers of events, including the dropped events. `traffic` includes `sends`. */
-  readonly totals = { traffic: 0, sends: 0, logs: 0 };
+  /** Numbers of events, including the dropped events. `traffic` includes `sends`, which includes `bestEffort`. */
+  readonly totals = { traffic: 0, sends: 0, bestEffort: 0, logs: 0 };
   /** The nodes that have run an application. */
   readonly applicationNodes = new Set<string>();
   readonly digest = new RunDigest();
@@ -338,6 +338,7 @@ export class Trace {
   private addSend(at: number, message: SentMessage): void {
     const { origin: node, kind, destination, topic, payload } = message;
     message.number = ++this.totals.sends;
+    if (kind === 'best-effort') this.totals.bestEffort++;
     message.sentAt = at;
     const phase = this.faults.total + this.nodes.total;
     this.addTraffic({ kind: 'send', at, sequence: this.sequence++, node, message, omitted: 0, phase });
