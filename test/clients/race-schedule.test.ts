@@ -83,6 +83,27 @@ describe('the race schedule', { tags: ['slow'] }, () => {
     expect((await run(respond)).restarts.length > 0).toBe(isRestarted);
   });
 
+  test('keeps the restarts within a budget if each restart causes further replies', async () => {
+    await using network = await open({ nodes: 5 });
+    await network.awaitConverged();
+    await using loop = new EventLoop(network);
+    const starts: number[] = [];
+    await loop.start(async (app) => {
+      starts.push(app.time());
+      app.onMessage(({ origin, text }) =>
+        text === 'hello' && origin !== app.name
+          ? app.node.send('welcome', { destination: origin, bestEffort: true })
+          : undefined,
+      );
+      for (const name of ['n1', 'n2', 'n3', 'n4', 'n5']) if (name !== app.name) await send(app, name);
+    });
+    await network.injectRandomFaults(FAULT_MS);
+    await loop.runFor(FAULT_MS);
+    // The initial budget is 100 restarts, and two seconds add at most 40.
+    expect(starts.length - 5).toBeGreaterThan(100);
+    expect(starts.length - 5).toBeLessThanOrEqual(141);
+  });
+
   test('spares the nodes that are not selected', async () => {
     expect((await run(send, { nodes: 'n3' })).restarts).toEqual([]);
   });

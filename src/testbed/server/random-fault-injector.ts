@@ -8,6 +8,7 @@
 // In virtual time with an event loop, some seeds use a `RaceSchedule` instead. Its restarts are not drawn in advance, but
 // follow the replies that the loop's `ReplyDetector` reports.
 
+import { Pacer } from '../../core/peers/meters.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
 import type { RandomFaults } from '../../gen/peerster/v1alpha/network.js';
@@ -29,6 +30,13 @@ import { type TimelineCommand, toTimelineCommand } from './timeline-command.js';
 /** Maximum number of schedules that run at the same time. It keeps the number of active faults bounded. */
 const MAX_SCHEDULES = 100;
 
+/**
+ * Average number of restarts after replies per second, and the time for which unused restarts are saved, in milliseconds.
+ * Without a budget, an application that greets its peers when it starts would cause a chain reaction of restarts.
+ */
+const RACE_RESTARTS_PER_SECOND = 20;
+const RACE_RESTART_CREDIT_MS = 5_000;
+
 /** The part of `HostedNetwork` that the injector uses. */
 interface InjectorHost {
   readonly engine: Engine;
@@ -46,6 +54,7 @@ export class RandomFaultInjector {
   /** Network time until which each node can restart after a reply, by node index. */
   private readonly raceEndTimes = new Map<number, number>();
   private readonly restartRandom: Random;
+  private readonly restartBudget = new Pacer(RACE_RESTARTS_PER_SECOND, RACE_RESTART_CREDIT_MS);
   /** The outage that holds each stopped node, by node index. */
   private readonly outages = new Map<number, NodeOutage>();
   /** End times of the schedules that may still be running, in milliseconds of network time. */
@@ -96,6 +105,8 @@ export class RandomFaultInjector {
   onReply(node: number): void {
     if (!this.restartsAfterReplies(node) || !this.restartRandom.chance(this.restartProbability ?? 0)) return;
     const { names, time } = this.hosted.engine;
+    if (!this.restartBudget.isReady(time.now)) return;
+    this.restartBudget.spend(time.now, 1);
     this.runAt(
       time.now,
       () => void this.stopNodes({ do: 'crash', nodes: [names[node] as string] }, time.now, time.now),

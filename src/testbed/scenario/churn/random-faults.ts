@@ -114,6 +114,8 @@ function* mergeEpisodes(sources: readonly FaultSource[]): Generator<FaultEpisode
 const SHORT_MS = [1, 500] as const;
 const MEDIUM_MS = [500, 3_000] as const;
 const LONG_MS = [3_000, 8_000] as const;
+/** Fraction of a schedule that a long fault may last if that exceeds `LONG_MS`, so that it can outlast long timeouts. */
+const MAX_FAULT_FRACTION = 0.5;
 
 /** The parameters of one kind of fault, which are drawn once per schedule. */
 interface Intensity {
@@ -158,12 +160,12 @@ class FaultSource {
 
   /** Returns the next episode, or undefined if it would start too late. */
   next(): FaultEpisode | undefined {
-    const { random, intensity, nextAt: at } = this;
-    if (at >= this.limits.until) return undefined;
+    const { random, intensity, limits, nextAt: at } = this;
+    if (at >= limits.until) return undefined;
     const [min, max] = random.chance(intensity.short)
       ? SHORT_MS
       : random.chance(LONG_PROBABILITY)
-        ? LONG_MS
+        ? [LONG_MS[0], Math.max(LONG_MS[1], MAX_FAULT_FRACTION * (limits.until - limits.from))]
         : MEDIUM_MS;
     const duration = logUniform(random, min, max);
     const action = this.drawAction();
@@ -171,7 +173,7 @@ class FaultSource {
     if (this.relapsing !== undefined) this.nextAt += duration + logUniform(random, ...SHORT_MS);
     else if (random.chance(intensity.overlap)) this.nextAt += this.upTo(duration);
     else this.nextAt += duration + this.upTo(intensity.maxCalmMs);
-    return { at, end: Math.min(at + duration, this.limits.until), action };
+    return { at, end: Math.min(at + duration, limits.until), action };
   }
 
   private drawAction(): FaultEpisode['action'] {

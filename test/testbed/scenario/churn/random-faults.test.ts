@@ -67,6 +67,17 @@ describe('drawRandomFaults', () => {
     expect(fraction(3_000, 10_000)).toBeGreaterThan(0.03);
   });
 
+  test.each([
+    [10_000, 8_000],
+    [60_000, 30_000],
+    [600_000, 300_000],
+  ])('the longest fault in %i ms lasts almost %i ms', (duration, limit) => {
+    const episodes = draw({ from: 50_000, until: 50_000 + duration, kinds: ['crash'] }).flat();
+    const longest = episodes.reduce((max, { at, end }) => Math.max(max, end - at), 0);
+    expect(longest).toBeGreaterThan(0.75 * limit);
+    expect(longest).toBeLessThanOrEqual(limit);
+  });
+
   test('partitions isolate a node, split the nodes or leave a bridge, in one or both directions', () => {
     const shapes = draw({ kinds: ['partition'] })
       .flat()
