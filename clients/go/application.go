@@ -186,6 +186,7 @@ func StartApplication[T any](ctx context.Context, loop *EventLoop, start func(ct
 	}
 	instances := &Instances[T]{loop: loop, start: start, running: map[string]T{}}
 	loop.factories = append(loop.factories, instances.create)
+	loop.hasApplications.Store(true)
 	loop.isBatchStale.Store(true)
 	if loop.isRunning.Load() {
 		return instances, nil

@@ -102,7 +102,8 @@ func (count countOption) applyToRun(request *npb.RunUntilRequest) error {
 }
 
 // RunUntil runs the network until matching events have occurred. It fails with reason TIMED_OUT after 60 seconds of
-// network time, or as set by [WithTimeout].
+// network time, or as set by [WithTimeout]. The reason is INVALID_STATE if the call would skip the applications of an
+// event loop, as described for [Network.Advance].
 //
 //	err := network.RunUntil(ctx, peerster.WithKinds(peerster.EventAccepted), peerster.WithCount(3))
 func (n *Network) RunUntil(ctx context.Context, options ...RunOption) error {
@@ -112,6 +113,9 @@ func (n *Network) RunUntil(ctx context.Context, options ...RunOption) error {
 		if err := option.applyToRun(request); err != nil {
 			return err
 		}
+	}
+	if err := n.checkWait(ctx, "RunUntil"); err != nil {
+		return err
 	}
 	response, err := n.RPC.RunUntil(ctx, request)
 	if err != nil || response.ConditionMet {

@@ -26,6 +26,9 @@ const never = time.Duration(math.MaxInt64)
 // add the application with [StartApplication], and call [EventLoop.RunFor], [EventLoop.RunUntil] or [EventLoop.Run].
 // Other goroutines may only create timers, cancel timers, and cancel the context of the run.
 //
+// In virtual time, [Network.Advance], [Network.AwaitConverged] and [Network.RunUntil] would skip the applications. From
+// [StartApplication] until [EventLoop.Close], they therefore fail with reason INVALID_STATE, unless a handler calls them.
+//
 // Handlers run one at a time, so they need no locks. They may call t.Fatal. In a network, a call that waits, such as a
 // send with [WithMinReplicas] or with storage, suspends only the handler's own application, so do not hold a lock across
 // a call. If the node stops during the wait, the handler ends through [runtime.Goexit]. Calls that other goroutines make
@@ -46,7 +49,9 @@ type EventLoop struct {
 	batch     []*npb.LoopEvent
 	starting  map[uint32]bool // tasks whose start function has not succeeded yet
 
-	isRunning, isClosed, isBatchStale, wasClockRead atomic.Bool
+	hasApplications, isRunning, isClosed, isBatchStale, wasClockRead atomic.Bool
+
+	testGoroutines sync.Map // set of the IDs of the goroutines that have run the loop
 
 	streamMutex sync.Mutex // held from a request until its response
 
@@ -183,6 +188,7 @@ func (l *EventLoop) run(ctx context.Context, duration time.Duration, condition f
 		return false, invalidState("the event loop is already running: in a handler, use CallLater instead of waiting")
 	}
 	defer l.isRunning.Store(false)
+	l.testGoroutines.Store(goroutineID(), true)
 	defer func() { err = cmp.Or(err, l.flush(ctx)) }() // Also runs after t.Fatal.
 	hasEnded, err := l.requestBatch(ctx, &npb.NextEvents{})
 	wait := &npb.NextEvents{Wait: true, HasCondition: condition != nil}

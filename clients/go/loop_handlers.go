@@ -79,6 +79,23 @@ func findInvocation(ctx context.Context) *invocation {
 	return handler
 }
 
+// checkWait returns an error if the named method would skip the applications of a loop. Handlers may always wait.
+func (n *Network) checkWait(ctx context.Context, method string) error {
+	for key := range openLoops.Range {
+		l := key.(*EventLoop)
+		if l.network != n || l.startTime.IsZero() || !l.hasApplications.Load() {
+			continue
+		}
+		// A handler can start a goroutine without passing its context, so any other goroutine may belong to a handler.
+		_, isTest := l.testGoroutines.Load(goroutineID())
+		if ctx.Value(invocationKey{}) == nil && findInvocation(ctx) == nil && (isTest || !l.isRunning.Load()) {
+			return invalidState("Network.%s would skip the applications, which run only while their event loop runs: "+
+				"use loop.RunFor or loop.RunUntil, or close the loop first", method)
+		}
+	}
+	return nil
+}
+
 // goroutineID parses the header of a stack trace, such as "goroutine 7 [running]".
 func goroutineID() string {
 	var header [32]byte

@@ -17,8 +17,11 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+
 	"github.com/peerster/peerster/clients/go"
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
+	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
 func TestEventLoopScenarios(t *testing.T) {
@@ -183,6 +186,8 @@ func (in *interpreter) act(ctx context.Context, words [4]string, app *peerster.A
 		_, err = in.network.AddNode(ctx, argument, "n1")
 	case "advance":
 		_, err = in.network.Advance(ctx, milliseconds(argument))
+	case "advanceByRpc":
+		_, err = in.network.RPC.Advance(ctx, &npb.AdvanceRequest{Network: in.network.Name(), Duration: durationpb.New(milliseconds(argument))})
 	case "fail":
 		err = errors.New("deliberate failure")
 	default:

@@ -372,3 +372,31 @@ func TestEventLoopRejectsMisuse(t *testing.T) {
 	loop.Close()
 	expectFailure(t, loop.RunFor(ctx, time.Second), peerster.ReasonClientClosed, "the event loop is closed")
 }
+
+func TestWaitsOfTestDoNotSkipApplications(t *testing.T) {
+	t.Parallel()
+	ctx, network, loop := createLoop(t)
+	advance := func() error { _, err := network.Advance(ctx, 0); return err }
+	check(t, advance())
+	startWith(t, loop, func(*peerster.Application) {})
+	inCondition := loop.RunUntil(ctx, time.Second, func(context.Context) (bool, error) { return true, advance() })
+	for _, err := range []error{advance(), network.AwaitConverged(ctx), network.RunUntil(ctx), inCondition} {
+		expectFailure(t, err, "would skip the applications", "loop.RunFor or loop.RunUntil")
+	}
+	loop.CallLater(0, func(context.Context) error {
+		result := make(chan error)
+		go func() { result <- advance() }()
+		return <-result
+	})
+	check(t, loop.RunFor(ctx, time.Second))
+	other := must(peerster.OpenNetwork(ctx, network.Address(), network.Name()))(t)
+	defer other.Close()
+	check(t, other.AwaitConverged(ctx))
+	loop.Close()
+	check(t, advance())
+
+	local := createNetwork(t, peerster.WithNodes(2), peerster.WithEngine(peerster.EngineLocal))
+	defer local.Close()
+	startWith(t, newLoop(t, local), func(*peerster.Application) {})
+	must(local.Advance(ctx, time.Millisecond))(t)
+}

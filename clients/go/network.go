@@ -340,7 +340,13 @@ func (n *Network) Heal(ctx context.Context, ids ...string) error {
 
 // Advance runs the network for the given duration and returns the time since the network was created. An emulated
 // network runs as fast as possible. On other engines, the call waits in real time.
+//
+// Advance fails with reason INVALID_STATE if an [EventLoop] has applications in virtual time, which the call would skip.
+// Use [EventLoop.RunFor] instead. The loop's handlers can still call Advance.
 func (n *Network) Advance(ctx context.Context, duration time.Duration) (time.Duration, error) {
+	if err := n.checkWait(ctx, "Advance"); err != nil {
+		return 0, err
+	}
 	now, err := n.RPC.Advance(ctx, &npb.AdvanceRequest{Network: n.name, Duration: durationpb.New(duration)})
 	return now.GetTime().AsDuration(), wrap(err)
 }
@@ -352,8 +358,11 @@ func (n *Network) Advance(ctx context.Context, duration time.Duration) (time.Dur
 //
 // AwaitConverged fails with reason TIMED_OUT after 60 seconds of network time, or as set by [WithTimeout]. The error
 // describes what has not settled. The reason is INVALID_STATE if nodes in the course mode have different messages under
-// one ID.
+// one ID, or if the call would skip the applications of an event loop, as described for [Network.Advance].
 func (n *Network) AwaitConverged(ctx context.Context, options ...TimeoutOption) error {
+	if err := n.checkWait(ctx, "AwaitConverged"); err != nil {
+		return err
+	}
 	_, err := n.RPC.AwaitConverged(ctx, &npb.AwaitConvergedRequest{Network: n.name, Timeout: waitTimeout(networkWaitTimeout, options)})
 	return wrap(err)
 }

@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
+import { toDuration } from '../../clients/typescript/src/durations.js';
 import {
   type Application,
   EventLoop,
@@ -87,6 +88,7 @@ class Interpreter {
         app?.node.send(text, { minReplicas: 2, timeout: Number(ms) }).catch(({ reason }: PeersterError) => log(reason)),
       addNode: (node) => network.addNode(node, ['n1']),
       advance: (ms) => network.advance(Number(ms)),
+      advanceByRpc: (ms) => network.rpc.advance({ network: network.name, duration: toDuration(Number(ms)) }),
       fail: () => Promise.reject(new Error('deliberate failure')),
     };
   }

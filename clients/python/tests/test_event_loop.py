@@ -220,6 +220,31 @@ def test_handlers_run_on_the_thread_of_the_caller_and_unwind_on_close(create_net
     database.close()
 
 
+def test_the_waits_of_a_test_do_not_skip_applications(create_network: StartNetwork) -> None:
+    with create_network(nodes=2) as network, ThreadPoolExecutor() as threads:
+        with EventLoop(network) as loop:
+            network.advance(1)
+            loop.start(id)
+            waits: list[Callable[[], object]] = [
+                lambda: network.advance(1),
+                network.await_converged,
+                network.run_until,
+                lambda: loop.run_until(network.await_converged),
+                lambda: threads.submit(network.advance, 1).result(),
+            ]
+            for wait in waits:
+                with pytest.raises(PeersterError, match=r"INVALID_STATE.*would skip.*loop\.run_for.*loop\.run_until"):
+                    wait()
+            loop.call_later(0, lambda: threads.submit(network.advance, 0).result())
+            loop.run_for(1)
+            with Network.open(network.address, network.name) as other:
+                other.advance(1)
+        network.advance(1)
+    with create_network(nodes=2, engine="local") as network, EventLoop(network) as loop:
+        loop.start(id)
+        network.advance(0.001)
+
+
 def test_a_download_suspends_only_its_handler(create_network: StartNetwork) -> None:
     trace: list[object] = []
     with create_network(nodes=2, delay=0.1) as network, EventLoop(network) as loop:

@@ -15,7 +15,9 @@ from typing import Any
 import pytest
 
 from peerster import EventLoop, PeersterError, aio
+from peerster._requests import duration
 from peerster.testing import StartNetwork
+from peerster.v1alpha.network_pb2 import AdvanceRequest
 
 SCENARIOS = json.loads((Path(__file__).parents[3] / "test/fixtures/event-loop-scenarios.json").read_text())
 
@@ -117,6 +119,9 @@ class Interpreter:
                 yield self.network.add_node(node, neighbors=["n1"])
             case ["advance", ms]:
                 yield self.network.advance(int(ms) / 1000)
+            case ["advanceByRpc", ms]:
+                request = AdvanceRequest(network=self.network.name, duration=duration(int(ms) / 1000))
+                yield self.network._call(self.network.rpc.Advance, request)
             case ["fail"]:
                 raise RuntimeError("deliberate failure")
 

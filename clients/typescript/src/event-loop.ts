@@ -90,6 +90,9 @@ interface Task extends Factory {
  * `start`, `runFor` and `runUntil`. In a network, a call that waits, such as a send with `minReplicas`, suspends only
  * the handler's own application.
  *
+ * In virtual time, the network's `advance`, `awaitConverged` and `runUntil` would skip the applications. From `start`
+ * until `close`, they therefore fail with `INVALID_STATE`, unless a handler calls them.
+ *
  * In an emulated network, the same seed reproduces the same run. At one instant, starts and stops come first, then
  * messages and member changes, then timers. `setTimeout`, `Date.now` and `Math.random` are not deterministic.
  *
@@ -164,6 +167,7 @@ export class EventLoop implements AsyncDisposable {
     const factoryId = this.factories.push({ create, instances }) - 1;
     this.batch.isStale = true;
     await this.exchange({ $case: 'start', value: { factoryId, nodes: selection } });
+    if (this.virtualStart !== undefined && this.closing === undefined) this.network?.loopsWithApplications.add(this);
     if (this.state === 'idle') await this.runUntil(() => this.starting.size === 0);
     return instances;
   }
@@ -214,6 +218,7 @@ export class EventLoop implements AsyncDisposable {
   /** Ends all applications and timers. A run in progress fails with `CLIENT_CLOSED`. The nodes keep running. */
   async close(): Promise<void> {
     if (this.hasUnsentEvents) await this.flush().catch(() => {}); // The network may be gone, and the loop with it.
+    this.network?.loopsWithApplications.delete(this);
     await (this.closing ??= this.source.close());
   }
 

@@ -20,8 +20,9 @@ import {
 import type { ServerConnection } from './connect.js';
 import type { Credentials } from './credentials.js';
 import { fromDuration, toDuration } from './durations.js';
-import { invalidRequestError, PeersterError } from './errors.js';
+import { invalidRequestError, invalidStateError, PeersterError } from './errors.js';
 import { type PartitionOptions, partition } from './faults.js';
+import { handlerContext } from './handler-calls.js';
 import { formatObject, INSPECT } from './inspect.js';
 import { connectLazily } from './lazy-connection.js';
 import { type NodeIdentity, restartNodes } from './lifecycle.js';
@@ -92,6 +93,8 @@ interface NodeEntry extends NodeIdentity {
 export class Network implements AsyncDisposable, Iterable<Node> {
   /** The generated NetworkService client, for RPCs and fields that this class does not wrap. */
   readonly rpc: NetworkServiceClient;
+  /** @internal The open event loops of this client that have applications in virtual time. */
+  readonly loopsWithApplications = new Set<object>();
   private readonly entries = new Map<string, NodeEntry>();
   /** Names of the nodes in the order in which they were added. */
   private readonly names = new Set<string>();
@@ -410,10 +413,13 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    * Advances network time by `ms` milliseconds. An emulated network simulates the interval; other engines wait.
    *
    * @returns The time since the network was created, in milliseconds.
+   * @throws {PeersterError} `INVALID_STATE` if an `EventLoop` has applications in virtual time, which this call would
+   *   skip. Use `EventLoop.runFor` instead. The loop's handlers can still call this method.
    */
   async advance(ms: number, options: CallOptions = {}): Promise<number> {
     if (!Number.isFinite(ms))
       throw invalidRequestError(`invalid duration ${ms}: pass a number of milliseconds, for example advance(1_000)`);
+    this.checkWait('advance');
     return fromDuration((await this.rpc.advance({ network: this.name, duration: toDuration(ms) }, options)).time);
   }
 
@@ -434,9 +440,11 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    *
    * @returns The common version vector.
    * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 60,000 ms). The message describes what has not
-   *   settled. `INVALID_STATE` if nodes of a network in the course mode have different messages under one ID.
+   *   settled. `INVALID_STATE` if nodes of a network in the course mode have different messages under one ID, or if
+   *   the call would skip the applications of an event loop, as described for {@link Network.advance}.
    */
   async awaitConverged({ timeout = DEFAULT_TIMEOUT_MS, ...options }: WaitOptions = {}): Promise<VersionVector> {
+    this.checkWait('awaitConverged');
     const request = { network: this.name, timeout: toDuration(timeout) };
     return toVersionVector((await this.rpc.awaitConverged(request, options)).versionVector);
   }
@@ -446,7 +454,8 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    *
    * @param filter - Selects the events, as in {@link Network.events}.
    * @param options - `count` is the number of events to wait for. Default: 1.
-   * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 60,000 ms).
+   * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 60,000 ms). `INVALID_STATE` if the call would skip
+   *   the applications of an event loop, as described for {@link Network.advance}.
    */
   async runUntil(
     filter: DeepPartial<NetworkEventFilter>,
@@ -455,6 +464,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
     if (typeof filter !== 'object')
       throw invalidRequestError('runUntil requires an event filter; to wait for a function, use EventLoop.runUntil');
     if (count < 1) throw invalidRequestError(`invalid count ${count}: must be at least 1`);
+    this.checkWait('runUntil');
     const condition = { $case: 'event', value: { filter, count } } as const;
     const request = { network: this.name, condition, timeout: toDuration(timeout) };
     if ((await this.rpc.runUntil(request, options)).conditionMet) return;
@@ -507,6 +517,15 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   }: CallOptions & { readonly failures?: readonly string[] } = {}): Promise<RunResult> {
     const { result } = await this.rpc.getReport({ network: this.name, failures: [...failures] }, options);
     return new RunResult(result as RunResultMessage);
+  }
+
+  /** Throws if the named method would skip the applications of a loop. Handlers may always wait. */
+  private checkWait(method: string): void {
+    if (this.loopsWithApplications.size > 0 && handlerContext.getStore() === undefined)
+      throw invalidStateError(
+        `network.${method} would skip the applications, which run only while their event loop runs: ` +
+          'use loop.runFor(ms) or loop.runUntil(condition), or close the loop first',
+      );
   }
 
   private entryOf(name: string): NodeEntry {

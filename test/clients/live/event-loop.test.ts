@@ -235,13 +235,15 @@ test('applications receive best-effort messages in the order of arrival, after a
   await loop.start((app) => app.onMessage(({ text }) => void texts.push(text)), 'n2');
   const send = (text: string, bestEffort: boolean) => network.node('n1').send(text, { destination: 'n2', bestEffort });
   await loop.runFor(100);
+  // Another client moves the clock, so that the messages arrive before the application runs.
+  await using other = await Network.open(server.address, network.name);
   for (const [text, bestEffort] of [
     ['a', true],
     ['logged', false],
     ['a', true],
   ] as const) {
     await send(text, bestEffort);
-    await network.advance(100);
+    await other.advance(100);
   }
   await network.pause('n2');
   await send('paused', true);
@@ -253,4 +255,25 @@ test('applications receive best-effort messages in the order of arrival, after a
   await network.restart('n2');
   await loop.runFor(1_000);
   expect(texts).toEqual(['logged']);
+});
+
+test('the waits of the test fail while a loop has applications in virtual time', async () => {
+  const { network, loop } = await open();
+  await expect(loop.start(() => {}, 'n9')).rejects.toMatchObject({ reason: 'UNKNOWN_NODE' });
+  await network.advance(1);
+  await loop.start(() => {});
+  const inCondition = () => loop.runUntil(async () => (await network.advance(1)) > 0);
+  for (const wait of [
+    () => network.advance(1),
+    () => network.awaitConverged(),
+    () => network.runUntil({}),
+    inCondition,
+  ])
+    await expect(wait()).rejects.toThrow(/would skip the applications.*loop\.runFor.*loop\.runUntil/);
+  await loop.close();
+  await network.awaitConverged();
+
+  const real = await open({ topology: 'line', nodes: 2, engine: 'local' });
+  await real.loop.start(() => {});
+  await real.network.advance(1);
 });

@@ -10,6 +10,7 @@ has all outputs and consumed events before a run ends, and before the run makes 
 from __future__ import annotations
 
 import itertools
+import threading
 import time
 from collections import deque
 from collections.abc import Awaitable, Callable, Mapping
@@ -238,6 +239,9 @@ class EventLoop:
     applications start and stop first, then messages and member changes are delivered, and then timers fire in the order
     of their creation. With asyncio, every handler, callback and condition can be a coroutine function.
 
+    In virtual time, ``Network.advance``, ``await_converged`` and ``Network.run_until`` would skip the applications. From
+    ``start`` until ``close``, they therefore fail with INVALID_STATE, unless a handler calls them.
+
     In a network, a call that waits, such as ``send`` with ``min_replicas`` or with storage, suspends only the handler's
     own application. Other handlers run in the meantime, so do not hold a lock that they need across a call.
 
@@ -294,6 +298,7 @@ class EventLoop:
         self._outputs: list[pb.HandlerOutput] = []
         self._full_requests: deque[pb.RunEventLoopRequest] = deque()  # Earlier outputs, which fill whole requests.
         self._stream_lock = Lock()
+        self._test_threads: set[threading.Thread] = set()  # The threads that have run the loop.
         self._network_id = self._seed_note = ""
         self._node_change_count = 0
         self._virtual_start: int | None = None
@@ -317,6 +322,8 @@ class EventLoop:
             with suppress(PeersterError):  # The network may be gone, and the loop with it.
                 await self._flush()
         self._is_closed = True
+        if isinstance(self._target, Network):
+            self._target._wait_checks.discard(self._check_wait)
         if self._source is not None:
             await self._source.close()
         for task_id in list(self._suspended):
@@ -356,6 +363,8 @@ class EventLoop:
         start = pb.StartApplications(factory_id=len(self._factories), nodes=to.nodes(*nodes or ["*"]))
         await self._exchange(start=start)
         self._factories.append((factory, instances))
+        if isinstance(self._target, Network) and self._virtual_start is not None and not self._is_closed:
+            self._target._wait_checks.add(self._check_wait)
         self._is_batch_stale = True
         if not is_in_handler:
             await self.run_until(lambda: self._starting_count == 0)
@@ -419,11 +428,22 @@ class EventLoop:
             message += f": {explanation.description}"
         raise PeersterError(grpc.StatusCode.DEADLINE_EXCEEDED, message, "TIMED_OUT")
 
+    def _check_wait(self, method: str) -> None:
+        """Raises INVALID_STATE unless a handler is calling the network's method."""
+        # A thread does not inherit the context of the handler that starts it, so any other thread may belong to one.
+        is_other_thread = self._is_running and threading.current_thread() not in self._test_threads
+        if current_handler.get() is None and not is_other_thread:
+            raise invalid_state(
+                f"network.{method} would skip the applications, which run only while their event loop runs: "
+                "use loop.run_for(seconds) or loop.run_until(condition), or close the loop first"
+            )
+
     async def _run(self, condition: Callable[[], object] | None, duration: int | None) -> bool:
         """Returns true as soon as the condition holds, or false after the duration."""
         if self._is_running:
             raise invalid_state("the event loop is already running: in a handler, use call_later instead of waiting")
         self._is_running = True
+        self._test_threads.add(threading.current_thread())
         outer_flush = current_flush.get()
         current_flush.set(self._flush)
         try:

@@ -100,6 +100,7 @@ class Network:
         self._release: Callable[[], None] | None = None
         self._before_close: Callable[[BaseException | None], None] | None = None
         self._closed = False
+        self._wait_checks: set[Callable[[str], None]] = set()  # One for each loop with applications in virtual time.
         self._clients: dict[str, Node] = {}
         self._gossip_addresses: dict[str, str] = {}
 
@@ -500,7 +501,12 @@ class Network:
 
         Returns:
             The network time afterward, in seconds since the network was created.
+
+        Raises:
+            PeersterError: INVALID_STATE if an ``EventLoop`` has applications in virtual time, which this call would
+                skip. Use ``EventLoop.run_for`` instead. The loop's handlers can still call this method.
         """
+        self._check_wait("advance")
         request = pb.AdvanceRequest(network=self.name, duration=to.duration(duration))
         return (self._call(self.rpc.Advance, request, timeout=None)).time.ToTimedelta().total_seconds()
 
@@ -519,8 +525,10 @@ class Network:
 
         Raises:
             PeersterError: TIMED_OUT if the network does not converge. The message describes what has not settled.
-                INVALID_STATE if nodes of a network in the course mode have different messages under one ID.
+                INVALID_STATE if nodes of a network in the course mode have different messages under one ID, or if
+                the call would skip the applications of an event loop, as described for ``advance``.
         """
+        self._check_wait("await_converged")
         request = pb.AwaitConvergedRequest(network=self.name, timeout=to.duration(timeout))
         response = self._call(self.rpc.AwaitConverged, request, timeout=None)
         return _responses.version_vector(response.version_vector)
@@ -545,11 +553,13 @@ class Network:
             timeout: Maximum time to run, in seconds of network time.
 
         Raises:
-            PeersterError: TIMED_OUT if the events do not occur in time.
+            PeersterError: TIMED_OUT if the events do not occur in time; INVALID_STATE if the call would skip the
+                applications of an event loop, as described for ``advance``.
             ValueError: ``count`` is less than 1.
         """
         if count < 1:
             raise ValueError(f"invalid count {count}: must be at least 1")
+        self._check_wait("run_until")
         condition = pb.EventCondition(filter=to.event_filter(kinds, nodes, origin, trace_kinds), count=count)
         request = pb.RunUntilRequest(network=self.name, event=condition, timeout=to.duration(timeout))
         if not (self._call(self.rpc.RunUntil, request, timeout=None)).condition_met:
@@ -655,6 +665,10 @@ class Network:
         """
         response = self._call(self.rpc.GetReport, pb.GetReportRequest(network=self.name, failures=failures))
         return convert(models.RunResult, response.result)
+
+    def _check_wait(self, method: str) -> None:
+        for check in list(self._wait_checks):
+            check(method)
 
     def _node_names(self) -> list[str]:
         call_if_sync(self.node_statuses)
