@@ -52,6 +52,74 @@ def test_printed_command_replays_only_the_failed_run(pytester: pytest.Pytester, 
     again.stdout.no_fnmatch_line("peerster: *::test_seed*")
 
 
+UNLUCKY_TEST = """
+    import os
+
+    def test_seed(peerster_network, peerster_seed):
+        print(f"<{peerster_seed}>")
+        assert peerster_seed != 103 or os.environ.get("IS_FIXED"), "unlucky"
+"""
+
+
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [
+        ("--peerster-runs=5", "--lf --peerster-runs=5"),
+        ("--peerster-runs=5", "--lf"),
+        ("--peerster-runs=5", "--ff --peerster-runs=2"),
+        ("--peerster-runs=5 --sw", "--sw --peerster-runs=5"),
+        ("--peerster-runs=5 -n1", "--lf -n1"),
+        ("--count=5", "--lf"),
+        ("--peerster-seed=103", "--lf --peerster-runs=5"),
+    ],
+)
+def test_rerun_repeats_the_failed_seed(
+    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch, first: str, second: str
+) -> None:
+    pytester.makepyfile(UNLUCKY_TEST)
+    assert failures(pytester.runpytest_inprocess(*first.split())) == ["unlucky"]
+    monkeypatch.setenv("PEERSTER_DEFAULT_SEED", "200")
+    again = pytester.runpytest_inprocess("-q", *second.split())
+    assert failures(again) == ["unlucky"]
+    again.stdout.fnmatch_lines(["peerster: repeated seed 103 from the last failure of *::test_seed*"])
+
+
+def test_failed_seed_applies_only_to_reruns_until_it_passes(
+    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def seeds(*flags: str) -> list[str]:
+        return re.findall(r"^\S* ?<(\d+)>$", pytester.runpytest_inprocess("-sq", "--tb=no", *flags).stdout.str(), re.M)
+
+    pytester.makepyfile(UNLUCKY_TEST)
+    assert "103" in seeds("--peerster-runs=5")
+    monkeypatch.setenv("PEERSTER_DEFAULT_SEED", "200")
+    assert seeds() == seeds("-p", "no:cacheprovider") == ["200"]
+    assert seeds("--lf", "--peerster-seed=7") == ["7"]
+    monkeypatch.setenv("IS_FIXED", "1")
+    assert seeds("--lf") == ["103"]
+    assert seeds("--lf") == ["200"]
+
+
+def test_rerun_repeats_the_seed_of_a_shared_network(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
+    pytester.makepyfile("""
+        import pytest
+
+        @pytest.fixture(scope="module")
+        def network(peerster_network):
+            return peerster_network(nodes=1)
+
+        def test_first(network):
+            pass
+
+        @pytest.mark.parametrize("text", ["a"])
+        def test_second(network, text):
+            assert network.seed not in (101, 102), network.seed
+    """)
+    pytester.runpytest_inprocess("--peerster-runs=3")
+    monkeypatch.setenv("PEERSTER_DEFAULT_SEED", "200")
+    assert failures(pytester.runpytest_inprocess("--lf")) == ["101", "102"]
+
+
 def test_replay_that_differs_prints_a_notice_and_passes(
     pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from pytest_peerster._digests import check_replay
+from pytest_peerster._failed_seeds import FailedSeeds
 from pytest_peerster._options import OPTIONS, SHARED_SEED, add_options, read_options
 from pytest_peerster._owners import Owners
 from pytest_peerster._runs import (
@@ -26,7 +27,7 @@ from pytest_peerster._runs import (
     parametrize_runs,
     record_seeds,
     replay_command,
-    run_seed,
+    run_seeds,
 )
 
 if TYPE_CHECKING:
@@ -34,6 +35,7 @@ if TYPE_CHECKING:
     from pytest_peerster._factory import Factory
 
 _OWNERS = pytest.StashKey[Owners]()
+_FAILED_SEEDS = pytest.StashKey[FailedSeeds]()
 _FACTORY = pytest.StashKey["Factory"]()
 _NOTICE_ATTRIBUTE = "peerster_replay_notice"
 """Attribute of a test's report, which pytest-xdist sends to the main process."""
@@ -48,6 +50,8 @@ def pytest_configure(config: pytest.Config) -> None:
     """Reads the options and chooses the base seed."""
     config.stash[OPTIONS] = read_options(config)
     config.stash[_OWNERS] = Owners()
+    config.stash[_FAILED_SEEDS] = FailedSeeds(config)
+    config.pluginmanager.register(config.stash[_FAILED_SEEDS], "peerster-failed-seeds")
 
 
 def pytest_unconfigure(config: pytest.Config) -> None:
@@ -94,7 +98,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> Generator[None, object, object]:
     """Repeats the tests that use a network. This step runs last, so that the run is the last part of a test ID."""
     result = yield
-    parametrize_runs(metafunc)
+    parametrize_runs(metafunc, metafunc.config.stash[_FAILED_SEEDS].failed_runs(metafunc))
     return result
 
 
@@ -102,6 +106,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> Generator[None, object, 
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Makes the test the owner of new resources, and discards the server output of earlier tests."""
     item.config.stash[_OWNERS].begin_test(item)
+    item.config.stash[_FAILED_SEEDS].restore(item)
     if _FACTORY in item.config.stash:
         item.config.stash[_FACTORY].servers.clear_output()
 
@@ -146,7 +151,7 @@ def _peerster_factory(pytestconfig: pytest.Config, tmp_path_factory: pytest.Temp
 @pytest.fixture
 def peerster_seed(request: pytest.FixtureRequest) -> int:
     """The seed of this run of the test. Each repetition has a new seed unless ``--peerster-seed`` is set."""
-    seed = run_seed(request.node)
+    seed = run_seeds(request.node).own
     request.config.stash[_OWNERS].current().seeds.add(seed)
     return seed
 
@@ -214,6 +219,7 @@ def pytest_runtest_makereport(
     if call.excinfo is not None and is_relevant and not item.config.getoption("fulltrace"):
         _trim_traceback(call.excinfo.value)
     report = yield
+    item.config.stash[_FAILED_SEEDS].annotate(item, report, owners)
     if call.when == "call":
         record_seeds(item, report, [seed for owner in owners for seed in owner.network_seeds])
     digests, expected = item.config.stash[_OWNERS].digests(item), item.config.stash[OPTIONS].digests

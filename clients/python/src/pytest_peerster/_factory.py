@@ -19,7 +19,7 @@ from peerster.sync._start import start_dedicated_server
 from pytest_peerster._digests import MAX_DIGESTS, Digest
 from pytest_peerster._options import Options
 from pytest_peerster._owners import Owner, Owners
-from pytest_peerster._runs import run_seed
+from pytest_peerster._runs import run_seeds
 from pytest_peerster._servers import SharedServers
 
 _DEFAULT_TIMEOUT_SECONDS = 60.0
@@ -87,9 +87,10 @@ class Factory:
         request = build_create_request(topology, **options)
         request.name, request.private_directory = self.servers.next_name(), directory is None
         has_own_seed = request.HasField("seed")
-        request.default_seed = run_seed(self._owners.item, is_shared=owner.is_shared)
-        if not has_own_seed and self._options.is_seed_fixed:
-            request.seed = self._options.seed
+        seeds = run_seeds(self._owners.item)
+        request.default_seed = seeds.shared if owner.is_shared else seeds.own
+        if not has_own_seed and seeds.is_fixed:
+            request.seed = request.default_seed
 
         command, flags = server_command(program_path or self._options.program), server_flags(request, tls, attach)
         try:

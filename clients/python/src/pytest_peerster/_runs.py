@@ -6,7 +6,7 @@ import os
 import re
 import shlex
 from collections.abc import Iterable, Mapping, Sequence, Set
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 
@@ -17,37 +17,66 @@ _REPEAT_FIXTURE = "__pytest_repeat_step_number"
 _SEEDS_ATTRIBUTE = "peerster_seeds"
 
 
-def parametrize_runs(metafunc: pytest.Metafunc) -> None:
-    runs = metafunc.config.stash[OPTIONS].runs
-    if runs > 1 and RUN_FIXTURE in metafunc.fixturenames:
-        metafunc.parametrize(RUN_FIXTURE, range(runs), indirect=True, ids=lambda run: f"run{run + 1}", scope="session")
+class Seeds(NamedTuple):
+    """The seeds of one repetition of a test.
 
-
-def run_seed(item: pytest.Item, *, is_shared: bool = False) -> int:
-    """Returns the seed of one repetition of a test. It does not depend on other tests or on the pytest-xdist worker.
-
-    pytest-repeat does not set up a shared fixture again, so the seed of such a fixture ignores those repetitions.
+    Attributes:
+        own: The seed of the test and its function-scoped fixtures.
+        shared: The seed of the fixtures that outlive the test. pytest-repeat does not set up such a fixture again, so
+            this seed ignores those repetitions.
+        is_fixed: Whether the seeds override the seed of a network file.
     """
-    options, parameters = item.config.stash[OPTIONS], _parameters(item)
+
+    own: int
+    shared: int
+    is_fixed: bool
+
+
+REPEATED_SEEDS = pytest.StashKey[Seeds]()
+"""The seeds of an earlier failure, in the stash of a test that repeats the failure."""
+
+
+def parametrize_runs(metafunc: pytest.Metafunc, failed_runs: Set[int]) -> None:
+    """Adds the runs that ``--peerster-runs`` requests, and the earlier runs that pytest should repeat."""
+    count = metafunc.config.stash[OPTIONS].runs
+    runs = sorted({*range(count if count > 1 else 0), *failed_runs})
+    if runs and RUN_FIXTURE in metafunc.fixturenames:
+        metafunc.parametrize(RUN_FIXTURE, runs, indirect=True, ids=lambda run: f"run{run + 1}", scope="session")
+
+
+def run_seeds(item: pytest.Item) -> Seeds:
+    """Returns the seeds of one repetition of a test. They do not depend on other tests or on the pytest-xdist worker."""
+    options = item.config.stash[OPTIONS]
     if options.is_seed_fixed:
-        return options.seed
-    step = 0 if is_shared else parameters.get(_REPEAT_FIXTURE, 0)
-    repetition: int = step * options.runs + parameters.get(RUN_FIXTURE, 0)
-    return (options.seed + repetition) % (MAX_SEED + 1)
+        return Seeds(options.seed, options.seed, is_fixed=True)
+    shared = (options.seed + (run_index(item) or 0)) % (MAX_SEED + 1)
+    own = (shared + _parameters(item).get(_REPEAT_FIXTURE, 0) * options.runs) % (MAX_SEED + 1)
+    return item.stash.get(REPEATED_SEEDS, Seeds(own, shared, is_fixed=False))
+
+
+def run_index(item: pytest.Item) -> int | None:
+    """Returns the index of a run of ``--peerster-runs``, counted from 0, or None if the test has no such runs."""
+    return _parameters(item).get(RUN_FIXTURE)
+
+
+def name_without_repetitions(item: pytest.Item) -> str:
+    return _base_name(item, has_repeat_step=_REPEAT_FIXTURE in _parameters(item))
 
 
 def replay_command(item: pytest.Item, seeds: Set[int], digests: Sequence[str]) -> str:
     """Returns the shell command that runs a test once more. ``seeds`` are the seeds that the test did not specify."""
     options = item.config.stash[OPTIONS]
     if len(seeds) > 1:  # --peerster-seed would make the seeds equal, so select the run from the original repetitions.
-        variables = {"PEERSTER_TEST_SEED": "", "PEERSTER_DEFAULT_SEED": str(options.seed)}
+        run = run_index(item) or 0
+        base_seed = (run_seeds(item).shared - run) % (MAX_SEED + 1)
+        variables = {"PEERSTER_TEST_SEED": "", "PEERSTER_DEFAULT_SEED": str(base_seed)}
         command = ["pytest", _test_id(item, item.name)]
-        seed_flags, runs, count = [], options.runs, item.config.getoption("count", 1)
+        seed_flags, runs, count = [], max(options.runs, run + 1), item.config.getoption("count", 1)
     else:
         name = _base_name(item, has_repeat_step=_is_repeated_by_flag(item))
         variables = {}
         command = ["pytest", _test_id(item, name)]
-        seed_flags, runs, count = ["--peerster-seed", str(next(iter(seeds), run_seed(item)))], 1, 1
+        seed_flags, runs, count = ["--peerster-seed", str(next(iter(seeds), run_seeds(item).own))], 1, 1
     if options.program:
         command += ["--peerster-program", options.program]
     if options.engine:
@@ -71,7 +100,7 @@ def format_for_powershell(variables: Mapping[str, str], command: Sequence[str]) 
 
 def record_seeds(item: pytest.Item, report: pytest.TestReport, seeds: list[int]) -> None:
     """Stores the seeds of a run's networks in its report, which pytest-xdist sends to the main process."""
-    name = _base_name(item, has_repeat_step=_REPEAT_FIXTURE in _parameters(item))
+    name = name_without_repetitions(item)
     if seeds and name != item.name:
         setattr(report, _SEEDS_ATTRIBUTE, (_test_id(item, name), seeds))
 
