@@ -10797,7 +10797,11 @@ type GetFailureReportResponse struct {
 	// Empty unless the network is emulated.
 	Digest string `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
 	// If `digest` differs from the request's `expected_digest`, a notice for the user that names the usual causes.
-	ReplayNotice  string `protobuf:"bytes,3,opt,name=replay_notice,json=replayNotice,proto3" json:"replay_notice,omitempty"`
+	ReplayNotice string `protobuf:"bytes,3,opt,name=replay_notice,json=replayNotice,proto3" json:"replay_notice,omitempty"`
+	// The start of a shell command that shrinks the network's random faults, such as `peerster network shrink --`. Append
+	// a space and the test's replay command, which on Windows must be quoted as one word. Empty if the network has had no
+	// random faults, or if the server was not started by `peerster network serve`.
+	ShrinkCommand string `protobuf:"bytes,4,opt,name=shrink_command,json=shrinkCommand,proto3" json:"shrink_command,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10849,6 +10853,13 @@ func (x *GetFailureReportResponse) GetDigest() string {
 func (x *GetFailureReportResponse) GetReplayNotice() string {
 	if x != nil {
 		return x.ReplayNotice
+	}
+	return ""
+}
+
+func (x *GetFailureReportResponse) GetShrinkCommand() string {
+	if x != nil {
+		return x.ShrinkCommand
 	}
 	return ""
 }
@@ -11765,11 +11776,12 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x06format\x18\x02 \x01(\x0e2%.peerster.v1alpha.FailureReportFormatR\x06format\x12'\n" +
 	"\x0fexpected_digest\x18\x03 \x01(\tR\x0eexpectedDigest\x12\x1d\n" +
 	"\n" +
-	"test_error\x18\x04 \x01(\tR\ttestError\"k\n" +
+	"test_error\x18\x04 \x01(\tR\ttestError\"\x92\x01\n" +
 	"\x18GetFailureReportResponse\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\tR\x06digest\x12#\n" +
-	"\rreplay_notice\x18\x03 \x01(\tR\freplayNotice\",\n" +
+	"\rreplay_notice\x18\x03 \x01(\tR\freplayNotice\x12%\n" +
+	"\x0eshrink_command\x18\x04 \x01(\tR\rshrinkCommand\",\n" +
 	"\x10GetReplayRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\"_\n" +
 	"\x11GetReplayResponse\x120\n" +

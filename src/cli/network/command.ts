@@ -30,6 +30,7 @@ import type { RunFlags } from './read-network-file.js';
 import type { RenderFlags } from './render.js';
 import type { ServeFlags } from './serve.js';
 import type { ShrinkFlags } from './shrink.js';
+import type { ShrinkTestFlags } from './shrink-test/shrink-test.js';
 import { createSweepParser } from './sweep/parser.js';
 import type { UpFlags } from './up.js';
 import { createWorkerParser } from './worker.js';
@@ -231,6 +232,8 @@ const SHRINK_EXAMPLES = `
 Examples:
   peerster network shrink fire.yaml --seed 7
   peerster network shrink fire.yaml --seed 7 --invariants --timeout 5min --output small.yaml
+  peerster network shrink -- pytest test_raft.py::test_safety --peerster-seed 9
+  peerster network shrink --max-runs 50 -- 'cd raft && go test --peerster.seed=9'
 
 When a run fails, "peerster network run" prints the command that shrinks it.
 Shrinking removes nodes, links, messages, faults and steps for as long as the run
@@ -240,17 +243,49 @@ produces a different run. Press Ctrl-C to stop and keep the smallest network so 
 
 If no smaller network is found, a file is written only if --output is set.
 
-Exit status: 0 on success, even if no smaller network is found; 1 if the run does
-not fail; 2 for an invalid file or a usage error.`;
+When a test with random faults fails, its report prints the command that shrinks it.
+Shrinking repeats the test with fewer faults until each remaining fault is needed.
+A run counts only if it fails with the same error, apart from numbers. The result
+lists the faults, and has a replay command that selects them with PEERSTER_FAULTS.
+Quote the whole command if it contains shell operators such as &&. Only --timeout,
+--max-runs and --diagram apply to a test. Press Ctrl-C to keep the best result so far.
+
+Exit status: 0 on success, even if nothing can be removed; 1 if the run does not
+fail, or if a test has no random faults or cannot be reproduced; 2 for an invalid
+file or a usage error.`;
+
+/** The options of `peerster network shrink` that apply to a test. */
+const SHRINK_TEST_OPTIONS = ['--timeout', '--max-runs', '--diagram'];
+
+/** Shrinks the test whose command follows `--`, or else a network file. */
+async function runShrink(words: string[], flags: ShrinkFlags & ShrinkTestFlags, parser: Parser, io: Io): Promise<void> {
+  // Commander removes `--` from the arguments, and its typings omit the original command line.
+  const isTest = (parser.parent as unknown as { rawArgs: string[] }).rawArgs.includes('--');
+  if (!isTest) {
+    if (words.length > 1 || flags.maxRuns !== undefined)
+      throw new UsageError(
+        `${words.length > 1 ? 'too many arguments' : '--max-runs applies only to a test'}; to shrink a test, put -- in front of its command`,
+      );
+    return (await import('./shrink.js')).shrinkNetworkFile(words[0] as string, flags, io);
+  }
+  const misplaced = parser.options.find(
+    (option) =>
+      parser.getOptionValueSource(option.attributeName()) === 'cli' && !SHRINK_TEST_OPTIONS.includes(option.long ?? ''),
+  );
+  if (misplaced !== undefined)
+    throw new UsageError(`${misplaced.long} applies only to a network file; put the options of the test after --`);
+  return (await import('./shrink-test/shrink-test.js')).shrinkTest(words, flags, io);
+}
 
 /** Creates the parser for `peerster network shrink`. */
 function shrinkParser(io: Io): Parser {
   const parser = new Parser('shrink')
-    .summary('reduce a failing run to a minimal reproduction')
+    .summary('reduce a failing run or test to a minimal reproduction')
+    .usage('[options] <file> | [options] -- <command...>')
     .description(
-      'Reduces a failing run to a minimal reproduction and writes it as a new network file. Nodes, links, messages and steps are removed as long as the same assertion, requirement or invariant still fails. External stdio nodes are supported (see docs/reference/stdio-protocol.md).',
+      'Reduces a failing run to a minimal reproduction and writes it as a new network file. Nodes, links, messages and steps are removed as long as the same assertion, requirement or invariant still fails. External stdio nodes are supported (see docs/reference/stdio-protocol.md). Given the replay command of a test in any language, finds the random faults that the failure needs (see docs/guides/test-suites.md).',
     )
-    .argument('<file>', 'network file, or - for standard input')
+    .argument('<file...>', 'network file, or - for standard input; after --, the replay command of a test')
     .option(
       '--seed <number>',
       'seed of the failing run (default: from the network file, or 1)',
@@ -259,18 +294,17 @@ function shrinkParser(io: Io): Parser {
     .option('--strategy <strategy>', `${STRATEGY_HELP} (default: from the network file)`)
     .addOption(overrideOption())
     .option('--invariants', 'check invariants after every step of every node')
-    .option('--timeout <duration>', 'time limit for the search', '1min')
+    .option('--timeout <duration>', 'time limit for the search (default: 1min for a file, none for a test)')
+    .option('--max-runs <number>', 'maximum number of runs of a test (default: 200)', integerParser(1, 1_000_000))
     .optionsGroup('Output options:')
     .option('--output <file>', 'path of the reduced network file; - for standard output (default: NAME-minimal.yaml)')
     .option(
       '--diagram <file>',
-      'write an SVG diagram of the events leading up to the first incorrect response from an external node',
+      'write an SVG diagram of the events leading up to the first incorrect response from an external node, or of the shrunk run of a test',
     );
   return addProgramOptions(parser)
     .addHelpText('after', SHRINK_EXAMPLES)
-    .action(async (file: string, flags: ShrinkFlags) =>
-      (await import('./shrink.js')).shrinkNetworkFile(file, flags, io),
-    );
+    .action((words: string[], flags: ShrinkFlags & ShrinkTestFlags) => runShrink(words, flags, parser, io));
 }
 
 const RENDER_EXAMPLES = `

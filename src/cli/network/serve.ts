@@ -13,6 +13,7 @@ import { whenAborted } from '../../node/when-aborted.js';
 import type { ProgramPolicy } from '../../testbed/external/api/program-messages.js';
 import { hasCredentialPath } from '../../testbed/scenario/attached-node.js';
 import { NETWORK_PORT_LABELS, type NetworkServer, serveNetworks } from '../../testbed/server/serve-networks.js';
+import { ShrinkSupport } from '../../testbed/server/shrink-support.js';
 import { type Daemon, type LogFormatter, runAsDaemon } from '../daemon.js';
 import { applyAndPrintRecipes } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors } from '../io.js';
@@ -21,6 +22,7 @@ import { logProcessErrorsAsJson } from '../output/process-errors.js';
 import { findWebUiFile } from '../web-files.js';
 import { type ProgramFlags, programFromFlags } from './options.js';
 import { readNodeList } from './read-network-file.js';
+import { formatShrinkPrefix } from './shrink-test/command-line.js';
 
 /** The options of `peerster network serve`. */
 export interface ServeFlags extends ProgramFlags {
@@ -103,6 +105,7 @@ async function serveUntilStopped(
     page: findWebUiFile(),
     origins: withUsageErrors(() => parseOrigins(flags.publicUrl ?? [])),
     metrics,
+    shrinking: withUsageErrors(() => new ShrinkSupport(io.env, formatShrinkPrefix(io))),
     programs: { ...policy, isConfined: needsProtection && tokenFile === undefined },
   });
   try {

@@ -1,5 +1,5 @@
-// `peerster network shrink`: reduces a failing run to a minimal reproduction and writes it as a new network file. This
-// file handles the options and the output. The search itself is the testbed's `shrink` function.
+// `peerster network shrink FILE`: reduces a failing run to a minimal reproduction and writes it as a new network file.
+// This file handles the options and the output. The search itself is the testbed's `shrink` function.
 
 import { closeSync, existsSync, openSync, realpathSync, rmSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
@@ -36,7 +36,7 @@ import { withWorkerPool } from './with-worker-pool.js';
  * @throws Error if the run does not fail.
  */
 export async function shrinkNetworkFile(file: string, flags: ShrinkFlags, io: Io): Promise<void> {
-  const timeoutMs = parseDurationMs(flags.timeout, '--timeout');
+  const timeoutMs = parseDurationMs(flags.timeout ?? '1min', '--timeout');
   const scenario = await readScenario(file, flags, io);
   const to = flags.output ?? requireUnusedPath(`${toFileName(scenario.name)}-minimal.yaml`);
   checkOutputPath(to, file);
@@ -148,14 +148,14 @@ function relativizePaths(directory: string, scenario: Scenario): Scenario {
 /** The options of `peerster network shrink`. */
 export interface ShrinkFlags extends ProgramFlags, Pick<RunFlags, 'seed' | 'strategy' | 'set' | 'invariants'> {
   /** Time limit for the search, as a duration with a unit, for example 1min. */
-  readonly timeout: string;
+  readonly timeout?: string;
   readonly output?: string;
   /** Path of the SVG diagram to write. */
   readonly diagram?: string;
 }
 
 /** Formats the command line that shrinks the run with the given seed. */
-export function formatShrinkCommand(file: string, seed: number, flags: Omit<ShrinkFlags, 'timeout'>): string {
+export function formatShrinkCommand(file: string, seed: number, flags: ShrinkFlags): string {
   return `peerster network shrink ${formatShellWord(file)} --seed ${seed}${formatScenarioFlags(flags)}${flags.invariants === true ? ' --invariants' : ''}`;
 }
 

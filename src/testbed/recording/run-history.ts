@@ -3,8 +3,8 @@
 
 import type { Engine } from '../engines/engine.js';
 import type { NodeStateChange } from '../engines/network-observer.js';
-import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
-import { describeFault, type FaultKind } from '../scenario/faults/fault.js';
+import type { ActiveFaults } from '../scenario/faults/active-faults.js';
+import { describeFault, type FaultKind, type LinkFault } from '../scenario/faults/fault.js';
 import { describeLinks } from '../scenario/faults/link-selector.js';
 import type { TimelineEntry } from '../scenario/timeline/timeline-entry.js';
 import type { MembershipMonitor } from './membership-monitor.js';
@@ -192,10 +192,10 @@ export class HistoryRecorder {
   }
 }
 
-export function isPartition({ fault, on }: ActiveFault): boolean {
+export function isPartition({ fault, on }: LinkFault): boolean {
   return fault.kind === 'linkFailure' && (on.links === 'across' || on.links === 'oneWayAcross');
 }
 
-export function describeLinkFault({ fault, on }: ActiveFault): string {
+export function describeLinkFault({ fault, on }: LinkFault): string {
   return `${describeFault(fault)} ${describeLinks(on)}`;
 }

@@ -16,7 +16,11 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import type { NodeMode } from '../../core/protocol/node-mode.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
-import type { CreateNetworkRequest, NetworkServiceDefinition } from '../../gen/peerster/v1alpha/network.js';
+import type {
+  CreateNetworkRequest,
+  GetFailureReportRequest,
+  NetworkServiceDefinition,
+} from '../../gen/peerster/v1alpha/network.js';
 import type { NodeControl } from '../../node/control/node-control.js';
 import { VERSION } from '../../version.js';
 import { UnicastTracer } from '../checker/unicast-tracer.js';
@@ -38,7 +42,7 @@ import { LinkedNodeRoute } from './linked-node-route.js';
 import { createUnmeasuredBudget, type MemoryAccount } from './memory-budget.js';
 import { NetworkEventLog } from './network-event-log.js';
 import { OutputLineStore } from './output-line-store.js';
-import { RandomFaultInjector } from './random-fault-injector.js';
+import { type FaultHooks, RandomFaultInjector } from './random-fault-injector.js';
 import { RemoteNodeRoute } from './remote-node-route.js';
 import { ResumeTokenGuard } from './resume-token-guard.js';
 import type { TimelineCommand } from './timeline-command.js';
@@ -54,6 +58,13 @@ interface HostedNetworkOptions {
   readonly request?: CreateNetworkRequest | undefined;
   /** The network's account in the server's memory budget. */
   readonly memory?: MemoryAccount;
+}
+
+/** The settings and callbacks with which a server supports the shrinking of tests. See shrink-support.ts. */
+interface ShrinkHooks extends FaultHooks {
+  /** The start of a shell command that shrinks a test. */
+  command?: string;
+  onReport?: (request: GetFailureReportRequest, digest: string) => void;
 }
 
 type NetworkHandlers = ServiceHandlers<typeof NetworkServiceDefinition>;
@@ -79,6 +90,7 @@ export class HostedNetwork {
   nodeChangeCount = 0;
   readonly faults: TimedFaults;
   readonly randomFaults: RandomFaultInjector;
+  readonly shrinking: ShrinkHooks = {};
   readonly nodeRoutes: NodeRoutes;
   readonly latestOrigins: LatestOrigins;
   /** Time of each node's latest crash, in milliseconds of network time, by node index. */

@@ -7,11 +7,15 @@
 //
 // In virtual time with an event loop, some seeds use a `RaceSchedule` instead. Its restarts are not drawn in advance, but
 // follow the replies that the loop's `ReplyDetector` reports.
+//
+// While a test is being shrunk, only the selected faults are injected (see fault-selection.ts). The other faults are still
+// drawn, so that the remaining faults do not change.
 
 import { Pacer } from '../../core/peers/meters.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
 import type { RandomFaults } from '../../gen/peerster/v1alpha/network.js';
+import { formatSeconds } from '../checker/format.js';
 import type { Engine } from '../engines/engine.js';
 import { readWholeMs } from '../engines/fault-messages.js';
 import type { ScenarioRunner } from '../runner/scenario-runner.js';
@@ -22,8 +26,9 @@ import {
   type NodeOutage,
   type RandomFaultLimits,
 } from '../scenario/churn/random-faults.js';
-import type { LinkFault } from '../scenario/faults/fault.js';
+import { formatNames } from '../scenario/node-patterns.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
+import { describeActiveFault } from './failure-report/trace.js';
 import { selectNodes } from './select-nodes.js';
 import { type TimelineCommand, toTimelineCommand } from './timeline-command.js';
 
@@ -37,6 +42,14 @@ const MAX_SCHEDULES = 100;
 const RACE_RESTARTS_PER_SECOND = 20;
 const RACE_RESTART_CREDIT_MS = 5_000;
 
+/** Selects and observes the random faults of a network. */
+export interface FaultHooks {
+  /** The IDs of the faults to inject, or undefined for all faults. */
+  selectedFaults?: ReadonlySet<string> | undefined;
+  /** Called when a fault starts. */
+  onFault?: (id: string, description: string) => void;
+}
+
 /** The part of `HostedNetwork` that the injector uses. */
 interface InjectorHost {
   readonly engine: Engine;
@@ -45,12 +58,24 @@ interface InjectorHost {
   readonly stoppingNodes: ReadonlySet<number>;
   readonly eventLoopCount: number;
   readonly closing: AbortSignal;
+  readonly shrinking: FaultHooks;
   runExclusively(command: () => Promise<void>): Promise<void>;
+}
+
+/** One call's schedule. Numbers start at 1, and times are in milliseconds of network time. */
+interface Schedule {
+  readonly number: number;
+  readonly startTime: number;
+  readonly endTime: number;
 }
 
 export class RandomFaultInjector {
   /** Probability of a restart after a reply, or undefined if no race schedule has started. It depends only on the seed. */
   restartProbability: number | undefined;
+  /** Number of schedules that have started. */
+  scheduleCount = 0;
+  /** Number of replies of each node during race schedules, by node index. */
+  private readonly replyCounts = new Map<number, number>();
   /** Network time until which each node can restart after a reply, by node index. */
   private readonly raceEndTimes = new Map<number, number>();
   private readonly restartRandom: Random;
@@ -59,7 +84,6 @@ export class RandomFaultInjector {
   private readonly outages = new Map<number, NodeOutage>();
   /** End times of the schedules that may still be running, in milliseconds of network time. */
   private endTimes: number[] = [];
-  private scheduleCount = 0;
 
   constructor(private readonly hosted: InjectorHost) {
     this.restartRandom = new Random(hosted.engine.seed).fork('restarts after replies');
@@ -90,7 +114,8 @@ export class RandomFaultInjector {
     const [targets, names] = [select(nodes), select()];
     if (names.length === 0) throw invalidRequest('the network has no nodes; add a node first');
     const limits = { from: 0, until, kinds, targets, names };
-    if (!this.tryStartRaces(limits)) this.scheduleNext(drawRandomFaults(limits, random), now, now + until);
+    const schedule = { number: this.scheduleCount + 1, startTime: now, endTime: now + until };
+    if (!this.tryStartRaces(limits, schedule)) this.scheduleNext(drawRandomFaults(limits, random), schedule, 1);
     this.scheduleCount++;
     this.endTimes.push(now + until);
     return now + until;
@@ -103,10 +128,14 @@ export class RandomFaultInjector {
 
   /** May restart a node whose application has just replied. The node first sends the packets that are due. */
   onReply(node: number): void {
-    if (!this.restartsAfterReplies(node) || !this.restartRandom.chance(this.restartProbability ?? 0)) return;
-    const { names, time } = this.hosted.engine;
-    if (!this.restartBudget.isReady(time.now)) return;
-    this.restartBudget.spend(time.now, 1);
+    if (!this.restartsAfterReplies(node)) return;
+    const { engine, shrinking } = this.hosted;
+    const { names, time } = engine;
+    const replyCount = (this.replyCounts.get(node) ?? 0) + 1;
+    this.replyCounts.set(node, replyCount);
+    const id = `r${node + 1}.${replyCount}`;
+    if (!(shrinking.selectedFaults?.has(id) ?? this.drawRestart())) return;
+    shrinking.onFault?.(id, `at ${formatSeconds(time.now)}: crash and restart of ${names[node]} just after a reply`);
     this.runAt(
       time.now,
       () => void this.stopNodes({ do: 'crash', nodes: [names[node] as string] }, time.now, time.now),
@@ -131,36 +160,56 @@ export class RandomFaultInjector {
   }
 
   /** Starts a race schedule if the network, the limits and the seed call for it, and reports whether it has. */
-  private tryStartRaces(limits: RandomFaultLimits): boolean {
+  private tryStartRaces(limits: RandomFaultLimits, schedule: Schedule): boolean {
     const { engine, eventLoopCount } = this.hosted;
     if (!engine.time.isVirtual || eventLoopCount === 0) return false;
     // All calls draw the same values, so that repeated calls do not mix both schedules in one run.
     const races = drawRaceSchedule(limits, new Random(engine.seed).fork('races'));
     if (races === undefined) return false;
-    const endTime = engine.time.now + limits.until;
+    const { endTime } = schedule;
     this.restartProbability = races.restartProbability;
     for (const node of limits.targets.map((name) => engine.find(name) as number))
       this.raceEndTimes.set(node, Math.max(endTime, this.raceEndTimes.get(node) ?? 0));
-    this.addFault(races.delay, endTime);
+    this.startEpisode({ at: 0, end: limits.until, action: { do: 'fault', fault: races.delay } }, schedule, 1);
     return true;
   }
 
   /** Keeps one timer per schedule, so that a long schedule needs no more memory than a short schedule. */
-  private scheduleNext(episodes: Iterator<FaultEpisode, void>, startTime: number, scheduleEnd: number): void {
+  private scheduleNext(episodes: Iterator<FaultEpisode, void>, schedule: Schedule, position: number): void {
     const { value: episode } = episodes.next();
     if (episode === undefined) return;
-    const { at, end, action } = episode;
-    this.runAt(startTime + at, () => {
-      if (action.do === 'fault') this.addFault(action.fault, startTime + end);
-      else this.runInTurn(() => this.stopNodes(action, startTime + end, scheduleEnd));
-      this.scheduleNext(episodes, startTime, scheduleEnd);
+    this.runAt(schedule.startTime + episode.at, () => {
+      this.startEpisode(episode, schedule, position);
+      this.scheduleNext(episodes, schedule, position + 1);
     });
   }
 
-  private addFault(drawn: LinkFault, endTime: number): void {
-    const fault = this.hosted.network.faults.withReservedId(drawn);
+  private startEpisode({ at, end, action }: FaultEpisode, schedule: Schedule, position: number): void {
+    const { shrinking, network } = this.hosted;
+    const [id, endTime] = [`${schedule.number}.${position}`, schedule.startTime + end];
+    const isSelected = shrinking.selectedFaults?.has(id) ?? true;
+    if (isSelected)
+      shrinking.onFault?.(
+        id,
+        `from ${formatSeconds(schedule.startTime + at)} to ${formatSeconds(endTime)}: ${describeAction(action)}`,
+      );
+    if (action.do !== 'fault') {
+      if (isSelected) this.runInTurn(() => this.stopNodes(action, endTime, schedule.endTime));
+      return;
+    }
+    // A skipped fault also reserves its ID, so that the other faults keep their names in the timeline.
+    const fault = network.faults.withReservedId(action.fault);
+    if (!isSelected) return;
     this.runAt(endTime, () => void this.run({ do: 'heal', ids: [fault.id as string], endOf: fault.fault }));
     void this.run({ do: 'fault', fault });
+  }
+
+  /** Decides whether a node restarts after its reply, if no selection decides it. */
+  private drawRestart(): boolean {
+    const { now } = this.hosted.engine.time;
+    if (!this.restartRandom.chance(this.restartProbability ?? 0) || !this.restartBudget.isReady(now)) return false;
+    this.restartBudget.spend(now, 1);
+    return true;
   }
 
   private async stopNodes(outage: NodeOutage, endTime: number, scheduleEnd: number): Promise<void> {
@@ -204,4 +253,8 @@ export class RandomFaultInjector {
     // Actions report their errors in `Network.failure`, and `runExclusively` rejects only if the network is closing.
     else this.hosted.runExclusively(change).catch(() => {});
   }
+}
+
+function describeAction(action: FaultEpisode['action']): string {
+  return action.do === 'fault' ? describeActiveFault(action.fault) : `${action.do} of ${formatNames(action.nodes)}`;
 }

@@ -20,6 +20,7 @@ import type { NetworkMetricsServer } from './network-metrics.js';
 import { NetworkRegistry } from './network-registry.js';
 import { createNetworkApi, NETWORK_SERVER_SERVICES } from './network-service.js';
 import { openProcessHeap } from './process-heap.js';
+import type { ShrinkSupport } from './shrink-support.js';
 
 /** The heartbeats of the methods that a network server serves. */
 export const NETWORK_HEARTBEATS: Heartbeats = {
@@ -44,6 +45,8 @@ interface ServeNetworksOptions extends BindOptions {
   readonly origins?: readonly string[] | undefined;
   /** Address for Prometheus metrics and health probes. If unset, they are not served. */
   readonly metrics?: MetricsAddress | undefined;
+  /** Lets `peerster network shrink` select the random faults of the networks. */
+  readonly shrinking?: ShrinkSupport;
 }
 
 export interface NetworkServer extends GrpcServer {
@@ -74,7 +77,11 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
   setMaxListeners(0, shutdown.signal); // Every waiting call may add a listener, so disable the listener limit.
   const budget = new MemoryBudget(openProcessHeap(), options.limits, options.onNotice);
   const metrics = await serveMetrics(options, budget, shutdown.signal);
-  const networks = new NetworkRegistry(options.programs, ENGINE_KINDS, metrics?.onNetwork, budget);
+  const onNetwork = (hosted: HostedNetwork): void => {
+    metrics?.onNetwork(hosted);
+    options.shrinking?.add(hosted);
+  };
+  const networks = new NetworkRegistry(options.programs, ENGINE_KINDS, onNetwork, budget);
   const { network } = options;
   const end = async (): Promise<void> => {
     await networks.close();

@@ -2927,6 +2927,12 @@ export interface GetFailureReportResponse {
   digest: string;
   /** If `digest` differs from the request's `expected_digest`, a notice for the user that names the usual causes. */
   replayNotice: string;
+  /**
+   * The start of a shell command that shrinks the network's random faults, such as `peerster network shrink --`. Append
+   * a space and the test's replay command, which on Windows must be quoted as one word. Empty if the network has had no
+   * random faults, or if the server was not started by `peerster network serve`.
+   */
+  shrinkCommand: string;
 }
 
 /** Request message for NetworkService.GetReplay. */
@@ -19608,7 +19614,7 @@ export const GetFailureReportRequest: MessageFns<GetFailureReportRequest> = {
 };
 
 function createBaseGetFailureReportResponse(): GetFailureReportResponse {
-  return { text: "", digest: "", replayNotice: "" };
+  return { text: "", digest: "", replayNotice: "", shrinkCommand: "" };
 }
 
 export const GetFailureReportResponse: MessageFns<GetFailureReportResponse> = {
@@ -19621,6 +19627,9 @@ export const GetFailureReportResponse: MessageFns<GetFailureReportResponse> = {
     }
     if (message.replayNotice !== "") {
       writer.uint32(26).string(message.replayNotice);
+    }
+    if (message.shrinkCommand !== "") {
+      writer.uint32(34).string(message.shrinkCommand);
     }
     return writer;
   },
@@ -19662,6 +19671,14 @@ export const GetFailureReportResponse: MessageFns<GetFailureReportResponse> = {
             message.replayNotice = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.shrinkCommand = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -19683,6 +19700,11 @@ export const GetFailureReportResponse: MessageFns<GetFailureReportResponse> = {
         : isSet(object.replay_notice)
         ? globalThis.String(object.replay_notice)
         : "",
+      shrinkCommand: isSet(object.shrinkCommand)
+        ? globalThis.String(object.shrinkCommand)
+        : isSet(object.shrink_command)
+        ? globalThis.String(object.shrink_command)
+        : "",
     };
   },
 
@@ -19697,6 +19719,9 @@ export const GetFailureReportResponse: MessageFns<GetFailureReportResponse> = {
     if (message.replayNotice !== "") {
       obj.replayNotice = message.replayNotice;
     }
+    if (message.shrinkCommand !== "") {
+      obj.shrinkCommand = message.shrinkCommand;
+    }
     return obj;
   },
 
@@ -19708,6 +19733,7 @@ export const GetFailureReportResponse: MessageFns<GetFailureReportResponse> = {
     message.text = object.text ?? "";
     message.digest = object.digest ?? "";
     message.replayNotice = object.replayNotice ?? "";
+    message.shrinkCommand = object.shrinkCommand ?? "";
     return message;
   },
 };

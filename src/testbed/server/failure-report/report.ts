@@ -11,6 +11,7 @@ import { formatCount } from '../../../text/format.js';
 import { formatSeconds } from '../../checker/format.js';
 import type { Engine } from '../../engines/engine.js';
 import { formatNames } from '../../scenario/node-patterns.js';
+import { FAULTS_VARIABLE } from '../fault-selection.js';
 import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
 import { explain } from '../methods/explain.js';
 import { DEFAULT_JITTER } from '../network-messages.js';
@@ -56,8 +57,28 @@ export const getFailureReport: NetworkHandler<'getFailureReport'> = async (hoste
   const expected = escapeControls(shorten(request.expectedDigest, 40));
   const hasDiverged = digest !== '' && expected !== '' && digest !== expected;
   const replayNotice = hasDiverged ? describeDivergence(digest, expected) : '';
-  return { text: await render(hosted, request, call), digest, replayNotice };
+  const { shrinking, randomFaults } = hosted;
+  shrinking.onReport?.(request, digest);
+  const shrinkCommand = randomFaults.scheduleCount === 0 ? '' : (shrinking.command ?? '');
+  return { text: await render(hosted, request, call), digest, replayNotice, shrinkCommand };
 };
+
+/** The texts with which `peerster network shrink` shows a run. */
+export interface CapturedReport {
+  readonly timeline: string;
+  readonly trace: string;
+  readonly diagram: string;
+}
+
+/** Renders all forms of the report without waiting, so it also works for a network that is about to close. */
+export function captureReport(hosted: HostedNetwork, testError: string): CapturedReport {
+  const conditions = describeConditions(hosted);
+  return {
+    timeline: [...conditions, ...formatTimeline(hosted), ...describeClocks(hosted)].join('\n'),
+    trace: renderWithinLimit(hosted, (view) => formatTrace(view, conditions)),
+    diagram: renderWithinLimit(hosted, (view) => renderDiagram(view, testError)),
+  };
+}
 
 function render(
   hosted: HostedNetwork,
@@ -107,14 +128,15 @@ async function describeConvergence(hosted: HostedNetwork, call: CallContext): Pr
   return [converged ? 'not delivered:' : 'not converged:', ...reasons.map((reason) => `  ${reason}`)];
 }
 
-function describeConditions({ engine, faults, randomFaults, clockOffsets }: HostedNetwork): string[] {
+function describeConditions({ engine, faults, randomFaults, shrinking, clockOffsets }: HostedNetwork): string[] {
   const baseline = faults
     .listBaseline()
     .filter(({ id }) => id !== DEFAULT_JITTER.id)
     .map(describeActiveFault);
   const lines = baseline.length === 0 ? [] : [`links: ${formatNames(baseline)}`];
   const { restartProbability } = randomFaults;
-  if (restartProbability !== undefined)
+  if (shrinking.selectedFaults !== undefined) lines.push(`random faults: only those that ${FAULTS_VARIABLE} selects`);
+  else if (restartProbability !== undefined)
     lines.push(
       `race schedule: packets are delayed, and a node restarts after a reply with probability ${restartProbability}`,
     );

@@ -16,6 +16,7 @@ import type { NetworkObserver, NodeStateChange } from '../../engines/network-obs
 import { NO_NODE, type Recorder } from '../../recording/recorder.js';
 import { describeLinkFault, isPartition } from '../../recording/run-history.js';
 import type { ActiveFault, ActiveFaults } from '../../scenario/faults/active-faults.js';
+import type { LinkFault } from '../../scenario/faults/fault.js';
 import { describeLinks } from '../../scenario/faults/link-selector.js';
 import { isSelfOrganizing } from '../../scenario/membership.js';
 import { chooseAccepted, isSameLogEntry, SentMessage, SentMessageIndex } from './message-index.js';
@@ -369,6 +370,6 @@ export function byTime(a: Stamp, b: Stamp): number {
 }
 
 /** Describes a fault and its links, for example `partition between n1 and n2, n3`. */
-export function describeActiveFault(fault: ActiveFault): string {
+export function describeActiveFault(fault: LinkFault): string {
   return isPartition(fault) ? `partition ${describeLinks(fault.on)}` : describeLinkFault(fault);
 }

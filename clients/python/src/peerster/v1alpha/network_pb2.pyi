@@ -5097,6 +5097,7 @@ class GetFailureReportResponse(google.protobuf.message.Message):
     TEXT_FIELD_NUMBER: builtins.int
     DIGEST_FIELD_NUMBER: builtins.int
     REPLAY_NOTICE_FIELD_NUMBER: builtins.int
+    SHRINK_COMMAND_FIELD_NUMBER: builtins.int
     text: builtins.str
     """The report in the requested form, which has less than 4 MiB. The details of each form may change."""
     digest: builtins.str
@@ -5105,14 +5106,20 @@ class GetFailureReportResponse(google.protobuf.message.Message):
     """
     replay_notice: builtins.str
     """If `digest` differs from the request's `expected_digest`, a notice for the user that names the usual causes."""
+    shrink_command: builtins.str
+    """The start of a shell command that shrinks the network's random faults, such as `peerster network shrink --`. Append
+    a space and the test's replay command, which on Windows must be quoted as one word. Empty if the network has had no
+    random faults, or if the server was not started by `peerster network serve`.
+    """
     def __init__(
         self,
         *,
         text: builtins.str = ...,
         digest: builtins.str = ...,
         replay_notice: builtins.str = ...,
+        shrink_command: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["digest", b"digest", "replay_notice", b"replay_notice", "text", b"text"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["digest", b"digest", "replay_notice", b"replay_notice", "shrink_command", b"shrink_command", "text", b"text"]) -> None: ...
 
 global___GetFailureReportResponse = GetFailureReportResponse
 

@@ -1,0 +1,81 @@
+// Determines how a test has failed, so that shrinking does not drift from one bug to another.
+//
+// The pytest and Vitest fixtures send the test's error to the server for the diagram. Go's testing package does not reveal
+// the error, and other test runners have no fixtures, so their output is searched instead.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+export interface TestFailure {
+  /** The first line of the error. */
+  readonly message: string;
+  /** The file and line that raised the error, or an empty string if the output does not show them. */
+  readonly location: string;
+}
+
+/** Patterns for the error in the output of pytest, of node:test as TAP, of Python and of JavaScript, in this order. */
+const MESSAGE_PATTERNS = [
+  /^E {2,}(\S.*)/m,
+  /^ +error: (?:\|-\n +)?(.+)/m,
+  /.*^Traceback \(most recent call last\):\n(?: [^\n]*\n)*([^\n]+)/ms,
+  /^\s*((?:panic|[\w.]*(?:Error|Exception))(?: \[\w+\])?: .*)/m,
+];
+/** Patterns for the location in the output of pytest, of Vitest and of a JavaScript stack trace. */
+const LOCATION_PATTERNS = [
+  /^(\S+\.py:\d+): \w+$/m,
+  /^ ❯ (?:.* )?((?!\S*node_modules)\S+:\d+):\d+$/m,
+  /^ +(?:at |\S.* \()(?:.* \()?((?!node:|\S*node_modules)\S+\.[cm]?[jt]sx?:\d+):\d+\)?$/m,
+];
+
+/**
+ * Finds the failure of a command that has exited with an error.
+ *
+ * @param testError The error that the fixtures have sent to the server, or an empty string.
+ * @param directory The working directory of the test's server, which contains the source files of a Go test.
+ */
+export function findFailure(output: string, testError: string, directory: string): TestFailure {
+  const goFailure = /^--- FAIL: /m.test(output) ? findGoFailure(output, directory) : undefined;
+  if (goFailure !== undefined) return goFailure;
+  const search = (patterns: readonly RegExp[]) => patterns.map((pattern) => pattern.exec(output)?.[1]).find(Boolean);
+  const message = testError.split('\n')[0] || (search(MESSAGE_PATTERNS) ?? output.trim().split('\n').at(-1));
+  return { message: message || 'the command fails without output', location: search(LOCATION_PATTERNS) ?? '' };
+}
+
+/** Go prints errors and log lines alike, so the source line of each entry decides which of them is the failure. */
+function findGoFailure(output: string, directory: string): TestFailure | undefined {
+  const entries = Array.from(output.matchAll(/^ {4,}(([\w.-]+\.go):(\d+)): *(?:\n\s+)?(.*)/gm), (match) => {
+    const [, location = '', file = '', line, message = ''] = match;
+    const path = join(directory, file);
+    const source = existsSync(path) ? (readFileSync(path, 'utf8').split('\n')[Number(line) - 1] ?? '') : '';
+    return { message, location, source };
+  });
+  const isFromFixture = (message: string) =>
+    /^(peerster: |timeline\b|links: |race schedule: |random faults: |application clock |last output of |seed .*; reproduce with: |shrink with: )/.test(
+      message,
+    );
+  const candidates = entries.filter(({ message, source }) => !isFromFixture(message) && !/\.Logf?\(/.test(source));
+  const error = candidates.find(({ source }) => /\.(Error|Fatal)f?\(|\b(assert|require)\./.test(source));
+  const panic = /^panic: .*/m.exec(output)?.[0];
+  if (error === undefined && panic !== undefined) return { message: panic, location: '' };
+  const entry = error ?? candidates.at(-1);
+  return entry && { message: entry.message, location: entry.location };
+}
+
+/** Reports whether two failures have the same location, and the same message apart from numbers. */
+export function isSameTestFailure(a: TestFailure, b: TestFailure): boolean {
+  return a.location === b.location && withoutNumbers(a.message) === withoutNumbers(b.message);
+}
+
+/** Replaces each number, address, hexadecimal ID, duration and list of numbers with one placeholder. */
+function withoutNumbers(message: string): string {
+  return message
+    .replaceAll(/\b0x[\da-f]+\b|\b(?=[a-f-]*\d)[\da-f][\da-f-]{7,}\b|-?\d+(\.\d+)?(e[+-]?\d+)?/gi, '#')
+    .replaceAll(/#( ?[nµm]?s|[mh])(?![a-z])/g, '#')
+    .replaceAll(/#(,? ?#)+/g, '#');
+}
+
+/** Returns the number of failed tests according to the summary of pytest, Vitest, node:test or `go test`. */
+export function countFailedTests(output: string): number {
+  const summary = /^(?:=+ | +Tests +)?(\d+) failed\b|^[#ℹ] fail (\d+)$/m.exec(output);
+  return summary === null ? (output.match(/^--- FAIL: /gm)?.length ?? 0) : Number(summary[1] ?? summary[2]);
+}
