@@ -60,6 +60,7 @@ func (r *run) reserveDigest(network *peerster.Network) func() {
 		r.mutex.Lock()
 		defer r.mutex.Unlock()
 		r.digests[position], r.notice = response.GetDigest(), cmp.Or(r.notice, response.GetReplayNotice())
+		r.shrinkPrefix = cmp.Or(r.shrinkPrefix, response.GetShrinkCommand())
 		if err != nil && request.ExpectedDigest != "" {
 			r.notice = cmp.Or(r.notice, fmt.Sprint("cannot check the replay: ", err))
 		}

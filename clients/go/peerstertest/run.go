@@ -56,6 +56,7 @@ type run struct {
 	digests        []string   // in the order of creation; empty for a network that is not emulated
 	expected       []string   // digests of the run that this run replays
 	notice         string     // reason why the replay is not known to match
+	shrinkPrefix   string     // start of the command that shrinks the test; empty without random faults
 }
 
 // runs tracks tests by name. The repetitions of a test never overlap, even if the test is parallel.
@@ -161,7 +162,7 @@ func (r *run) addNetwork(network *peerster.Network, request *pb.CreateNetworkReq
 	}
 }
 
-// logReplayCommand logs a command that repeats this run from any directory.
+// logReplayCommand logs a command that repeats this run from any directory, and a command that shrinks its random faults.
 func (r *run) logReplayCommand(t testing.TB) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -173,9 +174,12 @@ func (r *run) logReplayCommand(t testing.TB) {
 	if r.engine != "" {
 		words = append(words, "--peerster.engine="+r.engine)
 	}
-	defaultSeed := ""
+	var variables []string
+	if faults := os.Getenv("PEERSTER_FAULTS"); faults != "" {
+		variables = append(variables, "PEERSTER_FAULTS="+faults)
+	}
 	if r.mayUseFileSeed { // The flag would override the file.
-		defaultSeed = fmt.Sprint(r.seed)
+		variables = append(variables, fmt.Sprint("PEERSTER_DEFAULT_SEED=", r.seed))
 	} else {
 		words = append(words, fmt.Sprint("--peerster.seed=", r.seed))
 	}
@@ -183,7 +187,16 @@ func (r *run) logReplayCommand(t testing.TB) {
 		words = append(words, "--peerster.digest="+digests)
 	}
 	seeds := cmp.Or(strings.Join(r.networkSeeds, ", "), fmt.Sprint(r.seed, " by default"))
-	t.Logf("seed %s; reproduce with: %s", seeds, formatCommand(words, defaultSeed, runtime.GOOS == "windows"))
+	isPowerShell := runtime.GOOS == "windows"
+	command := formatCommand(words, variables, isPowerShell)
+	t.Logf("seed %s; reproduce with: %s", seeds, command)
+	if r.shrinkPrefix == "" {
+		return
+	}
+	if isPowerShell {
+		command = quote(command, true)
+	}
+	t.Logf("shrink with: %s %s", r.shrinkPrefix, command)
 }
 
 // inheritedFlags returns the build tags, -short, and the flags that the test package defines itself.
@@ -208,21 +221,30 @@ var plainWord = regexp.MustCompile(`^[\w=./:,-]+$`)
 // splitByPowerShell matches lists, and flags with a single dash that contain a dot or a colon.
 var splitByPowerShell = regexp.MustCompile(`,|^-[^-].*[.:]`)
 
-// formatCommand formats a command for a POSIX shell or PowerShell. Unless defaultSeed is empty, the command runs with
-// that value in PEERSTER_DEFAULT_SEED.
-func formatCommand(words []string, defaultSeed string, isPowerShell bool) string {
-	apostrophe, withSeed := `'\''`, "PEERSTER_DEFAULT_SEED=%s %s"
-	if isPowerShell {
-		apostrophe, withSeed = "''", "$env:PEERSTER_DEFAULT_SEED=%s; %s; $env:PEERSTER_DEFAULT_SEED=$null"
-	}
+// formatCommand formats a command for a POSIX shell or PowerShell. The variables have the form NAME=value, and their
+// values need no quotes in a POSIX shell.
+func formatCommand(words, variables []string, isPowerShell bool) string {
 	quoted := slices.Clone(words)
 	for i, word := range words {
 		if !plainWord.MatchString(word) || isPowerShell && splitByPowerShell.MatchString(word) {
-			quoted[i] = "'" + strings.ReplaceAll(word, "'", apostrophe) + "'"
+			quoted[i] = quote(word, isPowerShell)
 		}
 	}
-	if defaultSeed == "" {
-		return strings.Join(quoted, " ")
+	if !isPowerShell {
+		return strings.Join(slices.Concat(variables, quoted), " ")
 	}
-	return fmt.Sprintf(withSeed, defaultSeed, strings.Join(quoted, " "))
+	command := strings.Join(quoted, " ")
+	for _, variable := range variables {
+		name, value, _ := strings.Cut(variable, "=")
+		command = fmt.Sprintf("$env:%[1]s=%[2]s; %[3]s; $env:%[1]s=$null", name, quote(value, true), command)
+	}
+	return command
+}
+
+func quote(word string, isPowerShell bool) string {
+	apostrophe := `'\''`
+	if isPowerShell {
+		apostrophe = "''"
+	}
+	return "'" + strings.ReplaceAll(word, "'", apostrophe) + "'"
 }

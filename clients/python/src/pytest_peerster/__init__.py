@@ -3,7 +3,7 @@
 The fixtures are session-scoped factories, so tests and fixtures of every scope can use them. A node or network stops
 together with the test, fixture or Hypothesis example that started it. The report of a failed test includes a timeline
 of each network with the paths of its trace and diagram, the recent output of each standalone node, and a command that
-reproduces the run.
+reproduces the run. If the test has injected random faults, another command shrinks them.
 
 pytest loads this module in every project in which the package is installed, so the client and gRPC are imported only
 when a fixture is used.
@@ -28,6 +28,7 @@ from pytest_peerster._runs import (
     record_seeds,
     replay_command,
     run_seeds,
+    shrink_command,
 )
 
 if TYPE_CHECKING:
@@ -232,8 +233,11 @@ def pytest_runtest_makereport(
             item.config.stash[_OWNERS].describe(owners, call.excinfo.value if call.excinfo else None)
         )
         seeds = {seed for owner in owners for seed in owner.seeds}
-        command = replay_command(item, seeds, [digest.value for digest in digests] if is_end else [])
-        report.sections.append(("peerster, command to reproduce", command))
+        values = [digest.value for digest in digests] if is_end else []
+        report.sections.append(("peerster, command to reproduce", replay_command(item, seeds, values)))
+        prefixes = (digest.shrink_prefix for owner in owners for digest in [*owner.digests, *owner.example_digests])
+        if prefix := next(filter(None, prefixes), ""):
+            report.sections.append(("peerster, command to shrink", shrink_command(prefix, item, seeds, values)))
     return report
 
 

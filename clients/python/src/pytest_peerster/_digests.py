@@ -22,11 +22,12 @@ class Digest:
     Attributes:
         value: The digest, or an empty string if the network is not emulated or did not respond.
         notice: The reason why the replay is not known to match, or an empty string.
+        shrink_prefix: The start of the command that shrinks the test, or an empty string without random faults.
     """
 
     def __init__(self, network: Network) -> None:
         self.network = network
-        self.value = self.notice = ""
+        self.value = self.notice = self.shrink_prefix = ""
 
     def update(self, digests: Sequence[Digest], expected: Sequence[str]) -> None:
         """Asks the server, unless the network is closed. ``digests`` are those of all networks of the test."""
@@ -43,6 +44,7 @@ class Digest:
         try:
             response = self.network._call(self.network.rpc.GetFailureReport, request, _TIMEOUT_SECONDS)
             self.value, self.notice = response.digest, response.replay_notice
+            self.shrink_prefix = response.shrink_command
         except PeersterError as error:
             self.value, self.notice = "", f"cannot check the replay: {error}" if request.expected_digest else ""
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from pytest_peerster._digests import MAX_DIGESTS, Digest
+from pytest_peerster._digests import MAX_DIGESTS, Digest, check_replay
 
 if TYPE_CHECKING:
     from peerster import Network, Node
@@ -32,6 +32,7 @@ class Owner:
         network_seeds: The seed of each network, in the order of creation.
         seeds: The seeds in use that ``--peerster-seed`` would override.
         saved_sections: Diagnostics of resources that stopped before pytest created the report.
+        example_digests: The digests of the Hypothesis example that has failed.
     """
 
     def __init__(self, *, is_shared: bool = False) -> None:
@@ -41,6 +42,7 @@ class Owner:
         self.resources: list[Node | Network] = []
         self.seeds: set[int] = set()
         self.saved_sections: list[tuple[str, str]] = []
+        self.example_digests: list[Digest] = []
         self._has_ended = False
 
     def add(self, resource: Node | Network) -> None:
@@ -143,6 +145,8 @@ class Owners:
         def end_example() -> None:
             if is_reported and (error := sys.exc_info()[1]) is not None:
                 test.saved_sections += self.describe([example], error)
+                test.example_digests = example.digests
+                check_replay(example.digests, ())
             example.end()
 
         hypothesis.cleanup(end_example)

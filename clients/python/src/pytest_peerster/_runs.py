@@ -5,6 +5,9 @@ from __future__ import annotations
 import os
 import re
 import shlex
+import shutil
+import sys
+import sysconfig
 from collections.abc import Iterable, Mapping, Sequence, Set
 from typing import Any, NamedTuple
 
@@ -63,20 +66,33 @@ def name_without_repetitions(item: pytest.Item) -> str:
     return _base_name(item, has_repeat_step=_REPEAT_FIXTURE in _parameters(item))
 
 
-def replay_command(item: pytest.Item, seeds: Set[int], digests: Sequence[str]) -> str:
+def shrink_command(prefix: str, item: pytest.Item, seeds: Set[int], digests: Sequence[str]) -> str:
+    """Returns the shell command that shrinks a test. It also works if the Python environment is not activated."""
+    script = shutil.which("pytest", path=sysconfig.get_path("scripts"))
+    launcher = [sys.executable, "-m", "pytest"] if script is None else [script]
+    is_on_path = script is not None and shutil.which("pytest") == script
+    command = replay_command(item, seeds, digests, ["pytest"] if is_on_path else launcher)
+    return f"{prefix} {_quote_for_powershell(command) if os.name == 'nt' else command}"
+
+
+def replay_command(
+    item: pytest.Item, seeds: Set[int], digests: Sequence[str], launcher: Sequence[str] = ("pytest",)
+) -> str:
     """Returns the shell command that runs a test once more. ``seeds`` are the seeds that the test did not specify."""
     options = item.config.stash[OPTIONS]
     if len(seeds) > 1:  # --peerster-seed would make the seeds equal, so select the run from the original repetitions.
         run = run_index(item) or 0
         base_seed = (run_seeds(item).shared - run) % (MAX_SEED + 1)
         variables = {"PEERSTER_TEST_SEED": "", "PEERSTER_DEFAULT_SEED": str(base_seed)}
-        command = ["pytest", _test_id(item, item.name)]
+        command = [*launcher, _test_id(item, item.name)]
         seed_flags, runs, count = [], max(options.runs, run + 1), item.config.getoption("count", 1)
     else:
         name = _base_name(item, has_repeat_step=_is_repeated_by_flag(item))
         variables = {}
-        command = ["pytest", _test_id(item, name)]
+        command = [*launcher, _test_id(item, name)]
         seed_flags, runs, count = ["--peerster-seed", str(next(iter(seeds), run_seeds(item).own))], 1, 1
+    if faults := os.environ.get("PEERSTER_FAULTS"):
+        variables["PEERSTER_FAULTS"] = faults
     if options.program:
         command += ["--peerster-program", options.program]
     if options.engine:
@@ -93,9 +109,15 @@ def replay_command(item: pytest.Item, seeds: Set[int], digests: Sequence[str]) -
 
 def format_for_powershell(variables: Mapping[str, str], command: Sequence[str]) -> str:
     """Returns a command line that clears the variables afterward, because PowerShell would keep them."""
-    words = (word if re.fullmatch(r"[\w./:-]+", word) else "'" + word.replace("'", "''") + "'" for word in command)
+    words = [word if re.fullmatch(r"[\w./:-]+", word) else _quote_for_powershell(word) for word in command]
+    if words[0] != command[0]:  # PowerShell would treat a quoted program as a string.
+        words.insert(0, "&")
     assignments = (f"$env:{key}='{value}'" for key, value in variables.items())
     return "; ".join([*assignments, " ".join(words), *(f"$env:{key}=$null" for key in variables)])
+
+
+def _quote_for_powershell(word: str) -> str:
+    return "'" + word.replace("'", "''") + "'"
 
 
 def record_seeds(item: pytest.Item, report: pytest.TestReport, seeds: list[int]) -> None:

@@ -12,6 +12,8 @@ const TIMEOUT_MS = 5_000;
 export class ReplayCheck {
   /** The digests in the order in which the networks were added. A network that is not emulated has an empty digest. */
   readonly digests: string[] = [];
+  /** The start of the command that shrinks the test, or an empty string if no network has had random faults. */
+  shrinkPrefix = '';
   private readonly requests = new Map<Network, { readonly position: number; pending?: Promise<void> }>();
   private notice = '';
 
@@ -39,12 +41,13 @@ export class ReplayCheck {
   private async request(network: Network, position: number): Promise<void> {
     const expectedDigest = this.expected[position] ?? '';
     try {
-      const { digest, replayNotice } = await network.rpc.getFailureReport(
+      const { digest, replayNotice, shrinkCommand } = await network.rpc.getFailureReport(
         { network: network.name, format: FailureReportFormat.FAILURE_REPORT_FORMAT_DIGEST_ONLY, expectedDigest },
         { signal: AbortSignal.timeout(TIMEOUT_MS) },
       );
       this.digests[position] = digest;
       this.notice ||= replayNotice;
+      this.shrinkPrefix ||= shrinkCommand;
     } catch (error) {
       if (expectedDigest !== '') this.notice ||= `cannot check the replay: ${(error as Error).message}`;
     }

@@ -78,14 +78,20 @@ export function formatReplayCommand(
   const names = [hasOneSeed ? task.name.replace(RUN_SUFFIX, '') : task.name];
   for (let { suite } = task; suite !== undefined; suite = suite.suite) names.unshift(suite.name);
   const pattern = `^${names.join(' ').replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')}$`;
-  const program = process.env['PEERSTER_PROGRAM'];
+  const { PEERSTER_PROGRAM: program, PEERSTER_FAULTS: faults } = process.env;
   const environment = {
     ...(program && { PEERSTER_PROGRAM: program }),
     ...(engine && { PEERSTER_TEST_ENGINE: engine }),
+    ...(faults && { PEERSTER_FAULTS: faults }),
     ...variables,
     ...(digests.some(Boolean) && { PEERSTER_TEST_DIGEST: digests.join() }),
   };
   return formatCommand(environment, ['npx', 'vitest', 'run', ...selectFile(task.file), '-t', pattern]);
+}
+
+/** Appends a replay command to the server's `shrinkCommand`. In PowerShell, the replay consists of several statements. */
+export function formatShrinkTestCommand(prefix: string, replayCommand: string): string {
+  return `${prefix} ${process.platform === 'win32' ? quote(replayCommand) : replayCommand}`;
 }
 
 /** Formats a command and its environment variables for a POSIX shell or, on Windows, for PowerShell. */

@@ -10,7 +10,7 @@ import { ReplayCheck } from './replay-check.js';
 import { type Started, type StartNetworkOptions, startNode } from './start.js';
 import { TestScope } from './test-scope.js';
 import { readTestSettings, warnOnce } from './test-settings.js';
-import { formatReplayCommand, multiplyRuns, repetitionOf, runOf } from './vitest-runs.js';
+import { formatReplayCommand, formatShrinkTestCommand, multiplyRuns, repetitionOf, runOf } from './vitest-runs.js';
 
 const settings = readTestSettings();
 const { runs } = settings;
@@ -96,7 +96,10 @@ async function provideScope(task: TestContext['task'], use: (scope: TestScope) =
     for (const each of [suiteScope, scope])
       for (const text of await each.describe(testName, testError)) appendToError(error, text);
     const seeds = new Set([...suiteScope.seeds, ...scope.seeds]);
-    appendToError(error, `to replay this run: ${formatReplayCommand(task, settings, seeds, check.digests)}`);
+    const command = formatReplayCommand(task, settings, seeds, check.digests);
+    appendToError(error, `to replay this run: ${command}`);
+    if (check.shrinkPrefix !== '')
+      appendToError(error, `to shrink this run: ${formatShrinkTestCommand(check.shrinkPrefix, command)}`);
   }
   await scope.close();
 }
