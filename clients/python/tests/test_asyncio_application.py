@@ -7,6 +7,9 @@ import gc
 import logging
 import math
 import re
+import signal
+import socket
+import time
 import traceback
 from collections.abc import AsyncIterator, Iterator
 from contextlib import suppress
@@ -190,8 +193,7 @@ def test_a_task_can_be_awaited_long_after_it_has_failed(network: Network) -> Non
     ("feature", "main"),
     [
         ("TCP", lambda app: asyncio.open_connection("n2", 80)),
-        ("TCP", lambda app: asyncio.start_server(print, port=80)),
-        ("threads", lambda app: asyncio.to_thread(print)),
+        ("broadcasts", lambda app: bind(1, ("255.255.255.255", 1))),
         ("subprocesses", lambda app: asyncio.create_subprocess_exec("true")),
     ],
 )
@@ -200,16 +202,91 @@ def test_an_unsupported_feature_is_named(network: Network, feature: str, main: A
         run(network, main)
 
 
+@pytest.mark.parametrize("prefix", ["", "::ffff:"])
+def test_every_node_binds_its_own_socket_to_the_same_port(network: Network, prefix: str) -> None:
+    async def main(app: Application) -> socket.socket:
+        other = prefix + ("n2" if app.name == "n1" else "n1"), 50_000
+        sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        sock.bind(("", 50_000))
+        await asyncio.sleep(1)
+        transport, inbox = await asyncio.get_running_loop().create_datagram_endpoint(Inbox, sock=sock)
+        transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65_536)
+        assert sock.getsockname() == ("0.0.0.0", 50_000)
+        transport.sendto(b"hello", other)
+        assert await inbox.get() == (b"hello", other)
+        return sock
+
+    assert [sock.fileno() for sock in run(network, main)] == [-1, -1]
+
+
+def test_executor_jobs_sleep_call_the_node_and_raise(network: Network) -> None:
+    async def main(app: Application) -> list[tuple[int, int]]:
+        def work(seconds: int) -> None:
+            time.sleep(seconds)
+            ends.append((seconds, round(app.time() - start)))
+            app.node.send("done", min_replicas=2)
+
+        start, ends = app.time(), list[tuple[int, int]]()
+        with pytest.raises(asyncio.TimeoutError):
+            await asyncio.wait_for(asyncio.to_thread(work, 30), 1)
+        await asyncio.gather(asyncio.to_thread(work, 40), asyncio.to_thread(work, 10))
+        with pytest.raises(ValueError, match="invalid literal"):
+            await asyncio.get_running_loop().run_in_executor(None, int, "x")
+        asyncio.get_running_loop().run_in_executor(None, time.sleep, 1_000)  # The shutdown ends this job.
+        return ends
+
+    assert run(network, main) == [[(10, 11), (30, 30), (40, 41)]] * 2
+
+
+def test_servers_and_signal_handlers_stay_idle(network: Network) -> None:
+    async def main(app: Application) -> None:
+        loop, real_handler = asyncio.get_running_loop(), signal.getsignal(signal.SIGTERM)
+        loop.add_signal_handler(signal.SIGTERM, print)
+        assert signal.getsignal(signal.SIGTERM) is real_handler
+        assert [loop.remove_signal_handler(signal.SIGTERM) for _ in range(2)] == [True, False]
+        async with await asyncio.start_server(print, port=80) as server:
+            assert server.sockets[0].getsockname() == (app.name, 80)
+            with pytest.raises(asyncio.TimeoutError):
+                await asyncio.wait_for(server.serve_forever(), 5)
+        assert not server.is_serving()
+
+    run(network, main)
+
+
+@pytest.mark.parametrize("seconds", [0, pytest.param(1, marks=pytest.mark.slow)])
+def test_a_due_timer_advances_the_clock(network: Network, seconds: float) -> None:
+    async def main(app: Application) -> float:
+        def check() -> None:
+            is_past.set() if loop.time() > start + seconds else loop.call_at(start, check)
+
+        loop, is_past = asyncio.get_running_loop(), asyncio.Event()
+        start = loop.time()
+        check()
+        await is_past.wait()
+        return loop.time() - start
+
+    assert run(network, main) == pytest.approx([seconds] * 2, rel=0.02, abs=1e-5)
+
+
+@pytest.mark.slow
+def test_spinning_on_sleep_0_is_a_livelock(network: Network, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def main(app: Application) -> None:
+        while True:
+            await asyncio.sleep(0)
+
+    monkeypatch.setattr("peerster._asyncio_loop._MAX_ITERATIONS", 2)
+    with pytest.raises(PeersterError, match="livelock"):
+        run(network, main)
+
+
 KADEMLIA = """
-import asyncio, contextlib, os, random
+import asyncio, contextlib, random
 import peerster
 from kademlia.network import Server
 
-def test_dht(peerster_network, monkeypatch):
+def test_dht(peerster_network):
     network = peerster_network(nodes=5, join="n1")
     network.await_converged()
-    random.seed(network.seed)
-    monkeypatch.setattr(os, "urandom", random.randbytes)
 
     async def main(app):
         server = Server()

@@ -25,17 +25,21 @@ import threading
 import weakref
 from collections import deque
 from collections.abc import Callable, Coroutine
+from contextlib import suppress
 from contextvars import copy_context
 from functools import partial, wraps
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn, TypeVar, cast
 
-from greenlet import GreenletExit
+from greenlet import GreenletExit, getcurrent, greenlet
 
+from peerster._asyncio_sockets import IdleServer, SocketView
+from peerster._environment import Environment, switch_environment, use_environment
 from peerster._log_capture import log_sink
 from peerster.models import Message
 from peerster.sync._channel import current_flush, current_handler
 from peerster.sync._event_sources import SECOND_NS
 from peerster.sync.event_loop import Application, Timer
+from peerster.sync.network import Network
 
 Result = TypeVar("Result")
 
@@ -43,12 +47,18 @@ _MAX_ITERATIONS = 100
 """Loop iterations per handler. A busy program continues in a new handler, so that the server detects a livelock."""
 _MAX_CANCELLATION_ROUNDS = 100
 _MIN_DELAY_SECONDS = 1e-6
-"""Makes every positive delay advance the clock despite rounding."""
+"""Makes every timer advance the clock, even a timer that is already due."""
+_SPIN_DELAY_FRACTION = 0.01
+"""If due timers keep setting due timers, each one waits for this fraction of the time that the chain has lasted.
+With the minimum delay, one second of such polling would take a million handlers."""
+_MAX_SPIN_DELAY_SECONDS = 0.01
 _MAX_DELAY_SECONDS = 1e9
 """Replaces longer delays, such as infinity. No run lasts these 31 years."""
 _EPHEMERAL_PORTS = range(49_152, 65_536)  # RFC 6335, section 6.
 _WAITER_VARIABLES = {"gather.<locals>._done_callback": "outer", "_wait.<locals>._on_completion": "waiter"}
 """The callbacks that ``gather`` and ``wait`` add to a task, and the closure variables that hold their futures."""
+_LOCAL_HOSTS = "localhost", "127.0.0.1", "::1", "0.0.0.0", "::"
+_IPV4_MAPPED_PREFIX = "::ffff:"  # RFC 4291, section 2.5.5.2.
 _HEADER = re.compile(rb"(\d+)>(\d+) ")
 
 
@@ -57,9 +67,14 @@ def asyncio_application(
 ) -> Callable[[Application], asyncio.Task[Result]]:
     """Turns a coroutine function into an application with its own asyncio loop. This function is experimental.
 
-    Tasks, ``sleep``, timeouts, queues and locks use network time, but ``time.time`` stays real.
-    ``create_datagram_endpoint`` sends best-effort messages, with node names as hosts. TCP, threads and subprocesses
-    raise ``NotImplementedError``. An exception that no task handles causes HANDLER_FAILED.
+    Tasks, ``sleep``, timeouts, queues and locks use network time. ``create_datagram_endpoint`` sends best-effort
+    messages, with node names as hosts. Executor jobs run on the loop's thread. Servers and signal handlers are accepted
+    but stay idle. TCP connections, threads and subprocesses raise ``NotImplementedError``. An exception that no task
+    handles causes HANDLER_FAILED.
+
+    In virtual time, the application's code also gets network time from the ``time`` module, and seeded values from
+    ``random``, ``secrets``, ``os.urandom`` and ``uuid.uuid4``. The values differ between nodes and between restarts.
+    ``datetime.now`` stays real. The test's own code and other threads are not affected.
 
     Args:
         main: A coroutine function that takes an ``Application``. It runs whenever the node starts. Its tasks and
@@ -81,7 +96,13 @@ def asyncio_application(
     def start(app: Application) -> asyncio.Task[Result]:
         if not isinstance(app, Application):
             raise TypeError("asyncio_application cannot run on peerster.aio.EventLoop: use peerster.EventLoop")
-        return _Loop(app).start(main(app))
+        loop = _Loop(app)
+        if (start_time := app._loop._virtual_start) is not None:
+            epoch = start_time + app._started.clock_offset_micros * 1_000
+            seed = app._started.random_seed
+            app._environment = Environment(main, seed, app._loop._clock, epoch, loop.block, loop.choose_port)
+            switch_environment(app._environment)  # The EventLoop switches back, and switches for later handlers.
+        return loop.start(main(app))
 
     return start
 
@@ -105,6 +126,26 @@ class _Task(_Future, asyncio.Task[Any]):
         return super().cancel(msg)
 
 
+class _Job(greenlet):
+    """A function for an executor. A greenlet can block like a thread, but runs in a deterministic order."""
+
+    async def drive(self) -> Any:
+        """Runs the function, and awaits each coroutine that the function passes to ``wait_for``."""
+        self.gr_context = copy_context()
+        value = self.switch()
+        while not self.dead:
+            try:
+                resume = partial(self.switch, await value)
+            except (Exception, asyncio.CancelledError) as error:
+                resume = partial(self.throw, error)
+            self.parent = getcurrent()  # Each handler has its own greenlet.
+            value = resume()
+        return value
+
+    def wait_for(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
+        return cast(greenlet, self.parent).switch(coroutine)
+
+
 def _check_main(task: Any) -> None:
     """Raises the exception of the task that ran ``main``, unless that task was canceled on purpose."""
     try:
@@ -124,12 +165,11 @@ def _unsupported(feature: str, advice: str) -> Any:
 class _Loop(asyncio.BaseEventLoop):
     """The loop of one instance. For the calls of its tasks to Peerster, it also acts as the ``current_handler``."""
 
-    create_connection = create_server = _unsupported("TCP", "use create_datagram_endpoint")
+    create_connection = _unsupported("TCP connections", "use create_datagram_endpoint")
     sock_connect = sock_accept = sock_recvfrom = sock_sendto = _unsupported("sockets", "use create_datagram_endpoint")
-    create_unix_connection = create_unix_server = sock_recv = sock_sendall = add_reader = add_writer = sock_connect
-    run_in_executor = _unsupported("threads", "call the function directly")
+    create_unix_connection = sock_recv = sock_sendall = add_reader = add_writer = sock_connect
     subprocess_exec = subprocess_shell = _unsupported("subprocesses", "replace the subprocess with a fake")
-    add_signal_handler = stop = _unsupported("signals or stopping the loop", "kill the node instead")
+    stop = _unsupported("stopping the loop", "kill the node instead")
 
     def __init__(self, app: Application) -> None:
         self._is_active = self._is_dead = False
@@ -147,6 +187,8 @@ class _Loop(asyncio.BaseEventLoop):
         # The running loop and the hooks for asynchronous generators that `_swap_thread_state` installs next.
         self._thread_state: Any = self, (None, lambda generator: self._is_dead or self.create_task(generator.aclose()))
         self._wakeup: Timer | None = None
+        self._spin_start: float | None = None  # Start of the chain of due timers that has caused the running handler.
+        self._signals: set[int] = set()
         self.set_task_factory(lambda _, coroutine, /, **options: _Task(coroutine, loop=self, **options))
         app.on_message(self.receive_datagram)
         app._on_stop = self._shut_down
@@ -197,8 +239,13 @@ class _Loop(asyncio.BaseEventLoop):
     def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:  # type: ignore[override]
         handle = asyncio.TimerHandle(when, callback, args, self, context)
         if not self._is_dead:
-            delay = min(max(when - self.time(), _MIN_DELAY_SECONDS), _MAX_DELAY_SECONDS) if when > self.time() else 0
-            self._timers[id(handle)] = self.app.call_later(delay, partial(self.run_tasks, handle))
+            now = self.time()
+            delay, spin_start = min(when - now, _MAX_DELAY_SECONDS), None
+            if delay <= 0:
+                spin_start = now if self._spin_start is None else self._spin_start
+                delay = min((now - spin_start) * _SPIN_DELAY_FRACTION, _MAX_SPIN_DELAY_SECONDS)
+            run = partial(self.run_tasks, handle, spin_start)
+            self._timers[id(handle)] = self.app.call_later(max(delay, _MIN_DELAY_SECONDS), run)
         return handle
 
     def _timer_handle_cancelled(self, handle: asyncio.TimerHandle) -> None:
@@ -214,20 +261,72 @@ class _Loop(asyncio.BaseEventLoop):
         elif isinstance(error, Exception) and "future" in context and not isinstance(context["future"], asyncio.Task):
             super().default_exception_handler(context)  # The garbage collector found it too late to fail the test.
 
+    def run_in_executor(self, executor: Any, func: Any, *args: Any) -> asyncio.Future[Any]:  # type: ignore[override]
+        async def run() -> Any:
+            return await _Job(partial(func, *args)).drive()
+
+        return asyncio.shield(self.create_task(run()))  # A cancellation would not stop a thread either.
+
+    def block(self, seconds: float) -> None:
+        """Implements ``time.sleep``, which suspends either an executor job or the whole application."""
+        if seconds < 0:
+            raise ValueError("sleep length must be non-negative")
+        if isinstance(job := getcurrent(), _Job):
+            job.wait_for(asyncio.sleep(seconds))
+        elif self._is_dead:
+            raise asyncio.CancelledError
+        elif seconds:
+            cast(Network, self.app._loop._target).advance(max(seconds, _MIN_DELAY_SECONDS))
+
+    def add_signal_handler(self, sig: int, callback: Any, *args: Any) -> None:  # type: ignore[override]
+        """Accepts a handler that never runs. A node stops without a signal, and real signals belong to the test."""
+        self._signals.add(sig)
+
+    def remove_signal_handler(self, sig: int) -> bool:
+        had_handler = sig in self._signals
+        self._signals.discard(sig)
+        return had_handler
+
+    async def create_server(self, protocol_factory: Any, host: Any = None, port: Any = None, **options: Any) -> Any:
+        if sock := options.get("sock"):
+            sock.close()  # Frees the machine's port for the other nodes.
+        address = self.app.name, int(port or 0) or self.choose_port()
+        return IdleServer(self, address, options.get("start_serving", True))
+
+    async def create_unix_server(self, protocol_factory: Any, path: Any = None, **options: Any) -> Any:
+        if sock := options.get("sock"):
+            sock.close()
+        return IdleServer(self, path, options.get("start_serving", True))
+
     async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
-        return [(socket.AF_INET, socket.SOCK_DGRAM, socket.IPPROTO_UDP, "", (host, port))]
+        kind = options.get("type") or socket.SOCK_DGRAM
+        protocol = socket.IPPROTO_UDP if kind == socket.SOCK_DGRAM else socket.IPPROTO_TCP
+        return [(socket.AF_INET, kind, protocol, "", (host or self.app.name, int(port or 0)))]
+
+    async def getnameinfo(self, sockaddr: Any, flags: int = 0) -> tuple[str, str]:
+        return sockaddr[0], str(sockaddr[1])
+
+    def choose_port(self) -> int:
+        while (port := self.app.random.choice(_EPHEMERAL_PORTS)) in self.endpoints:
+            pass
+        return port
 
     async def create_datagram_endpoint(
         self, protocol_factory: Any, local_addr: Any = None, remote_addr: Any = None, **options: Any
     ) -> Any:
-        if options.get("sock") or options.get("allow_broadcast"):
-            _unsupported("sock or allow_broadcast", "use (node name, port) addresses")()
-        port = int(local_addr[1] or 0) if local_addr else 0
+        if sock := options.get("sock"):
+            if sock.type != socket.SOCK_DGRAM or sock.family not in (socket.AF_INET, socket.AF_INET6):
+                raise ValueError(f"invalid sock {sock!r}: must be a UDP socket")
+            addresses = self.app._environment.addresses if self.app._environment else {}
+            with suppress(OSError):  # The socket may be unconnected. On Windows, an unbound socket has no name either.
+                local_addr = addresses.get(sock) or sock.getsockname()
+                remote_addr = sock.getpeername()
+            if sock not in addresses:
+                sock.close()  # Frees the machine's port for the other nodes.
+        port = (int(local_addr[1] or 0) if local_addr else 0) or self.choose_port()
         if port in self.endpoints:
             raise OSError(errno.EADDRINUSE, f"port {port} of {self.app.name} is already in use")
-        while not port or port in self.endpoints:
-            port = self.app.random.choice(_EPHEMERAL_PORTS)
-        transport = self.endpoints[port] = _Transport(self, protocol_factory(), port, remote_addr)
+        transport = self.endpoints[port] = _Transport(self, protocol_factory(), port, remote_addr, sock)
         transport.protocol.connection_made(transport)
         return transport, transport.protocol
 
@@ -237,8 +336,9 @@ class _Loop(asyncio.BaseEventLoop):
             datagram = payload[header.end() :], (message.origin, int(header[1]))
             self.run_tasks(asyncio.Handle(end.receive, datagram, self, end.context))
 
-    def run_tasks(self, handle: asyncio.Handle | None = None) -> None:
+    def run_tasks(self, handle: asyncio.Handle | None = None, spin_start: float | None = None) -> None:
         """Runs ``handle`` and the callbacks that are ready. Raises the first exception that the program did not handle."""
+        self._spin_start = spin_start
         if handle:
             self._timers.pop(id(handle), None)
             self._ready.append(handle)
@@ -246,6 +346,7 @@ class _Loop(asyncio.BaseEventLoop):
             self._wakeup.cancel()
             self._wakeup = None
         self._run_ready()
+        self._spin_start = None
         self._wake()
         self._tasks.difference_update(self._ended_tasks)
         failed = [weakref.ref(task) for task in self._ended_tasks if task._log_traceback]
@@ -297,6 +398,12 @@ class _Loop(asyncio.BaseEventLoop):
         """Makes a call to Peerster, during which other applications can run and this application can be killed."""
         if self._is_dead:
             raise asyncio.CancelledError
+        if isinstance(job := getcurrent(), _Job):  # Only the handler's own greenlet can make the call.
+
+            async def forward() -> Any:
+                return self._suspend(call)
+
+            return job.wait_for(forward())
         if task := asyncio.current_task(self):
             asyncio._leave_task(self, task)
         self._swap_thread_state()
@@ -329,26 +436,37 @@ class _Loop(asyncio.BaseEventLoop):
                 break
             for task in tasks:
                 task.cancel()
-            self._run_ready()
+            with use_environment(self.app._environment):
+                self._run_ready()
         else:  # Leak the tasks that ignore cancellation, because finalizing them could loop forever, even at exit.
             ctypes.pythonapi.Py_IncRef(ctypes.py_object(self._tasks))
+        for endpoint in self.endpoints.values():
+            endpoint.close_socket()
         self.close()
         return next(iter([*self._errors, *errors]), None)
 
 
 class _Transport(asyncio.DatagramTransport):
-    def __init__(self, loop: _Loop, protocol: asyncio.DatagramProtocol, port: int, peer: Any) -> None:
+    def __init__(self, loop: _Loop, protocol: asyncio.DatagramProtocol, port: int, peer: Any, sock: Any) -> None:
         self._loop, self.protocol, self._port, self.context = loop, protocol, port, copy_context()
         self._peer = peer and self._resolve(peer)
-        super().__init__({"sockname": (loop.app.name, port), "peername": self._peer})
+        self._program_socket = sock
+        self._mapped_addresses: dict[tuple[str, int], Any] = {}  # A dual-stack program expects replies in its own form.
+        view = SocketView(socket.SOCK_DGRAM, (loop.app.name, port), self._peer)
+        super().__init__({"sockname": view.address, "peername": self._peer, "socket": view})
 
     def _resolve(self, address: Any) -> tuple[str, int]:
-        return self._loop.app.name if address[0] in ("localhost", "127.0.0.1", "::1") else address[0], int(address[1])
+        host = address[0].removeprefix(_IPV4_MAPPED_PREFIX)
+        if host in ("<broadcast>", "255.255.255.255"):
+            _unsupported("broadcasts", "send to each (node name, port) address")()
+        return self._loop.app.name if host in _LOCAL_HOSTS else host, int(address[1])
 
     def sendto(self, data: Any, addr: Any = None) -> None:
         address = self._resolve(addr) if addr else self._peer
         if not address or self._peer not in (None, address):
             raise ValueError(f"invalid address {addr!r}: must be {self._peer or '(node name, port)'}")
+        if addr and addr[0].startswith(_IPV4_MAPPED_PREFIX):
+            self._mapped_addresses[address] = addr
         payload = b"%d>%d %b" % (self._port, address[1], data)
         is_text = payload.isascii() and payload.decode().isprintable()  # Text is readable in a failure report.
         if not self.is_closing():
@@ -357,7 +475,7 @@ class _Transport(asyncio.DatagramTransport):
 
     def receive(self, data: bytes, sender: tuple[str, int]) -> None:
         if self._peer in (None, sender) and not self.is_closing():
-            self.protocol.datagram_received(data, sender)
+            self.protocol.datagram_received(data, self._mapped_addresses.get(sender, sender))
 
     def get_protocol(self) -> asyncio.BaseProtocol:
         return self.protocol
@@ -371,6 +489,12 @@ class _Transport(asyncio.DatagramTransport):
     def close(self) -> None:
         if not self.is_closing():
             del self._loop.endpoints[self._port]
+            self.close_socket()
             self._loop.call_soon(self.protocol.connection_lost, None)
 
     abort = close
+
+    def close_socket(self) -> None:
+        """Closes the socket that the program has passed as ``sock``, which the transport owns."""
+        if self._program_socket:
+            self._program_socket.close()

@@ -30,6 +30,7 @@ from google.protobuf.message_factory import GetMessageClass
 
 from peerster import _requests as to
 from peerster._clock import monotonic_ns
+from peerster._environment import Environment, use_environment
 from peerster._log_capture import capture_logs, log_sink, to_log_line
 from peerster._requests import Nodes, Seconds
 from peerster._responses import convert
@@ -106,6 +107,7 @@ class Application:
         self._accepted_sends: dict[tuple[str, str | None], node_pb2.SendMessageResponse] = {}
         # Releases the instance's resources, and returns an exception that the instance has not reported yet.
         self._on_stop: Callable[[], BaseException | None] | None = None
+        self._environment: Environment | None = None  # Set by asyncio_application in virtual time.
 
     def on_message(self, handler: Callable[[Message], object], *, topic: str | None = None) -> None:
         """Calls ``handler`` with each entry of the node's log, including the node's own messages and gaps.
@@ -554,9 +556,13 @@ class EventLoop:
             where = f"the application of {name} ended with an unhandled exception{self._seed_note}"
             raise _handler_failed(f"{where}: {type(error).__name__}: {error}") from error
 
+    def _environment_of(self, task_id: int) -> Environment | None:
+        return app._environment if (app := self._apps.get(task_id)) else None
+
     async def _abort(self, task_id: int) -> None:
         if invocation := self._suspended.pop(task_id, None):
-            with suppress(Exception):  # A process that is killed reports no errors either.
+            # A process that is killed reports no errors either.
+            with suppress(Exception), use_environment(self._environment_of(task_id)):
                 await invocation.fiber.abort()
 
     async def _invoke(self, task_id: int, description: str, function: Callable[[], object]) -> None:
@@ -573,7 +579,8 @@ class EventLoop:
                     return
                 result = response.result
         except BaseException:
-            await invocation.fiber.abort()
+            with use_environment(self._environment_of(invocation.task_id)):
+                await invocation.fiber.abort()
             raise
         finally:
             self._invocation = None
@@ -581,7 +588,8 @@ class EventLoop:
     async def _run_fiber(self, invocation: _Invocation, result: pb.CallResult | None) -> pb.HandlerCall | None:
         """Returns the handler's next call, or None at its end. Raises HANDLER_FAILED if the handler fails."""
         try:
-            return await invocation.fiber.run(result)
+            with use_environment(self._environment_of(invocation.task_id)):
+                return await invocation.fiber.run(result)
         except Exception as error:
             where = f"{invocation.description} failed at {self._clock() / SECOND_NS:.3f} s{self._seed_note}"
             if isinstance(error, PeersterError) and not self._is_closed:
