@@ -61,6 +61,28 @@ def test_the_printed_command_replays_the_bug_and_passes_after_the_fix(project: p
     project.runpytest_inprocess(*shlex.split(command)[1:], "test_counter.py::test_restart").assert_outcomes(passed=2)
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="runs the commands in a POSIX shell")
+def test_the_printed_command_shrinks_the_failure_as_the_page_shows(
+    project: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def run(command: str) -> str:
+        return subprocess.run(["sh", "-c", command], capture_output=True, text=True, check=False).stdout
+
+    monkeypatch.setenv("TMPDIR", str(project.path))
+    project.makepyfile(counter=BUGGY)
+    report = project.runpytest_inprocess("test_counter.py::test_partition", "--peerster-seed=9")
+    [command] = [line for line in report.outlines if " network shrink -- " in line]
+    shrunk = run(command)
+    summary = re.compile(r"^(?:failure|fault|before|after)  .*", re.M)
+    assert summary.findall(shrunk) == summary.findall(PAGE) != []
+
+    [replay] = re.findall(r"^replay +(.*)", shrunk, re.M)
+    replayed = run(replay)
+    assert "1 failed" in replayed
+    assert replayed.count(" s  fault ") == 1
+    assert "differs from the original run" not in replayed
+
+
 def test_the_readme_example_finds_its_bug_and_draws_the_diagram_that_the_readme_shows(project: pytest.Pytester) -> None:
     readme = (ROOT / "README.md").read_text(encoding="utf-8")
     [example] = re.findall(r"-->\n```python\n(.*?)^```", readme, re.M | re.S)

@@ -1,4 +1,4 @@
-// Checks that the seeds find the bug in BuggyCounter, and that the logged command reproduces the failure.
+// Checks that the seeds find the bug in BuggyCounter, and that the logged commands reproduce and shrink the failure.
 
 package counter
 
@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -28,6 +29,33 @@ func TestBugIsFoundAndReplayed(t *testing.T) {
 	if failurePattern.FindString(replayed) != failure {
 		t.Fatalf("%q did not reproduce %q:\n%s", command[0], failure, replayed)
 	}
+}
+
+func TestFailureIsShrunkAndReplayed(t *testing.T) {
+	if testing.Short() || runtime.GOOS == "windows" {
+		t.Skip("runs go test several times in a POSIX shell")
+	}
+	t.Setenv("PEERSTER_TEST_SEED", "9")
+	t.Setenv("TMPDIR", t.TempDir())
+	find := func(pattern, output string) string {
+		t.Helper()
+		match := regexp.MustCompile(pattern).FindStringSubmatch(output)
+		if match == nil {
+			t.Fatalf("the output does not match %s:\n%s", pattern, output)
+		}
+		return match[1]
+	}
+	shell := func(command string) string {
+		output, _ := exec.Command("sh", "-c", command).CombinedOutput() // The replay exits with an error.
+		return string(output)
+	}
+	shrunk := shell(find(`shrink with: (.*)`, runFailingTests(t, "^TestPartitionAndRestart$", "-buggy")))
+	find(`(before +\d+ faults\nafter +1 fault )`, shrunk)
+	failure, replayed := find(`failure +(got values .*)`, shrunk), shell(find(`\nreplay +(.*)`, shrunk))
+	if failurePattern.FindString(replayed) != failure || strings.Contains(replayed, "differs from the original run") {
+		t.Fatalf("the replay did not reproduce %q:\n%s", failure, replayed)
+	}
+	find(`(reproduce with: PEERSTER_FAULTS=)`, replayed)
 }
 
 // runFailingTests runs the matching tests of this package in a new process, and returns their output.

@@ -62,9 +62,23 @@ test('a failed test writes its trace, and a replay that differs prints a notice 
   const output = await run('TEXT=a FAIL=1 npx vitest run replay');
   expect(readFileSync(`${/^trace: (.*)/m.exec(output)?.[1]}`, 'utf8')).toContain('hello');
   expect(readFileSync(`${/^diagram: (.*)/m.exec(output)?.[1]}`, 'utf8')).toContain('>Error: deliberate failure</text>');
+  expect(output).not.toContain('to shrink this run');
   const command = /to replay this run: (.*)/.exec(output)?.[1];
   expect(await run(`TEXT=a ${command}`)).not.toContain('peerster: sends a message');
   expect(await run(`TEXT=b ${command}`)).toMatch(/peerster: sends a message: .*exit status 0$/s);
+});
+
+test('the printed command shrinks a failure, and its result replays in a new process', {
+  timeout: 180_000,
+}, async () => {
+  const { run } = createProject();
+  const output = await run('npx vitest run shrink');
+  const shrunk = await run(`${/to shrink this run: (.*)/.exec(output)?.[1]}`);
+  expect(shrunk).toMatch(/^before +\d+ faults\nafter +1 fault /m);
+  const replay = await run(`${/^replay +(.*)/m.exec(shrunk)?.[1]}`);
+  expect(replay).toContain(/^failure +(.*)/m.exec(shrunk)?.[1]);
+  expect(replay).toContain("to replay this run: PEERSTER_FAULTS='10/1:");
+  expect(replay).not.toContain('differs from the original run');
 });
 
 test('several runs with a fixed seed cause one warning', async () => {

@@ -1,0 +1,171 @@
+// Tests `peerster network shrink -- COMMAND` with a script that writes the records of a server. The suites of the clients
+// shrink real tests.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { main } from '../../src/cli/main.js';
+import { formatShrinkPrefix, joinCommand } from '../../src/cli/network/shrink-test/command-line.js';
+import { countFailedTests, findFailure, isSameTestFailure } from '../../src/cli/network/shrink-test/test-failure.js';
+import { makeTestDirectory, newDirectory } from '../support/test-directory.js';
+import { FakeIo, run } from './fake-io.js';
+
+const { path: directory, write } = makeTestDirectory();
+
+/** A test with six faults. Its argument is a shell command that can call `has N` and `fail MESSAGE`. */
+const SCRIPT = write(
+  'test.sh',
+  `selection="\${PEERSTER_FAULTS:-9/1:1.1,1.2,1.3,1.4,1.5,1.6}"
+has() { case "$selection" in *1.$1*) true ;; *) false ;; esac; }
+fail() { echo "Error: $*"; exit 1; }
+log() { echo "{\\"network\\":\\"9/1\\",$1}" >> "$PEERSTER_SHRINK_LOG"; }
+log '"kind":"start","isVirtual":true,"directory":"."'
+count=0
+for n in 1 2 3 4 5 6; do
+  has $n && count=$((count + 1)) && log '"kind":"fault","id":"1.'$n'","description":"number '$n'"'
+done
+log '"kind":"digest","expected":"aaaaaaaaaaa6","digest":"aaaaaaaaaaa'$count'"'
+log '"kind":"report","testError":"","report":{"timeline":"'$count' events","trace":"trace '$count'","diagram":"svg"}'
+eval "$1"
+exit 0`,
+);
+
+async function shrink(argv: readonly string[], io = new FakeIo({ PATH: process.env['PATH'] ?? '' })) {
+  vi.stubEnv('TMPDIR', newDirectory());
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const status = await main(['network', 'shrink', ...argv], io);
+  return { status, stdout: io.stdout, stderr: io.stderr, faults: io.stdout.match(/(?<=^fault +number )\d/gm) ?? [] };
+}
+
+function commandWith(body: string): string[] {
+  return ['--', 'sh', SCRIPT, body, '--digest=aaaaaaaaaaa6'];
+}
+
+describe('peerster network shrink -- COMMAND', { tags: ['slow'] }, () => {
+  test('keeps the needed faults, and prints their run and its replay command', async () => {
+    const diagram = join(newDirectory(), 'run.svg');
+    const body = 'has 2 && has 5 && fail lost $count writes';
+    const { status, stdout, stderr, faults } = await shrink(['--diagram', diagram, ...commandWith(body)]);
+    expect([status, faults]).toEqual([0, ['2', '5']]);
+    expect(stderr).toContain('run 3: 0 faults, passed');
+    expect(stdout).toContain('\n2 events\n');
+    expect(stdout).toMatch(/^replay +PEERSTER_FAULTS=9\/1:1.2,1.5 sh .* --digest=aaaaaaaaaaa2$/m);
+    expect(stdout).toMatch(/\nbefore +6 faults\nafter +2 faults \(found in \d+ runs\)\n$/);
+    expect(readFileSync(`${/^trace +(.*)/m.exec(stdout)?.[1]}`, 'utf8')).toBe('trace 2');
+    expect(readFileSync(diagram, 'utf8')).toBe('svg');
+  });
+
+  test.each([
+    ['rejects a different failure', 'has 2 && has 5 && fail lost; fail timeout', ['2', '5']],
+    ['removes a fault that only a removed fault needed', 'has 3 && { has 6 || ! has 1; } && fail lost', ['3']],
+    ['finds that no fault is needed', 'fail lost', []],
+  ])('the search %s', async (_, body, faults) => {
+    expect(await shrink(commandWith(body))).toMatchObject({ status: 0, faults });
+  });
+
+  test('continues with the replay command of a search that reached --max-runs', async () => {
+    const command = `cd ${directory} && sh test.sh 'has 2 && fail lost'`;
+    const { stdout, faults } = await shrink(['--max-runs=4', '--', command]);
+    expect(faults).toEqual(['1', '2', '3']);
+    expect(stdout).toContain('raise --max-runs');
+    const continued = await shrink(['--', `${/^replay +(.*)/m.exec(stdout)?.[1]}`]);
+    expect(continued.stdout).toContain(`replay   (export PEERSTER_FAULTS=9/1:1.2; ${command})\nbefore   3 faults`);
+  });
+
+  test('kills a hanging run on Ctrl-C and keeps the best result', async () => {
+    const [io, marker] = [new FakeIo({ PATH: process.env['PATH'] ?? '' }), join(newDirectory(), 'pid')];
+    const hang = `echo $$ > ${marker}.new; mv ${marker}.new ${marker}; exec sleep 100`;
+    const result = shrink(commandWith(`has 3 && fail lost; if has 1; then ${hang}; fi`), io);
+    await expect.poll(() => existsSync(marker), { timeout: 15_000 }).toBe(true);
+    io.stop.abort();
+    expect(await result).toMatchObject({ status: 0, faults: ['1', '2', '3'] });
+    expect(io.stdout).toContain('the search stopped early');
+  });
+
+  test.each([
+    [commandWith('true'), 1, 'the command passes'],
+    [commandWith('[ -z "$PEERSTER_FAULTS" ] && fail lost'), 1, 'cannot reproduce the failure'],
+    [commandWith('echo 2 failed in 1s; exit 1'), 1, 'cannot shrink 2 failed tests at once'],
+    [['--', 'no-such-program'], 1, 'not found'],
+    [['pytest', 'test_a.py'], 2, 'put -- in front of its command'],
+    [['--seed=1', '--', 'pytest'], 2, '--seed applies only to a network file'],
+  ])('explains why it cannot shrink %j', async (argv, status, message) => {
+    expect(await shrink(argv)).toMatchObject({ status, stdout: '', stderr: expect.stringContaining(message) });
+  });
+});
+
+describe('the commands for shrinking a test', () => {
+  test('a server rejects a malformed selection', async () => {
+    const io = new FakeIo({ PEERSTER_FAULTS: '1,2' });
+    expect(await main(['network', 'serve', '--port=0'], io)).toBe(2);
+    expect(io.stderr).toContain('invalid PEERSTER_FAULTS value "1,2"');
+  });
+
+  test('--max-runs is rejected for a network file', async () => {
+    expect((await run('network', 'shrink', 'a.yaml', '--max-runs=3')).io.stderr).toContain('applies only to a test');
+  });
+
+  test('leading assignments stay assignments', () => {
+    expect(joinCommand(['A=', 'B=x y', 'go', 'C=^a$'])).toBe("A= B='x y' go 'C=^a$'");
+  });
+
+  test('a report names the program by its path unless it is on the PATH', () => {
+    const installed = write('venv/bin/peerster', '');
+    const bundle = join(directory, 'venv/lib/python3.12/site-packages/peerster_program/bundle/peerster.cjs');
+    const prefix = (PATH: string, script: string) => formatShrinkPrefix({ env: { PATH } }, script);
+    expect(prefix(join(directory, 'venv/bin'), bundle)).toBe('peerster network shrink --');
+    expect(prefix(directory, bundle)).toBe(`${installed} network shrink --`);
+    expect(prefix(directory, '/a b/peerster.cjs')).toContain(" '/a b/peerster.cjs' network shrink --");
+  });
+});
+
+describe('the failure of a test', () => {
+  write('kv_test.go', 't.Logf("started")\nt.Errorf("lost %d", n)\ncheck(t, err)\n');
+  const goOutput = (...lines: string[]) =>
+    ['--- FAIL: TestKV (0.1s)', ...lines, 'network.go:9: timeline:', 'run.go:8: seed 1; reproduce with: go test'].join(
+      '\n    ',
+    );
+
+  test.each([
+    [
+      'pytest',
+      'E       assert 2 == 1\nE        +  where\n\ntest_a.py:7: AssertionError',
+      'assert 2 == 1',
+      'test_a.py:7',
+    ],
+    ['Python', 'Traceback (most recent call last):\n  File "a.py"\n    f()\nKeyError: 3\nbye', 'KeyError: 3', ''],
+    ['Vitest', ' FAIL  a\nAssertionError: no\n ❯ a.test.ts:4:3\n', 'AssertionError: no', 'a.test.ts:4'],
+    [
+      'node:test',
+      '  AssertionError [ERR_ASSERTION]: no\n      at T.f (file:///a.mjs:4:3)',
+      'AssertionError [ERR_ASSERTION]: no',
+      'file:///a.mjs:4',
+    ],
+    ['TAP', 'not ok 1\n  error: |-\n    no\n  stack: |-\n    T.f (file:///a.mjs:4:3)', 'no', 'file:///a.mjs:4'],
+    [
+      'Go with log lines',
+      goOutput('kv_test.go:1: started', 'kv_test.go:2: lost 3', 'kv_test.go:1: started'),
+      'lost 3',
+      'kv_test.go:2',
+    ],
+    ['a Go helper', goOutput('kv_test.go:3: timed out', 'kv_test.go:1: started'), 'timed out', 'kv_test.go:3'],
+    ['a Go panic', `${goOutput('kv_test.go:1: started')}\npanic: two leaders`, 'panic: two leaders', ''],
+  ])('findFailure reads the output of %s', (_, output, message, location) => {
+    expect(findFailure(output, '', directory)).toEqual({ message, location });
+  });
+
+  test.each([
+    ['got [1, -2.5] at n1 after 1m2.5s', 'got [3] at n2 after 500ms', true],
+    ['<Lease at 0x7fa0> 3fa85f64-5717-4562', '<Lease at 0x7fbc> 9c1d77e0-aaaa-4b1c', true],
+    ['2 leaders', '2 values', false],
+  ])('isSameTestFailure compares "%s" with "%s": %s', (a, b, isSame) => {
+    expect(isSameTestFailure({ message: a, location: '' }, { message: b, location: '' })).toBe(isSame);
+  });
+
+  test.each([
+    '==== 2 failed, 1 passed in 1s ====',
+    ' Test Files  1 failed\n      Tests  2 failed (2)',
+    'ℹ fail 2',
+    '--- FAIL: A\n    --- FAIL: A/b\n--- FAIL: B',
+  ])('countFailedTests finds two failed tests in %j', (output) => expect(countFailedTests(output)).toBe(2));
+});
