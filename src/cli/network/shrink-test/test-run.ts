@@ -56,6 +56,7 @@ function disableGoCache(command: string, env: Io['env']): Io['env'] {
   return /-count[= ]/.test(command) ? {} : { GOFLAGS: `${env['GOFLAGS'] ?? ''} -count=1`.trim() };
 }
 
+// cspell:ignore LASTEXITCODE
 /** Reports whether the command has succeeded. */
 async function execute(command: string, env: Io['env'], outputPath: string, signal: AbortSignal): Promise<boolean> {
   const [shell, ...args] = IS_WINDOWS
