@@ -157,6 +157,9 @@ describe('the failure of a test', () => {
   test.each([
     ['got [1, -2.5] at n1 after 1m2.5s', 'got [3] at n2 after 500ms', true],
     ['<Lease at 0x7fa0> 3fa85f64-5717-4562', '<Lease at 0x7fbc> 9c1d77e0-aaaa-4b1c', true],
+    ['returned "n5.1;n4.1;n4.1;"', 'returned "n4.2;"', true],
+    ["leaders: ['n1', 'n2', 'n3']", "leaders: ['n2', 'n4']", true],
+    ['lost put1, put2', 'lost put1, get2', false],
     ['2 leaders', '2 values', false],
   ])('isSameTestFailure compares "%s" with "%s": %s', (a, b, isSame) => {
     expect(isSameTestFailure({ message: a, location: '' }, { message: b, location: '' })).toBe(isSame);

@@ -66,12 +66,16 @@ export function isSameTestFailure(a: TestFailure, b: TestFailure): boolean {
   return a.location === b.location && withoutNumbers(a.message) === withoutNumbers(b.message);
 }
 
-/** Replaces each number, address, hexadecimal ID, duration and list of numbers with one placeholder. */
+/**
+ * Replaces each number, address, hexadecimal ID and duration with a placeholder. A list of numbers or of numbered names,
+ * such as `n1, n3`, is reduced to one element, because its length is a number too.
+ */
 function withoutNumbers(message: string): string {
   return message
     .replaceAll(/\b0x[\da-f]+\b|\b(?=[a-f-]*\d)[\da-f][\da-f-]{7,}\b|-?\d+(\.\d+)?(e[+-]?\d+)?/gi, '#')
     .replaceAll(/#( ?[nµm]?s|[mh])(?![a-z])/g, '#')
-    .replaceAll(/#(,? ?#)+/g, '#');
+    .replaceAll(/#(,? ?#)+/g, '#')
+    .replaceAll(/([\w'"]{0,20}#[\w'"]{0,20})(?:[,;]? ?\1)+/g, '$1');
 }
 
 /** Returns the number of failed tests according to the summary of pytest, Vitest, node:test or `go test`. */
