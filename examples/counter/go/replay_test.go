@@ -32,8 +32,8 @@ func TestBugIsFoundAndReplayed(t *testing.T) {
 }
 
 func TestFailureIsShrunkAndReplayed(t *testing.T) {
-	if testing.Short() || runtime.GOOS == "windows" {
-		t.Skip("runs go test several times in a POSIX shell")
+	if runtime.GOOS == "windows" {
+		t.Skip("the test requires a POSIX shell")
 	}
 	t.Setenv("PEERSTER_TEST_SEED", "9")
 	t.Setenv("TMPDIR", t.TempDir())
