@@ -5,6 +5,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { escapeUnprintable } from '../../../node/logging/line-formatter.js';
+import { MAX_TIMER_DELAY_MS } from '../../../node/udp/system-clock.js';
 import { formatCount } from '../../../text/format.js';
 import { parseDurationMs } from '../../commander-command.js';
 import { type Io, UsageError, writeOutput } from '../../io.js';
@@ -13,8 +14,6 @@ import { checkFirstRun, type FailedRun, FaultSearch } from './fault-search.js';
 import { runTest } from './test-run.js';
 
 const DEFAULT_MAX_RUNS = 200;
-/** The longest delay that a timer accepts. */
-const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** The options of `peerster network shrink` that apply to a test. */
 export interface ShrinkTestFlags {
@@ -34,8 +33,8 @@ export interface ShrinkTestFlags {
 export async function shrinkTest(words: readonly string[], flags: ShrinkTestFlags, io: Io): Promise<void> {
   const command = joinCommand(words).trim();
   if (command === '') throw new UsageError('the command after -- is empty; use the replay command of a failed test');
-  const timeoutMs = flags.timeout === undefined ? MAX_TIMEOUT_MS : parseDurationMs(flags.timeout, '--timeout');
-  const timeout = AbortSignal.timeout(Math.min(Math.ceil(timeoutMs), MAX_TIMEOUT_MS));
+  const timeoutMs = flags.timeout === undefined ? MAX_TIMER_DELAY_MS : parseDurationMs(flags.timeout, '--timeout');
+  const timeout = AbortSignal.timeout(Math.min(Math.ceil(timeoutMs), MAX_TIMER_DELAY_MS));
   const signal = AbortSignal.any([io.stopSignal(), timeout]);
   const run = (line: string, stop: AbortSignal) => runTest(line, io.env, stop);
   const showRun = (number: number, faultCount: number, outcome: string): void =>

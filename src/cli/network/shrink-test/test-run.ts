@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { SHRINK_LOG_VARIABLE, type ShrinkRecord } from '../../../testbed/server/shrink-support.js';
+import { killGroup } from '../../../testbed/supervisor/supervised-process.js';
 import type { Io } from '../../io.js';
 import { IS_WINDOWS } from './command-line.js';
 import { findFailure, type TestFailure } from './test-failure.js';
@@ -77,15 +78,10 @@ async function execute(command: string, env: Io['env'], outputPath: string, sign
   }
 }
 
-/** The test's servers can be in other process groups. They exit when their standard input closes. */
+/** Kills a command's processes. The test's servers can be in other groups, but exit when their standard input closes. */
 function killProcessGroup({ pid }: ChildProcess): void {
-  if (pid === undefined) return;
-  if (IS_WINDOWS) return void spawnSync('taskkill', ['/pid', String(pid), '/t', '/f']);
-  try {
-    process.kill(-pid, 'SIGKILL');
-  } catch {
-    // The processes have already exited.
-  }
+  if (IS_WINDOWS) spawnSync('taskkill', ['/pid', String(pid), '/t', '/f']);
+  else killGroup(pid, 'SIGKILL');
 }
 
 function readRecords(path: string): Pick<TestRun, 'networks' | 'faults' | 'digests' | 'reports'> {
