@@ -73,10 +73,11 @@ describe('peerster network shrink -- COMMAND', { tags: ['slow'] }, () => {
   });
 
   test('kills a hanging run on Ctrl-C and keeps the best result', async () => {
-    const [io, marker] = [new FakeIo({ PATH: process.env['PATH'] ?? '' }), join(newDirectory(), 'pid')];
-    const hang = `echo $$ > ${marker}.new; mv ${marker}.new ${marker}; exec sleep 100`;
+    const [io, marker] = [new FakeIo({ PATH: process.env['PATH'] ?? '' }), join(newDirectory(), 'hanging')];
+    // The sleep outlasts the test's timeout, so the test fails unless the run is killed.
+    const hang = `touch ${marker}; exec sleep 400`;
     const result = shrink(commandWith(`has 3 && fail lost; if has 1; then ${hang}; fi`), io);
-    await expect.poll(() => existsSync(marker), { timeout: 15_000 }).toBe(true);
+    await expect.poll(() => existsSync(marker)).toBe(true);
     io.stop.abort();
     expect(await result).toMatchObject({ status: 0, faults: ['1', '2', '3'] });
     expect(io.stdout).toContain('the search stopped early');

@@ -68,9 +68,7 @@ test('a failed test writes its trace, and a replay that differs prints a notice 
   expect(await run(`TEXT=b ${command}`)).toMatch(/peerster: sends a message: .*exit status 0$/s);
 });
 
-test('the printed command shrinks a failure, and its result replays in a new process', {
-  timeout: 180_000,
-}, async () => {
+test('the printed command shrinks a failure, and its result replays in a new process', async () => {
   const { run } = createProject();
   const output = await run('npx vitest run shrink');
   const shrunk = await run(`${/to shrink this run: (.*)/.exec(output)?.[1]}`);
