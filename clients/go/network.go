@@ -308,8 +308,9 @@ func (n *Network) Partition(ctx context.Context, groups ...[]string) (string, er
 
 // InjectRandomFaults schedules random faults for the given duration of network time, and returns immediately.
 //
-// The seed determines the faults. Each call uses a random subset of the kinds. The faults last from a millisecond to
-// several seconds and can overlap. At the end, these faults are healed and their nodes run again. The caller's own faults
+// The seed determines the faults. Each call uses a random subset of the kinds. The faults can overlap, and each
+// lasts from a millisecond to 8 seconds or half of the duration, whichever is longer.
+// At the end, these faults are healed and their nodes run again. The caller's own faults
 // remain, and nodes that the caller kills or pauses stay that way. InjectRandomFaults fails with reason INVALID_REQUEST
 // if a kind is unknown or the duration is not positive.
 //

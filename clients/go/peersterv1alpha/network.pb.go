@@ -5224,8 +5224,9 @@ func (x *RunTimelineRequest) GetRandomFaults() *RandomFaults {
 
 // A schedule of random faults, which starts immediately.
 //
-// Each schedule uses a random subset of the allowed kinds. The faults last from a millisecond to several seconds and can
-// overlap. The schedule depends only on the seed, the nodes, this message and the number of earlier schedules.
+// Each schedule uses a random subset of the allowed kinds. The faults can overlap. They last at least 1 ms, and at
+// most 8 s or half of `duration`, whichever is longer. The schedule depends only on the seed, the nodes, this message
+// and the number of earlier schedules. The server's variable PEERSTER_FAULTS can select a subset of the faults.
 //
 // In virtual time with an open event loop, a third of the seeds aim at races instead, if delays and crashes are
 // allowed. These seeds delay every packet, and often restart a node just after its application has sent a reply.

@@ -329,7 +329,8 @@ type NetworkServiceClient interface {
 	GetReplay(ctx context.Context, in *GetReplayRequest, opts ...grpc.CallOption) (*GetReplayResponse, error)
 	// Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
 	// and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
-	// the last output of external programs and crashed processes. The call does not affect the run.
+	// the last output of external programs and crashed processes. If all messages are best-effort, the report omits the
+	// member changes and the convergence. The call does not affect the run.
 	GetFailureReport(ctx context.Context, in *GetFailureReportRequest, opts ...grpc.CallOption) (*GetFailureReportResponse, error)
 }
 
@@ -901,7 +902,8 @@ type NetworkServiceServer interface {
 	GetReplay(context.Context, *GetReplayRequest) (*GetReplayResponse, error)
 	// Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
 	// and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
-	// the last output of external programs and crashed processes. The call does not affect the run.
+	// the last output of external programs and crashed processes. If all messages are best-effort, the report omits the
+	// member changes and the convergence. The call does not affect the run.
 	GetFailureReport(context.Context, *GetFailureReportRequest) (*GetFailureReportResponse, error)
 	mustEmbedUnimplementedNetworkServiceServer()
 }

@@ -53,7 +53,7 @@ export const CHURN_KINDS = {
   },
   faults: {
     description:
-      'Injects random faults of the listed kinds, or of `all` kinds: `partition`, `crash`, `pause`, `loss`, `duplication` and `delay`. Each seed uses a random subset of these kinds. The faults last from a millisecond to several seconds, can overlap, and end by `until`.',
+      'Injects random faults of the listed kinds, or of `all` kinds: `partition`, `crash`, `pause`, `loss`, `duplication` and `delay`. Each seed uses a random subset of these kinds. The faults can overlap, and end by `until`. Each lasts from a millisecond to 8 s or half of the time between `from` and `until`, whichever is longer.',
     fields: { kinds: { unit: 'faultKinds', description: 'Allowed kinds of faults.' } },
   },
   joins: {

@@ -450,8 +450,9 @@ class Network:
     ) -> None:
         """Schedules random faults for the next ``duration`` of network time, and returns immediately.
 
-        The seed determines the faults. Each call uses a random subset of the kinds. The faults last from a millisecond
-        to several seconds and can overlap. A crashed node restarts as with ``restart``. At the end, these faults are
+        The seed determines the faults. Each call uses a random subset of the kinds. The faults can overlap, and each
+        lasts from a millisecond to 8 seconds or half of the duration, whichever is longer.
+        A crashed node restarts as with ``restart``. At the end, these faults are
         healed and their nodes run again. Your own faults remain, and nodes that you kill or pause stay that way.
 
         In virtual time with an open event loop, a third of the seeds aim at races instead, if delays and crashes are

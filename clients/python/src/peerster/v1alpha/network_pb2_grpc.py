@@ -579,7 +579,8 @@ class NetworkServiceServicer(object):
     def GetFailureReport(self, request, context):
         """Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
         and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
-        the last output of external programs and crashed processes. The call does not affect the run.
+        the last output of external programs and crashed processes. If all messages are best-effort, the report omits the
+        member changes and the convergence. The call does not affect the run.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

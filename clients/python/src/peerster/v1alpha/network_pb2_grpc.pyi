@@ -439,7 +439,8 @@ class NetworkServiceStub:
     ]
     """Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
     and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
-    the last output of external programs and crashed processes. The call does not affect the run.
+    the last output of external programs and crashed processes. If all messages are best-effort, the report omits the
+    member changes and the convergence. The call does not affect the run.
     """
 
 class NetworkServiceAsyncStub:
@@ -825,7 +826,8 @@ class NetworkServiceAsyncStub:
     ]
     """Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
     and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
-    the last output of external programs and crashed processes. The call does not affect the run.
+    the last output of external programs and crashed processes. If all messages are best-effort, the report omits the
+    member changes and the convergence. The call does not affect the run.
     """
 
 class NetworkServiceServicer(metaclass=abc.ABCMeta):
@@ -1273,7 +1275,8 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
     ) -> typing.Union[peerster.v1alpha.network_pb2.GetFailureReportResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.GetFailureReportResponse]]:
         """Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
         and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
-        the last output of external programs and crashed processes. The call does not affect the run.
+        the last output of external programs and crashed processes. If all messages are best-effort, the report omits the
+        member changes and the convergence. The call does not affect the run.
         """
 
 def add_NetworkServiceServicer_to_server(servicer: NetworkServiceServicer, server: typing.Union[grpc.Server, grpc.aio.Server]) -> None: ...

@@ -2517,8 +2517,9 @@ export const RunTimelineRequestSchema: GenMessage<RunTimelineRequest> = /*@__PUR
 /**
  * A schedule of random faults, which starts immediately.
  *
- * Each schedule uses a random subset of the allowed kinds. The faults last from a millisecond to several seconds and can
- * overlap. The schedule depends only on the seed, the nodes, this message and the number of earlier schedules.
+ * Each schedule uses a random subset of the allowed kinds. The faults can overlap. They last at least 1 ms, and at
+ * most 8 s or half of `duration`, whichever is longer. The schedule depends only on the seed, the nodes, this message
+ * and the number of earlier schedules. The server's variable PEERSTER_FAULTS can select a subset of the faults.
  *
  * In virtual time with an open event loop, a third of the seeds aim at races instead, if delays and crashes are
  * allowed. These seeds delay every packet, and often restart a node just after its application has sent a reply.
@@ -6806,7 +6807,8 @@ export const NetworkService: GenService<{
   /**
    * Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
    * and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
-   * the last output of external programs and crashed processes. The call does not affect the run.
+   * the last output of external programs and crashed processes. If all messages are best-effort, the report omits the
+   * member changes and the convergence. The call does not affect the run.
    *
    * @generated from rpc peerster.v1alpha.NetworkService.GetFailureReport
    */
