@@ -137,6 +137,23 @@ def test_the_originals_return_after_a_failure_while_another_loop_is_open(
             assert list_functions() == originals
 
 
+def test_a_timeout_of_the_test_in_a_background_task_ends_the_run(network: Network) -> None:
+    async def hang() -> None:
+        starts.append(time.time())
+        pytest.fail("timeout")  # The signal handler of pytest-timeout makes this call.
+
+    async def main(app: Application) -> None:
+        await asyncio.sleep(1)
+        await asyncio.wait([asyncio.create_task(hang()) for _ in range(2)])
+
+    starts, originals = list[float](), list_functions()
+    with pytest.raises(pytest.fail.Exception, match="timeout"), EventLoop(network) as loop:
+        loop.start(asyncio_application(main))
+        loop.run_for(2)
+    assert len(starts) == 1
+    assert list_functions() == originals
+
+
 def test_a_module_that_the_application_imports_gets_the_originals_back(
     network: Network, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

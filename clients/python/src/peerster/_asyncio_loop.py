@@ -155,6 +155,12 @@ def _check_main(task: Any) -> None:
             raise RuntimeError("main did not handle the cancellation of a task that it awaited") from error
 
 
+def _check_interruption(task: object) -> None:
+    """Raises an exception such as that of pytest-timeout, which asyncio would store until someone awaits the task."""
+    if isinstance(task, _Task) and not isinstance(task._exception, Exception | asyncio.CancelledError | None):
+        task.result()
+
+
 def _unsupported(feature: str, advice: str) -> Any:
     def fail(*args: object, **options: object) -> NoReturn:
         raise NotImplementedError(f"asyncio_application does not support {feature}: {advice}")
@@ -373,6 +379,8 @@ class _Loop(asyncio.BaseEventLoop):
                         for variable, value in variables:  # A task's context was copied from an earlier handler.
                             handle._context.run(variable.set, value)
                         handle._run()
+                        if not self._is_dead:
+                            _check_interruption(getattr(handle._callback, "__self__", None))
                     if self._is_dead != was_dead:
                         return
                 if not self._ready:
