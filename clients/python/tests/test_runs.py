@@ -96,6 +96,9 @@ def test_failed_seed_applies_only_to_reruns_until_it_passes(
     assert seeds() == seeds("-p", "no:cacheprovider") == ["200"]
     assert seeds("--lf", "--peerster-seed=7") == ["7"]
     monkeypatch.setenv("IS_FIXED", "1")
+    with monkeypatch.context() as shrinking:
+        shrinking.setenv("PEERSTER_SHRINK_LOG", str(pytester.path / "shrink.log"))
+        assert seeds("--lf") == ["103"]
     assert seeds("--lf") == ["103"]
     assert seeds("--lf") == ["200"]
 

@@ -6,6 +6,7 @@ pytest-xdist writes them.
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Sequence
 from contextlib import suppress
@@ -34,6 +35,9 @@ class FailedSeeds:
     def __init__(self, config: pytest.Config) -> None:
         # `-p no:cacheprovider` removes the cache and the options.
         self._cache: pytest.Cache | None = getattr(config, "cache", None)
+        if self._cache and os.environ.get("PEERSTER_SHRINK_LOG"):
+            # Shrinking makes the test pass by removing faults. pytest and this class must still remember its failure.
+            self._cache.set = lambda key, value: None
         self._is_worker = hasattr(config, "workerinput")
         self._stored: dict[str, _Failure] = {}
         with suppress(AttributeError, TypeError, ValueError):  # Like pytest, ignore a damaged cache.
