@@ -72,6 +72,18 @@ describe('peerster network shrink -- COMMAND', { tags: ['slow'] }, () => {
     expect(continued.stdout).toContain(`replay   (export PEERSTER_FAULTS=9/1:1.2; ${command})\nbefore   3 faults`);
   });
 
+  test('a network that an earlier search has left without faults stays without faults', async () => {
+    const second = `log '"kind":"start","network":"9/2"'; case "$selection" in *9/2:) has 2 && fail lost ;; esac`;
+    const { stdout } = await shrink(['--', 'PEERSTER_FAULTS=9/1:1.2,1.3+9/2:', 'sh', SCRIPT, second]);
+    expect(stdout).toContain('replay   PEERSTER_FAULTS=9/1:1.2+9/2: sh');
+  });
+
+  test('ignores a selection that the command does not set', async () => {
+    const io = new FakeIo({ PATH: process.env['PATH'] ?? '', PEERSTER_FAULTS: '9/1:1.1' });
+    const { faults, stderr } = await shrink(commandWith('has 2 && fail lost'), io);
+    expect([faults, stderr]).toEqual([['2'], expect.stringContaining('ignoring PEERSTER_FAULTS')]);
+  });
+
   test('kills a hanging run on Ctrl-C and keeps the best result', async () => {
     const [io, marker] = [new FakeIo({ PATH: process.env['PATH'] ?? '' }), join(newDirectory(), 'hanging')];
     // The sleep outlasts the test's timeout, so the test fails unless the run is killed.
@@ -122,6 +134,12 @@ describe('the commands for shrinking a test', () => {
 
 describe('the failure of a test', () => {
   write('kv_test.go', 't.Logf("started")\nt.Errorf("lost %d", n)\ncheck(t, err)\n');
+  const traceback = (error: string, ...files: string[]) =>
+    [
+      'Traceback (most recent call last):',
+      ...files.map((file) => `  File "${file}", line 4, in f\n    f()`),
+      error,
+    ].join('\n');
   const goOutput = (...lines: string[]) =>
     ['--- FAIL: TestKV (0.1s)', ...lines, 'network.go:9: timeline:', 'run.go:8: seed 1; reproduce with: go test'].join(
       '\n    ',
@@ -134,7 +152,30 @@ describe('the failure of a test', () => {
       'assert 2 == 1',
       'test_a.py:7',
     ],
-    ['Python', 'Traceback (most recent call last):\n  File "a.py"\n    f()\nKeyError: 3\nbye', 'KeyError: 3', ''],
+    ['pytest --tb=short', 'a.py:9: in test\n    f()\na.py:2: in f\n    assert x\nE   assert 0', 'assert 0', 'a.py:2'],
+    [
+      'Python',
+      `${traceback('OSError', 'log.py')}\n${traceback('KeyError: 3', 'a.py', 'b.py')}\nbye`,
+      'KeyError: 3',
+      'b.py:4',
+    ],
+    [
+      'Python with an error from a handler',
+      [
+        traceback('KeyError: 3', 'app.py', '/usr/lib/python3.12/random.py'),
+        'The above exception was the direct cause of the following exception:',
+        traceback('PeersterError: a timer failed', 'a.py'),
+      ].join('\n\n'),
+      'PeersterError: a timer failed',
+      'app.py:4',
+    ],
+    [
+      'Python with an exception group',
+      `  +-+---- 1 ----\n${traceback('KeyError: 3', 'app.py').replaceAll(/^/gm, '    | ')}\n    +-------\n`,
+      'KeyError: 3',
+      'app.py:4',
+    ],
+    ['a script with a long log', `${'a line of the log\n'.repeat(50_000)}lost a write\n`, 'lost a write', ''],
     ['Vitest', ' FAIL  a\nAssertionError: no\n ❯ a.test.ts:4:3\n', 'AssertionError: no', 'a.test.ts:4'],
     [
       'node:test',
@@ -161,15 +202,22 @@ describe('the failure of a test', () => {
     ['returned "n5.1;n4.1;n4.1;"', 'returned "n4.2;"', true],
     ["leaders: ['n1', 'n2', 'n3']", "leaders: ['n2', 'n4']", true],
     ['lost put1, put2', 'lost put1, get2', false],
+    ['assert [1, 2, 3, ...] == [4]', 'assert [1] == [2]', true],
+    [
+      'the condition was still false after 9 s of virtual time: n1 is down',
+      'the condition was still false after 9 s of virtual time',
+      true,
+    ],
     ['2 leaders', '2 values', false],
   ])('isSameTestFailure compares "%s" with "%s": %s', (a, b, isSame) => {
     expect(isSameTestFailure({ message: a, location: '' }, { message: b, location: '' })).toBe(isSame);
   });
 
   test.each([
-    '==== 2 failed, 1 passed in 1s ====',
+    '3 failed writes\n==== 2 failed, 1 passed in 1s ====',
     ' Test Files  1 failed\n      Tests  2 failed (2)',
     'ℹ fail 2',
+    'FAIL: test_a (m.T.test_a) (n=1)\nFAIL: test_a (m.T.test_a) (n=2)\nERROR: test_b (m.T.test_b)',
     '--- FAIL: A\n    --- FAIL: A/b\n--- FAIL: B',
   ])('countFailedTests finds two failed tests in %j', (output) => expect(countFailedTests(output)).toBe(2));
 });

@@ -86,7 +86,8 @@ export class FaultSearch {
 
   /** Returns the command that injects only the given faults. */
   commandFor(faults: readonly InjectedFault[]): string {
-    const selection = new Map(this.original.faults.map(({ network }) => [network, new Set<string>()]));
+    // A network without faults is listed too, because an earlier selection may be the reason why it has none.
+    const selection = new Map(this.original.networks.map(({ network }) => [network, new Set<string>()]));
     for (const { network, id } of faults) selection.get(network)?.add(id);
     return withSelection(this.original.command, formatFaultSelection(selection));
   }

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { escapeUnprintable } from '../../../node/logging/line-formatter.js';
 import { MAX_TIMER_DELAY_MS } from '../../../node/udp/system-clock.js';
+import { FAULTS_VARIABLE } from '../../../testbed/server/fault-selection.js';
 import { formatCount } from '../../../text/format.js';
 import { parseDurationMs } from '../../commander-command.js';
 import { type Io, UsageError, writeOutput } from '../../io.js';
@@ -36,7 +37,11 @@ export async function shrinkTest(words: readonly string[], flags: ShrinkTestFlag
   const timeoutMs = flags.timeout === undefined ? MAX_TIMER_DELAY_MS : parseDurationMs(flags.timeout, '--timeout');
   const timeout = AbortSignal.timeout(Math.min(Math.ceil(timeoutMs), MAX_TIMER_DELAY_MS));
   const signal = AbortSignal.any([io.stopSignal(), timeout]);
-  const run = (line: string, stop: AbortSignal) => runTest(line, io.env, stop);
+  // A replay command sets the variable itself if it needs it, and a forgotten value could hide the failure.
+  const { [FAULTS_VARIABLE]: inherited, ...env } = io.env;
+  if (inherited)
+    io.err(`ignoring ${FAULTS_VARIABLE} from the environment; to use it, set it in the command after --\n`);
+  const run = (line: string, stop: AbortSignal) => runTest(line, env, stop);
   const showRun = (number: number, faultCount: number, outcome: string): void =>
     io.err(`run ${number}: ${formatCount(faultCount, 'fault')}, ${escapeUnprintable(outcome)}\n`);
 

@@ -13,19 +13,27 @@ export interface TestFailure {
   readonly location: string;
 }
 
-/** Patterns for the error in the output of pytest, of node:test as TAP, of Python and of JavaScript, in this order. */
+/** Patterns for the error in the output of pytest, of node:test as TAP and of JavaScript, in this order. */
 const MESSAGE_PATTERNS = [
   /^E {2,}(\S.*)/m,
   /^ +error: (?:\|-\n +)?(.+)/m,
-  /.*^Traceback \(most recent call last\):\n(?: [^\n]*\n)*([^\n]+)/ms,
-  /^\s*((?:panic|[\w.]*(?:Error|Exception))(?: \[\w+\])?: .*)/m,
+  /^[ \t]*((?:panic|[\w.]*(?:Error|Exception))(?: \[\w+\])?: .*)/m,
 ];
-/** Patterns for the location in the output of pytest, of Vitest and of a JavaScript stack trace. */
+/** Patterns for the location in the output of pytest, of `pytest --tb=short`, of Vitest and of a JavaScript stack trace. */
 const LOCATION_PATTERNS = [
   /^(\S+\.py:\d+): \w+$/m,
+  /^(\S+\.py:\d+): in \S+\n(?: .*\n)*E /m,
   /^ ❯ (?:.* )?((?!\S*node_modules)\S+:\d+):\d+$/m,
   /^ +(?:at |\S.* \()(?:.* \()?((?!node:|\S*node_modules)\S+\.[cm]?[jt]sx?:\d+):\d+\)?$/m,
 ];
+/** Matches the frames and the error of a Python traceback. */
+const TRACEBACK_PATTERN = /^Traceback \(most recent call last\):\n((?: .*\n)*)(.+)/gm;
+/** Matches the text before a traceback whose error was caused by the previous error. */
+const TRACEBACK_LINK_PATTERN = /\n\n(The above exception was|During handling of) .*\n\n$/;
+/** Matches the traceback of the first error in a Python exception group. */
+const GROUP_MEMBER_PATTERN = /^ +\+-\+-+ 1 -+\n( +\| Traceback .*\n(?: +\| .*\n)+)/m;
+const LIBRARY_PATH_PATTERN =
+  /^<frozen |[\\/](lib(64)?[\\/]python[\d.]+|Lib|peerster[\\/](sync|aio))[\\/]|peerster[\\/]_/;
 
 /**
  * Finds the failure of a command that has exited with an error.
@@ -37,8 +45,27 @@ export function findFailure(output: string, testError: string, directory: string
   const goFailure = /^--- FAIL: /m.test(output) ? findGoFailure(output, directory) : undefined;
   if (goFailure !== undefined) return goFailure;
   const search = (patterns: readonly RegExp[]) => patterns.map((pattern) => pattern.exec(output)?.[1]).find(Boolean);
-  const message = testError.split('\n')[0] || (search(MESSAGE_PATTERNS) ?? output.trim().split('\n').at(-1));
-  return { message: message || 'the command fails without output', location: search(LOCATION_PATTERNS) ?? '' };
+  // pytest's own report takes precedence over the tracebacks that the test has logged.
+  const python = /^E {2,}\S/m.test(output) ? undefined : findPythonFailure(output);
+  const message =
+    testError.split('\n')[0] || (python?.message ?? search(MESSAGE_PATTERNS) ?? output.trim().split('\n').at(-1));
+  // The message of an exception group is the same for all errors in an asyncio TaskGroup.
+  const member = /ExceptionGroup|^ +\+-+$/.test(message ?? '') ? GROUP_MEMBER_PATTERN.exec(output)?.[1] : undefined;
+  if (member !== undefined) return findFailure(member.replaceAll(/^ +\| /gm, ''), '', directory);
+  const location = search(LOCATION_PATTERNS) ?? python?.location ?? '';
+  return { message: message || 'the command fails without output', location };
+}
+
+/** Reads the last traceback. Its location is the innermost line of the user's code in the first of the chained errors. */
+function findPythonFailure(output: string): TestFailure | undefined {
+  const tracebacks = [...output.matchAll(TRACEBACK_PATTERN)];
+  const cause = tracebacks.findLast(
+    ({ index }) => !TRACEBACK_LINK_PATTERN.test(output.slice(Math.max(0, index - 100), index)),
+  );
+  const frames = [...(cause?.[1] ?? '').matchAll(/^ {2}File "(.+)", line (\d+)/gm)];
+  const frame = frames.findLast(([, path = '']) => !LIBRARY_PATH_PATTERN.test(path));
+  const message = tracebacks.at(-1)?.[2];
+  return message === undefined ? undefined : { message, location: frame ? `${frame[1]}:${frame[2]}` : '' };
 }
 
 /** Go prints errors and log lines alike, so the source line of each entry decides which of them is the failure. */
@@ -63,7 +90,13 @@ function findGoFailure(output: string, directory: string): TestFailure | undefin
 
 /** Reports whether two failures have the same location, and the same message apart from numbers. */
 export function isSameTestFailure(a: TestFailure, b: TestFailure): boolean {
-  return a.location === b.location && withoutNumbers(a.message) === withoutNumbers(b.message);
+  const normalize = ({ message }: TestFailure) => withoutNumbers(withoutNetworkState(message));
+  return a.location === b.location && normalize(a) === normalize(b);
+}
+
+/** If a loop's `run_until` times out, the clients append the state of the network, which depends on every fault. */
+function withoutNetworkState(message: string): string {
+  return message.replace(/(the condition was still false after .*? time).*/, '$1');
 }
 
 /**
@@ -74,12 +107,15 @@ function withoutNumbers(message: string): string {
   return message
     .replaceAll(/\b0x[\da-f]+\b|\b(?=[a-f-]*\d)[\da-f][\da-f-]{7,}\b|-?\d+(\.\d+)?(e[+-]?\d+)?/gi, '#')
     .replaceAll(/#( ?[nµm]?s|[mh])(?![a-z])/g, '#')
+    .replaceAll(', ...', '') // pytest abbreviates long lists.
     .replaceAll(/#(,? ?#)+/g, '#')
     .replaceAll(/([\w'"]{0,20}#[\w'"]{0,20})(?:[,;]? ?\1)+/g, '$1');
 }
 
-/** Returns the number of failed tests according to the summary of pytest, Vitest, node:test or `go test`. */
+/** Returns the number of failed tests according to the summary of pytest, unittest, Vitest, node:test or `go test`. */
 export function countFailedTests(output: string): number {
-  const summary = /^(?:=+ | +Tests +)?(\d+) failed\b|^[#ℹ] fail (\d+)$/m.exec(output);
-  return summary === null ? (output.match(/^--- FAIL: /gm)?.length ?? 0) : Number(summary[1] ?? summary[2]);
+  const summary = /^(?:(?:=+ )?(?=.* in [\d.]+s\b)| +Tests +)(\d+) failed\b|^[#ℹ] fail (\d+)$/m.exec(output);
+  if (summary !== null) return Number(summary[1] ?? summary[2]);
+  // A unittest test has one heading for each failed subtest, and another heading if its cleanup fails.
+  return new Set(output.match(/^--- FAIL: \S+|(?<=^(?:FAIL|ERROR): )\w+ \(\w+\.[\w.]+\)/gm)).size;
 }
