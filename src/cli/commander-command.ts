@@ -358,7 +358,7 @@ function formatUnknownOption(parser: Parser, name: string, fallback: string | un
   const closest = findOption(parser, `-${suggestSpelling(name.replace(/^--?/, ''), spellings) ?? ''}`);
   const suggestion = closest === undefined ? fallback : ` (Did you mean ${documentedName(closest)}?)`;
   const error = `unknown option '${name}'${suggestion ?? ''}`;
-  const argument = parser.registeredArguments[0]?.name() ?? '';
+  const argument = /-- <(\w+)/.exec(parser.usage())?.[1] ?? parser.registeredArguments[0]?.name() ?? '';
   if (fallback === undefined && /^(text|command)$/.test(argument))
     return `${error}; if it belongs to the ${argument}, put -- before the ${argument}`;
   return suggestion === undefined ? `${error}; use --help for a list of options` : error;

@@ -30,6 +30,9 @@ eval "$1"
 exit 0`,
 );
 
+/** Replaces the records of the script with the start of a network that has another seed. */
+const START_OTHER_NETWORK = `echo '{"network":"10/1","kind":"start"}' > "$PEERSTER_SHRINK_LOG"`;
+
 async function shrink(argv: readonly string[], io = new FakeIo({ PATH: process.env['PATH'] ?? '' })) {
   vi.stubEnv('TMPDIR', newDirectory());
   onTestFinished(() => void vi.unstubAllEnvs());
@@ -98,9 +101,15 @@ describe('peerster network shrink -- COMMAND', { tags: ['slow'] }, () => {
   test.each([
     [commandWith('true'), 1, 'the command passes'],
     [commandWith('[ -z "$PEERSTER_FAULTS" ] && fail lost'), 1, 'cannot reproduce the failure'],
+    [commandWith(`[ -z "$PEERSTER_FAULTS" ] && fail lost; ${START_OTHER_NETWORK}`), 1, 'uses a new seed each time'],
     [commandWith('echo 2 failed in 1s; exit 1'), 1, 'cannot shrink 2 failed tests at once'],
     [['--', 'no-such-program'], 1, 'not found'],
-    [['pytest', 'test_a.py'], 2, 'put -- in front of its command'],
+    [[], 2, 'specify a network file, or -- and the replay command'],
+    [['pytest', 'test_a.py'], 2, 'put -- in front of its replay command'],
+    [['pytest', 'test_a.py', '--peerster-seed', '9'], 2, 'put -- before the command'],
+    [['pytest --peerster-seed 9'], 2, 'put -- in front of its replay command'],
+    [['test_a.py::test_b'], 2, '"test_a.py::test_b" is not a network file'],
+    [['true', 'test', '--', '-t', 'name'], 2, 'unexpected "true" before --'],
     [['--seed=1', '--', 'pytest'], 2, '--seed applies only to a network file'],
   ])('explains why it cannot shrink %j', async (argv, status, message) => {
     expect(await shrink(argv)).toMatchObject({ status, stdout: '', stderr: expect.stringContaining(message) });

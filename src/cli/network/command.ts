@@ -257,17 +257,26 @@ file or a usage error.`;
 /** The options of `peerster network shrink` that apply to a test. */
 const SHRINK_TEST_OPTIONS = ['--timeout', '--max-runs', '--diagram'];
 
+/** Matches the source file of a test, a pytest ID, or a quoted command line with options. */
+const TEST_PATTERN = /\.(py|go|[cm]?[jt]s)(::|$)|\s--?[a-z]/;
+
 /** Shrinks the test whose command follows `--`, or else a network file. */
 async function runShrink(words: string[], flags: ShrinkFlags & ShrinkTestFlags, parser: Parser, io: Io): Promise<void> {
   // Commander removes `--` from the arguments, and its typings omit the original command line.
-  const isTest = (parser.parent as unknown as { rawArgs: string[] }).rawArgs.includes('--');
-  if (!isTest) {
-    if (words.length > 1 || flags.maxRuns !== undefined)
-      throw new UsageError(
-        `${words.length > 1 ? 'too many arguments' : '--max-runs applies only to a test'}; to shrink a test, put -- in front of its command`,
-      );
-    return (await import('./shrink.js')).shrinkNetworkFile(words[0] as string, flags, io);
+  const { rawArgs } = parser.parent as unknown as { rawArgs: string[] };
+  const [file] = words;
+  if (file === undefined)
+    throw new UsageError('nothing to shrink: specify a network file, or -- and the replay command of a failed test');
+  const misuse = (problem: string) =>
+    new UsageError(`${problem}; to shrink a test, put -- in front of its replay command`);
+  if (!rawArgs.includes('--')) {
+    if (words.length > 1) throw misuse('too many arguments');
+    if (TEST_PATTERN.test(file)) throw misuse(`"${file}" is not a network file`);
+    if (flags.maxRuns !== undefined) throw misuse('--max-runs applies only to a test');
+    return (await import('./shrink.js')).shrinkNetworkFile(file, flags, io);
   }
+  // In `shrink npm test -- -t name`, the separator belongs to the test's command.
+  if (words.length > rawArgs.length - rawArgs.indexOf('--') - 1) throw misuse(`unexpected "${file}" before --`);
   const misplaced = parser.options.find(
     (option) =>
       parser.getOptionValueSource(option.attributeName()) === 'cli' && !SHRINK_TEST_OPTIONS.includes(option.long ?? ''),
@@ -285,7 +294,7 @@ function shrinkParser(io: Io): Parser {
     .description(
       'Reduces a failing run to a minimal reproduction and writes it as a new network file. Nodes, links, messages and steps are removed as long as the same assertion, requirement or invariant still fails. External stdio nodes are supported (see docs/reference/stdio-protocol.md). Given the replay command of a test in any language, finds the random faults that the failure needs (see docs/guides/test-suites.md).',
     )
-    .argument('<file...>', 'network file, or - for standard input; after --, the replay command of a test')
+    .argument('[file...]', 'network file, or - for standard input; after --, the replay command of a test')
     .option(
       '--seed <number>',
       'seed of the failing run (default: from the network file, or 1)',

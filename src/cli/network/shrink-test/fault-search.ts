@@ -97,6 +97,10 @@ export class FaultSearch {
     const { faults, failure } = this.best;
     const result = await this.run(faults);
     if (result === undefined || result.isSame) return result?.run;
+    if (result.run !== undefined && usesOtherSeeds(result.run, this.original))
+      throw new Error(
+        'cannot reproduce the failure: the command uses a new seed each time; use the replay command from the report of the failed test, which fixes the seed',
+      );
     const command = this.best === this.original ? this.original.command : this.commandFor(faults);
     throw new ErrorWithHint(
       `cannot reproduce the failure: the test failed with "${failure.message}", but with the same faults it then ${result.outcome}`,
@@ -152,6 +156,15 @@ export class FaultSearch {
       ? undefined
       : 'failed in another network or with another seed';
   }
+}
+
+/** Reports whether a run has started other networks instead of those into which the original run injected faults. */
+function usesOtherSeeds(run: TestRun, original: TestRun): boolean {
+  const isMissingFrom = ({ networks }: TestRun, key: string) => !networks.some(({ network }) => network === key);
+  return (
+    original.faults.some(({ network }) => isMissingFrom(run, network)) &&
+    run.networks.some(({ network }) => isMissingFrom(original, network))
+  );
 }
 
 function keyOf({ network, id }: InjectedFault): string {

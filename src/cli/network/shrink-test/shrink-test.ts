@@ -92,7 +92,8 @@ function formatResult(search: FaultSearch, files: readonly string[], advice: str
   const hasSeveralNetworks = new Set(original.faults.map(({ network }) => network)).size > 1;
   const notes = [
     best.faults.length === 0 && 'the test fails in the same way without random faults',
-    !isComplete && `the search stopped early, so some faults may be unnecessary; shrink the replay command${advice}`,
+    !isComplete &&
+      `the search stopped early, so some faults may be unnecessary; to continue, shrink the replay command${advice}`,
     timeoutCount > 0 && `${formatCount(timeoutCount, 'run')} did not finish in time, so some faults may be unnecessary`,
     !isDeterministic && 'the test is not deterministic, so a replay may pass and some faults may be unnecessary',
   ];
