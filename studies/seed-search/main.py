@@ -42,7 +42,7 @@ class Outcome(NamedTuple):
 
 
 RAFT_BUGS = ["no-dedup", "early-reply", "hardstate", "stale-read", "vote"]
-PAXOS_BUGS = ["volatile-accepted", "stale-reply", "first-accepted", "volatile-promise"]
+PAXOS_BUGS = ["volatile-accepted", "stale-reply", "first-accepted"]
 TABLES = [
     [
         Search("TestKV", "none", first_seeds=(1,)),
@@ -51,7 +51,10 @@ TABLES = [
         Search("TestKV", "stale-read", "-only-partitions"),
         Search("TestKV", "vote", first_seeds=(1,)),
     ],
-    [Search("paxos", bug, first_seeds=(1,)) for bug in ["none", *PAXOS_BUGS]],
+    [
+        *(Search("paxos", bug, first_seeds=(1,)) for bug in ["none", *PAXOS_BUGS]),
+        Search("paxos", "volatile-promise", max_seeds=600, first_seeds=(1,)),
+    ],
     [Search("TestQueue", bug, max_seeds=5000, first_seeds=(1,)) for bug in RAFT_BUGS],
 ]
 
