@@ -139,8 +139,8 @@ export class PathLayer {
   private probeIfDue(size: ProbedSize, to: Peer, wantedBytes: number): void {
     const { now } = this.node.context;
     const requiredBytes = TRAFFIC_PER_PROBE_BYTE * size.bytes;
-    // The end of one burst pays for the first probe of the next burst, which then regains the size in one round trip.
-    const isPrepaid = size.attempts === 0 && size.demandBytes >= requiredBytes;
+    // If the lease has expired during a pause, the end of the last burst pays for the first probe of the next burst.
+    const isPrepaid = now >= size.allowedUntil && size.attempts === 0 && size.demandBytes >= requiredBytes;
     if (!isPrepaid && now - size.demandSince >= DEMAND_PERIOD_MS) [size.demandBytes, size.demandSince] = [0, now];
     size.demandBytes += wantedBytes;
     if (now < size.dueAt || size.demandBytes < requiredBytes) return;
