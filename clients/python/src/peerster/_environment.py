@@ -68,7 +68,7 @@ class Environment:
     def monotonic_ns(self) -> int:
         self.read_count += 1
         if self.read_count > _MAX_CLOCK_READS:
-            raise RuntimeError("virtual time stands still while the program polls the clock: use asyncio.sleep")
+            raise RuntimeError("virtual time does not advance while the program polls the clock: use asyncio.sleep")
         return self._clock()
 
     def time_ns(self) -> int:
