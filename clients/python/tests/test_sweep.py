@@ -11,7 +11,7 @@ import peerster
 from peerster import PeersterError
 
 # Importing pandas takes seconds, so only one worker does it.
-pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("sweep")]
+pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("sweep"), pytest.mark.filterwarnings("error")]
 
 NETWORK = """
 nodes: 5

@@ -49,13 +49,15 @@ class SweepProcess:
             raise PeersterError(grpc.StatusCode.INVALID_ARGUMENT, output, "SWEEP_FAILED")
 
     def stop(self) -> None:
-        """Stops the sweep, gracefully except on Windows. Completed runs are kept."""
+        """Stops the sweep if it is still running, gracefully except on Windows. Completed runs are kept."""
         if self._child.poll() is None:
             if sys.platform == "win32":
                 self._child.terminate()
             else:
                 os.killpg(self._child.pid, signal.SIGTERM)
             self._child.wait()
+        if self._child.stdin is not None:
+            self._child.stdin.close()
 
     def _forward_output(self) -> str:
         """Forwards the child's standard error until it closes, and returns the text without overwritten lines."""

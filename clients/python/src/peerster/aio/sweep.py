@@ -66,9 +66,8 @@ async def sweep(
         process = SweepProcess([*command, *varied, *given], progress)
         try:
             await run_blocking(process.wait)
-        except BaseException:
+        finally:
             process.stop()
-            raise
         return read_runs(results)
 
 

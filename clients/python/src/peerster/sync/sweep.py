@@ -67,9 +67,8 @@ def sweep(
         process = SweepProcess([*command, *varied, *given], progress)
         try:
             run_blocking(process.wait)
-        except BaseException:
+        finally:
             process.stop()
-            raise
         return read_runs(results)
 
 
