@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from xml.etree import ElementTree
+
 import pytest
 
 from peerster.testing import StartNode, describe_failure
@@ -250,3 +252,40 @@ def test_diagram_ends_with_the_error(pytester: pytest.Pytester, statement: str) 
     [line] = [line for line in pytester.runpytest_inprocess().outlines if line.startswith("diagram: ")]
     diagram = pytester.path / line.removeprefix("diagram: ")
     assert ">AssertionError: two leaders</text>" in diagram.read_text(encoding="utf-8")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("flags", ["", "--tb=short -n1", "--tb=line", "--tb=native --show-capture=no"])
+def test_junit_xml_and_the_terminal_each_show_the_timeline_and_the_command_once(
+    pytester: pytest.Pytester, flags: str
+) -> None:
+    pytester.makepyfile("""
+        import pytest
+
+        @pytest.fixture
+        def network(peerster_network, request):
+            network = peerster_network("line", nodes=2)
+            network["n1"].send(request.node.name)
+            return network
+
+        @pytest.fixture
+        def broken(network):
+            raise OSError
+
+        def test_call(network):
+            assert False
+
+        def test_setup(broken):
+            pass
+
+        @pytest.mark.xfail(strict=True)
+        def test_no_traceback(network):
+            pass
+    """)
+    terminal = pytester.runpytest_inprocess("--junit-xml=report.xml", "-rN", *flags.split()).stdout.str()
+    cases = ElementTree.parse(pytester.path / "report.xml").iter("testcase")
+    failures = {case.get("name"): case[0].text or "" for case in cases}
+    assert list(failures) == ["test_call", "test_setup", "test_no_traceback"]
+    for name, failure in failures.items():
+        for expected in f"n1 sends {name}", f"::{name} --peerster-seed ":
+            assert (failure.count(expected), terminal.count(expected)) == (1, 1)

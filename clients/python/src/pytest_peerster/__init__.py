@@ -229,16 +229,24 @@ def pytest_runtest_makereport(
     if is_end and (report.failed or expected) and (notice := check_replay(digests, expected)):
         setattr(report, _NOTICE_ATTRIBUTE, notice)
     if report.failed and is_relevant:
-        report.sections.extend(
-            item.config.stash[_OWNERS].describe(owners, call.excinfo.value if call.excinfo else None)
-        )
+        sections = item.config.stash[_OWNERS].describe(owners, call.excinfo.value if call.excinfo else None)
         seeds = {seed for owner in owners for seed in owner.seeds}
         values = [digest.value for digest in digests] if is_end else []
-        report.sections.append(("peerster, command to reproduce", replay_command(item, seeds, values)))
+        sections.append(("peerster, command to reproduce", replay_command(item, seeds, values)))
         prefixes = (digest.shrink_prefix for owner in owners for digest in [*owner.digests, *owner.example_digests])
         if prefix := next(filter(None, prefixes), ""):
-            report.sections.append(("peerster, command to shrink", shrink_command(prefix, item, seeds, values)))
+            sections.append(("peerster, command to shrink", shrink_command(prefix, item, seeds, values)))
+        _extend_failure_text(report, sections)
     return report
+
+
+def _extend_failure_text(report: pytest.TestReport, sections: list[tuple[str, str]]) -> None:
+    """Appends sections to the failure text. Only the terminal would show ``report.sections``, and JUnit XML would not."""
+    for heading, text in sections:
+        if add_section := getattr(report.longrepr, "addsection", None):
+            add_section(heading, text)
+        else:  # The failure has no traceback, for example because a strict xfail test has passed.
+            report.longrepr = f"{report.longrepr}\n{f' {heading} '.center(80, '-')}\n{text}"
 
 
 def _trim_traceback(error: BaseException) -> None:
