@@ -15,6 +15,7 @@ Example:
 from peerster import faults
 from peerster._asyncio_loop import asyncio_application
 from peerster._creation import ExternalProgram, ProgramLimits
+from peerster._loading import load_application
 from peerster._queries import DownloadQuery, PrivateMessageQuery, RumorQuery
 from peerster.enums import (
     DeliveryStatus,
@@ -121,6 +122,7 @@ __all__ = [
     "check_delivery",
     "faults",
     "grade",
+    "load_application",
     "send_from_all",
     "sweep",
 ]

@@ -99,8 +99,8 @@ def asyncio_application(
         loop = _Loop(app)
         if (start_time := app._loop._virtual_start) is not None:
             epoch = start_time + app._started.clock_offset_micros * 1_000
-            seed = app._started.random_seed
-            app._environment = Environment(main, seed, app._loop._clock, epoch, loop.block, loop.choose_port)
+            modules, seed = app._modules.loaded(), app._started.random_seed
+            app._environment = Environment(main, modules, seed, app._loop._clock, epoch, loop.block, loop.choose_port)
             switch_environment(app._environment)  # The EventLoop switches back, and switches for later handlers.
         return loop.start(main(app))
 

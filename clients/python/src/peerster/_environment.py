@@ -15,7 +15,7 @@ import socket
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
@@ -40,6 +40,7 @@ class Environment:
 
     Args:
         main: The application's function, whose closure may refer to the standard library's functions.
+        modules: The instance's private modules, which are not in ``sys.modules`` between its handlers.
         seed: The seed of the instance.
         clock: Returns the network time in nanoseconds.
         epoch: The node's Unix time at network time 0, in nanoseconds.
@@ -50,6 +51,7 @@ class Environment:
     def __init__(
         self,
         main: object,
+        modules: Mapping[str, ModuleType],
         seed: str,
         clock: Callable[[], int],
         epoch: int,
@@ -64,6 +66,8 @@ class Environment:
         with _lock:
             _patches.scan_modules()
             self.places = [*find_function_references(main, _patches.known)] if type(main) is FunctionType else []
+            for name, module in modules.items():
+                self.places += find_references(module, name, _patches.known)
 
     def monotonic_ns(self) -> int:
         self.read_count += 1

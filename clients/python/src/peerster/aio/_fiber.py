@@ -7,6 +7,7 @@ import threading
 import types
 import warnings
 from collections.abc import Awaitable, Callable, Generator
+from contextlib import AbstractContextManager
 from functools import partial
 from typing import Any, Generic, TypeVar
 
@@ -22,7 +23,9 @@ _CANCELLATION_ITERATIONS = 10
 class Fiber(Generic[Request, Reply]):
     """A function that hands requests to its scheduler. Concurrent requests, as from ``gather``, are served in turn."""
 
-    def __init__(self, function: Callable[[], Awaitable[None]]) -> None:
+    def __init__(self, function: Callable[[], Awaitable[None]], scope: AbstractContextManager[None]) -> None:
+        """``scope`` is entered whenever the function runs, and exited whenever the function is suspended."""
+        self._scope = scope
         self._requests: asyncio.Queue[tuple[Request, asyncio.Future[Any]] | None] = asyncio.Queue()
         self._reply: asyncio.Future[Any] | None = None
         self._error: Warning | None = None
@@ -82,22 +85,25 @@ class Fiber(Generic[Request, Reply]):
         await asyncio.gather(self._task, return_exceptions=True)
 
     async def _main(self, function: Callable[[], Awaitable[None]]) -> None:
-        await (self._record_children(function().__await__()) if self._is_virtual else function())
+        await self._run_steps(function().__await__())
 
     @types.coroutine
-    def _record_children(self, steps: Generator[Any, None, None]) -> Generator[Any, None, None]:
-        """Awaits ``steps`` and records the tasks that they create. The test can create other tasks between two steps."""
+    def _run_steps(self, steps: Generator[Any, None, None]) -> Generator[Any, None, None]:
+        """Awaits ``steps``, and records their tasks in virtual time. The test's own tasks can run between two steps."""
         error: BaseException | None = None
         loop = asyncio.get_running_loop()
         while True:
             factory = loop.get_task_factory()
-            loop.set_task_factory(partial(self._create_child, factory))
+            if self._is_virtual:
+                loop.set_task_factory(partial(self._create_child, factory))
             try:
-                future = steps.send(None) if error is None else steps.throw(error)
+                with self._scope:
+                    future = steps.send(None) if error is None else steps.throw(error)
             except StopIteration:
                 return
             finally:
-                loop.set_task_factory(factory)
+                if self._is_virtual:
+                    loop.set_task_factory(factory)
             try:
                 error = None
                 yield future

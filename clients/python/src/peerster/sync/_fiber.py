@@ -6,6 +6,7 @@ A greenlet keeps a handler on the caller's thread, so debuggers and thread-bound
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import AbstractContextManager
 from contextvars import copy_context
 from typing import Generic, TypeVar, cast
 
@@ -18,7 +19,9 @@ Reply = TypeVar("Reply")
 class Fiber(Generic[Request, Reply]):
     """A function that hands requests to its scheduler, and continues when the scheduler replies."""
 
-    def __init__(self, function: Callable[[], None]) -> None:
+    def __init__(self, function: Callable[[], None], scope: AbstractContextManager[None]) -> None:
+        """``scope`` is entered whenever the function runs, and exited whenever the function is suspended."""
+        self._scope = scope
         self._greenlet = greenlet(lambda _: function())
         self._greenlet.gr_context = copy_context()
         self._is_aborted = False
@@ -38,10 +41,12 @@ class Fiber(Generic[Request, Reply]):
 
     def run(self, reply: Reply | None) -> Request | None:
         """Runs the function until its next request. Returns None at its end, or raises its exception."""
-        return cast("Request | None", self._greenlet.switch(reply))
+        with self._scope:
+            return cast("Request | None", self._greenlet.switch(reply))
 
     def abort(self) -> None:
         """Unwinds the function. Its cleanup code runs, but cannot make requests."""
         self._is_aborted = True
         self._greenlet.parent = getcurrent()
-        self._greenlet.throw()
+        with self._scope:
+            self._greenlet.throw()

@@ -32,6 +32,7 @@ from google.protobuf.message_factory import GetMessageClass
 from peerster import _requests as to
 from peerster._clock import monotonic_ns
 from peerster._environment import Environment, use_environment
+from peerster._loading import PrivateModules
 from peerster._log_capture import capture_logs, log_sink, to_log_line
 from peerster._requests import Nodes, Seconds
 from peerster._responses import convert
@@ -109,6 +110,7 @@ class Application:
         # Releases the instance's resources, and returns an exception that the instance has not reported yet.
         self._on_stop: Callable[[], BaseException | None] | None = None
         self._environment: Environment | None = None  # Set by asyncio_application in virtual time.
+        self._modules = PrivateModules()  # Empty unless load_application has started the instance.
 
     def on_message(self, handler: Callable[[Message], object], *, topic: str | None = None) -> None:
         """Calls ``handler`` with each entry of the node's log, including the node's own messages and gaps.
@@ -175,7 +177,8 @@ class _Invocation:
     def __init__(self, loop: EventLoop, task_id: int, description: str, run: Callable[[], object]):
         self.task_id, self.description, self._loop = task_id, description, loop
         self._call_count = 0  # The calls in progress, which a later send must not overtake.
-        self.fiber: Fiber[pb.HandlerCall, pb.CallResult] = Fiber(partial(self._main, run))
+        scope = app._modules if (app := loop._apps.get(task_id)) else nullcontext()
+        self.fiber: Fiber[pb.HandlerCall, pb.CallResult] = Fiber(partial(self._main, run), scope)
 
     def _main(self, run: Callable[[], object]) -> None:
         current_handler.set(self)
@@ -338,7 +341,8 @@ class EventLoop:
         The loop runs until the factories have returned. In a handler, the applications start after that handler.
 
         Args:
-            factory: A class or function that takes an ``Application`` and registers handlers and timers.
+            factory: A class or function that takes an ``Application`` and registers handlers and timers. Its
+                instances share global variables and class attributes, unless it comes from ``load_application``.
             *nodes: Nodes, names, ranges such as ``"n3..n5"``, or patterns such as ``"worker*"``. Defaults to all nodes.
                 The default and patterns include the nodes that are added later.
 
@@ -541,8 +545,9 @@ class EventLoop:
         failures = []
         for app in apps:
             on_stop, app._on_stop = app._on_stop, None
-            if on_stop and (error := on_stop()):
-                failures.append((app.name, error))
+            with app._modules:
+                if on_stop and (error := on_stop()):
+                    failures.append((app.name, error))
         if failures:
             name, error = failures[0]
             where = f"the application of {name} ended with an unhandled exception{self._seed_note}"
