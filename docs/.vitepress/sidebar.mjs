@@ -26,7 +26,7 @@ const SECTIONS = {
   ),
   'Teach and grade': inDirectory(
     'guides',
-    'node-libraries external-nodes conformance maelstrom grading epfl-course epfl-course-2021 lessons',
+    'node-libraries external-nodes conformance maelstrom grading build-a-lab epfl-course epfl-course-2021 lessons',
   ),
   Concepts: inDirectory(
     'concepts',

@@ -1,0 +1,120 @@
+"""Grades correct and faulty submissions with the grader of examples/lab."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform == "win32", reason="the grader needs process groups")]
+
+LAB = Path(__file__).parents[3] / "examples/lab"
+STARTER = (LAB / "handout/chat.py").read_text(encoding="utf-8")
+SOLUTION = (LAB / "solution/chat.py").read_text(encoding="utf-8")
+SHARED_HISTORY = """
+class Chat:
+    history = []
+
+    def __init__(self, app):
+        pass
+
+    def post(self, text):
+        self.history.append(text)
+"""
+
+
+def posting(statements: str) -> str:
+    """Returns a chat whose ``post`` method runs the given statements."""
+    imports = "import os, signal, subprocess, sys, time\n"
+    return imports + SHARED_HISTORY.replace("self.history.append(text)", statements.replace("\n", "\n        "))
+
+
+def grade(directory: Path, chat: str, *flags: str) -> tuple[int, dict[str, str]]:
+    """Grades a chat in a student's copy of the handout. Returns the score and the feedback of each failed test."""
+    student = shutil.copytree(LAB / "handout", directory / "student")
+    (student / "chat.py").write_text(chat, encoding="utf-8")
+    (student / "conftest.py").write_text("assert 'LAB_SUBMISSION' not in __import__('os').environ", encoding="utf-8")
+    command = [sys.executable, str(LAB / "grader/grade.py"), "student", "results", *flags]
+    assert len(subprocess.check_output(command, cwd=directory, stderr=subprocess.STDOUT)) < 10_000
+    results = json.loads((directory / "results/results.json").read_text(encoding="utf-8"))
+    assert results["score"] == sum(test["score"] for test in results["tests"])
+    feedback = {test["name"]: test["output"] for test in results["tests"] if test["score"] < test["max_score"]}
+    cases = ElementTree.parse(directory / "results/junit.xml").findall("testcase[failure]")
+    assert {case.get("name"): case.findtext("failure") for case in cases} == feedback
+    assert all(re.search(r"^PYTHONHASHSEED=0 pytest .* --peerster-seed ", text, re.M) for text in feedback.values())
+    return results["score"], feedback
+
+
+def test_the_solution_gets_full_points(tmp_path: Path) -> None:
+    assert grade(tmp_path, SOLUTION) == (100, {})
+
+
+def test_a_chat_without_causal_order_loses_points_and_the_student_can_replay_the_failure(tmp_path: Path) -> None:
+    score, feedback = grade(tmp_path, SOLUTION.replace(" if each[1] <= self.clock", ""))
+    assert 0 < score < 100
+    assert re.match("causal order: n3 shows .* before ", feedback["test_causal_order"])
+
+    failure = feedback["test_random_faults"]
+    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+    command, environment = failure.splitlines()[-1], {**os.environ, "PATH": path}
+    replay = subprocess.run(command, shell=True, cwd=tmp_path / "student", env=environment, capture_output=True)
+    output, timeline = replay.stdout.decode(), re.compile(r"^ +[\d.]+ s  .*", re.M)
+    assert timeline.findall(output) == timeline.findall(failure) != []
+    assert failure.splitlines()[0] in output
+    assert "differs from the original run" not in output
+
+
+FAULTY_CHATS = {
+    "starter": (STARTER, "NotImplementedError: implement Chat.post"),
+    "shares a class attribute": (SHARED_HISTORY, "no message was sent, and replicas share no class attributes"),
+    "prints a lot and raises": (
+        posting("print('x' * 10**7)\nraise LookupError('\\0\\ud800' + 'x' * 10**5)"),
+        r"chat.py:\d+: in post.*LookupError",
+    ),
+    "does not import": ("def post(:", r'chat.py", line 1.*SyntaxError'),
+    "calls sys.exit": (posting("sys.exit(0)"), "SystemExit"),
+    # The chat brings the alarm of pytest-timeout forward, so that this test does not have to wait for it.
+    "never returns": (
+        posting("signal.setitimer(signal.ITIMER_REAL, 0.05)\nwhile True: time.sleep(1)"),
+        r"chat.py:\d+: in post.*Timeout",
+    ),
+}
+
+
+@pytest.mark.parametrize("name", FAULTY_CHATS)
+def test_a_faulty_chat_gets_no_points_and_the_feedback_names_the_cause(tmp_path: Path, name: str) -> None:
+    chat, cause = FAULTY_CHATS[name]
+    score, feedback = grade(tmp_path, chat)
+    assert score == 0
+    for text in feedback.values():
+        assert re.search(cause, text, re.S) and "timeline" in text and len(text) < 21_000, text
+
+
+def test_a_chat_that_blocks_the_timeout_is_killed(tmp_path: Path) -> None:
+    chat = posting("signal.alarm(0)\ntime.sleep(3600)")
+    score, feedback = grade(tmp_path, chat, "--time-limit=20")
+    assert score == 0
+    assert "exceeded the time limit of 20 s" in feedback["test_delivery"]
+
+
+def test_a_chat_that_ends_the_process_keeps_its_earlier_points_and_leaves_no_child(tmp_path: Path) -> None:
+    os.mkfifo(pipe := tmp_path / "pipe")
+    chat = f"""{SOLUTION}
+import os, subprocess
+if "test_partition" in os.environ["PYTEST_CURRENT_TEST"]:
+    subprocess.Popen(["sleep", "3600"], stdout=open({str(pipe)!r}, "w"))
+    os._exit(0)
+"""
+    with open(os.open(pipe, os.O_RDONLY | os.O_NONBLOCK), "rb") as reader:
+        score, feedback = grade(tmp_path, chat)
+        os.set_blocking(reader.fileno(), True)
+        assert reader.read() == b""  # Blocks while the child is alive.
+    assert score == 10
+    assert "exited early with status 0 in test_partition" in feedback["test_restart"]

@@ -1,0 +1,107 @@
+"""Grades one submission in its own process, and writes Gradescope's results.json and junit.xml."""
+
+import argparse
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from contextlib import suppress
+from pathlib import Path
+from xml.etree import ElementTree
+
+POINTS = {
+    "test_delivery": 10,
+    "test_partition": 15,
+    "test_causal_order": 30,
+    "test_restart": 15,
+    "test_random_faults": 30,
+}
+SEEDS = range(1000, 1005)  # Each test must pass with all of these consecutive seeds.
+MAX_FEEDBACK_CHARACTERS = 20_000
+LAB = Path(__file__).resolve().parents[1]
+
+
+def run_tests(submission, time_limit):
+    """Returns the records that conftest.py has written, and a description of how the process ended."""
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
+        # The submission stays outside this directory, so pytest ignores any tests and configuration in it.
+        for name in "handout/test_chat.py", "handout/pytest.ini", "grader/conftest.py":
+            shutil.copy(LAB / name, directory)
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("PEERSTER_TEST_")}
+        environment |= {
+            "LAB_SUBMISSION": str(submission),
+            "PEERSTER_DEFAULT_SEED": str(SEEDS[0]),
+            "PYTHONHASHSEED": "0",
+        }
+        no_capture = ["--capture=no", "-p", "no:logging"]  # Captured output could fill the memory.
+        command = [sys.executable, "-m", "pytest", "-q", *no_capture, "--basetemp=tmp", f"--peerster-runs={len(SEEDS)}"]
+        process = subprocess.Popen(
+            command, cwd=directory, env=environment, stdin=subprocess.DEVNULL, start_new_session=True
+        )
+        try:
+            ending = f"the process exited early with status {process.wait(time_limit)}"
+        except subprocess.TimeoutExpired:
+            ending = f"the submission exceeded the time limit of {time_limit:g} s"
+        finally:
+            with suppress(ProcessLookupError, PermissionError):
+                os.killpg(process.pid, signal.SIGKILL)  # Also kills the processes that the submission has started.
+            process.wait()
+        path = Path(directory, "records.jsonl")
+        if not path.exists():
+            sys.exit(f"no test started, which is not the submission's fault: {ending}")
+        return [json.loads(line) for line in path.read_text().split("\n")[:-1]], ending  # Omits an incomplete line.
+
+
+def find_failure(test, records, ending):
+    """Returns the feedback for a test, or None if the test has passed with every seed."""
+    outcomes = [outcome for name, outcome, _ in records if name == test]
+    if "failed" in outcomes:
+        return next(text for name, outcome, text in records if (name, outcome) == (test, "failed"))
+    if outcomes.count("passed") == len(SEEDS):
+        return None
+    last = records[-1][0]
+    seed = SEEDS[sum(each[:2] == [last, "started"] for each in records) - 1]
+    return f"{test} did not finish: {ending} in {last}. Replay:\npytest test_chat.py::{last} --peerster-seed {seed}"
+
+
+def format_feedback(text):
+    """Adapts a failure text to the student's machine, where a replay prints its own trace and shrink command."""
+    text = re.sub(r"^(trace: |diagram: |-+ peerster, command to shrink -+\n).*\n?", "", text, flags=re.M)
+    text = re.sub(r"^pytest ", "PYTHONHASHSEED=0 pytest ", text, flags=re.M)  # Fixes the order of sets of strings.
+    if len(text) > MAX_FEEDBACK_CHARACTERS:
+        text = f"{text[: MAX_FEEDBACK_CHARACTERS // 2]}\n[...]\n{text[-MAX_FEEDBACK_CHARACTERS // 2 :]}"
+    return re.sub("[\0-\x08\x0b-\x1f\ud800-\udfff\ufffe\uffff]", "?", text)  # XML forbids these characters.
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("submission", type=Path, help="directory that contains chat.py")
+    parser.add_argument("results", type=Path, help="directory for the two files (created if missing)")
+    parser.add_argument("--time-limit", type=float, default=300, help="seconds for all tests (default: 300)")
+    options = parser.parse_args()
+    records, ending = run_tests(options.submission.resolve(), options.time_limit)
+    if unknown := {name for name, _, _ in records} - POINTS.keys():
+        sys.exit(f"add these tests to POINTS: {', '.join(sorted(unknown))}")
+
+    tests, suite = [], ElementTree.Element("testsuite", name="lab", tests=str(len(POINTS)))
+    for name, points in POINTS.items():
+        failure = find_failure(name, records, ending)
+        tests.append({"name": name, "score": points, "max_score": points})
+        case = ElementTree.SubElement(suite, "testcase", classname="test_chat", name=name)
+        if failure is not None:
+            tests[-1] |= {"score": 0, "output": format_feedback(failure)}
+            ElementTree.SubElement(case, "failure", message=f"0 of {points} points").text = tests[-1]["output"]
+    suite.set("failures", str(len(suite.findall("*/failure"))))
+    score = sum(test["score"] for test in tests)
+    options.results.mkdir(parents=True, exist_ok=True)
+    (options.results / "results.json").write_text(json.dumps({"score": score, "tests": tests}, indent=2))
+    ElementTree.ElementTree(suite).write(options.results / "junit.xml", encoding="utf-8", xml_declaration=True)
+    print(f"{options.submission}: {score} of {sum(POINTS.values())} points")
+
+
+if __name__ == "__main__":
+    main()
