@@ -69,7 +69,7 @@ func Partition(groups ...[]string) Fault {
 		selection.Groups = append(selection.Groups, selectNodes(group...))
 	}
 	// In a partition, a group of all nodes gets only the nodes that no other group selects.
-	if !slices.ContainsFunc(selection.Groups, (*npb.NodeSelection).GetAll) {
+	if !slices.Contains(slices.Concat(groups...), "*") {
 		selection.Groups = append(selection.Groups, selectNodes("*"))
 	}
 	return newFault(&npb.Fault{Selection: selection, Kind: &npb.Fault_LinkFailure{LinkFailure: &npb.LinkFailureFault{}}})

@@ -114,6 +114,18 @@ describe('network server commands', () => {
     ]);
   });
 
+  test('the partition command puts the remaining nodes in one more group, unless a group selects them', async () => {
+    await outputOf('create', '--topology', 'complete', '--nodes', '3');
+    await outputOf('partition', 'n1', 'n2');
+    await outputOf('partition', '*', 'n2', '--one-way');
+    await outputOf('fault', 'linkFailure', '--on', '{ between: [n1, n2] }');
+    expect((await outputOf('get')).split('\n').slice(2, -1)).toEqual([
+      'fault linkFailure-1: link failure between n1 and n2 and all other nodes',
+      'fault linkFailure-2: link failure from all other nodes to n2 (one-way)',
+      'fault linkFailure-3: link failure between n1 and n2',
+    ]);
+  });
+
   test('the fault and partition commands inject faults, and the heal command removes them', async () => {
     await outputOf('create', '--topology', 'ring', '--nodes', '6');
     expect(await outputOf('fault', 'loss', '20%', '--id', 'lossy')).toBe('injected: lossy\n');

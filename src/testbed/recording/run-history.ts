@@ -5,7 +5,7 @@ import type { Engine } from '../engines/engine.js';
 import type { NodeStateChange } from '../engines/network-observer.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { describeFault, type FaultKind, type LinkFault } from '../scenario/faults/fault.js';
-import { describeLinks } from '../scenario/faults/link-selector.js';
+import { describeLinks, separatesAllNodes } from '../scenario/faults/link-selector.js';
 import type { TimelineEntry } from '../scenario/timeline/timeline-entry.js';
 import type { MembershipMonitor } from './membership-monitor.js';
 import { NO_NODE, type Recorder, type RumorRecord } from './recorder.js';
@@ -193,7 +193,7 @@ export class HistoryRecorder {
 }
 
 export function isPartition({ fault, on }: LinkFault): boolean {
-  return fault.kind === 'linkFailure' && (on.links === 'across' || on.links === 'oneWayAcross');
+  return fault.kind === 'linkFailure' && separatesAllNodes(on);
 }
 
 export function describeLinkFault({ fault, on }: LinkFault): string {

@@ -115,7 +115,7 @@ course: true
 links: { delay: 80-120 ms }
 warmUp: 0
 timeline:
-  - { at: 0, partition: [["west*"], ["east*"]], id: cut }
+  - { at: 0, partition: [["west*"], "*"], id: cut }
 `,
   steps: [
     {

@@ -304,12 +304,12 @@ export function splitNodesInHalf({
   return [present.filter((_, index) => sides[index] === 0), present.filter((_, index) => sides[index] === 1)];
 }
 
-/** Injects a partition that drops all packets between two groups of nodes. */
+/** Injects a partition between two groups of nodes. Nodes that are added later form a third group, not a bridge. */
 export function partition(session: NetworkSession, sides: Sides): Promise<void> {
   const names = sides.map((side) => session.model.nodes.namesOf(side));
   const fault = {
     kind: { case: 'linkFailure' as const, value: {} },
-    selection: { groups: names.map((group) => ({ names: group })) },
+    selection: { groups: [...names, ['*']].map((group) => ({ names: group })) },
   };
   return runCommand(
     session,

@@ -6,6 +6,7 @@ import { Status } from 'nice-grpc';
 import { connectToServer, type ServerConnection } from '../../../../clients/typescript/src/connect.js';
 import { fromDuration, toDuration } from '../../../../clients/typescript/src/durations.js';
 import { isUnreachable, PeersterError } from '../../../../clients/typescript/src/errors.js';
+import * as faults from '../../../../clients/typescript/src/faults.js';
 import { selectNodes } from '../../../../clients/typescript/src/selection.js';
 import { fromVersionVector, pagesOf, readAll } from '../../../../clients/typescript/src/values.js';
 import { enumToString, stringToEnum } from '../../../api/messages/enums.js';
@@ -305,16 +306,12 @@ export function fault(
   return addFault(context, { kind: kindMessage, selection: readSelection(context.flags) });
 }
 
-/** Partitions groups of nodes from each other. A single group is partitioned from all other nodes. */
+/** Partitions groups of nodes from each other. The remaining nodes form one more group. */
 export function partition(
   context: HandlerContext<CommonFaultFlags & { readonly oneWay?: boolean }>,
   words: readonly string[],
 ): Promise<HandlerOutput> {
-  const groups = [...words.map(readNodes), ...(words.length === 1 ? [{ all: true }] : [])];
-  return addFault(context, {
-    kind: { $case: 'linkFailure', value: {} },
-    selection: { groups, oneWay: context.flags.oneWay === true },
-  });
+  return addFault(context, faults.partition(...words.map(splitNames), { oneWay: context.flags.oneWay === true }));
 }
 
 /** Heals the faults with the given IDs, or all faults if no IDs are given. */
@@ -334,7 +331,11 @@ async function addFault(
 }
 
 function readNodes(text: string): api.DeepPartial<api.NodeSelection> {
-  return selectNodes(text.split(',').map((name) => name.trim()));
+  return selectNodes(splitNames(text));
+}
+
+function splitNames(text: string): string[] {
+  return text.split(',').map((name) => name.trim());
 }
 
 /**

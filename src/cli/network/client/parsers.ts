@@ -190,7 +190,7 @@ const COMMANDS: readonly CommandDefinition[] = [
     args: [
       [
         '<groups...>',
-        'groups of nodes to isolate from each other, each written as a,b or n1..n5; a single group is isolated from all other nodes',
+        'groups of nodes to isolate from each other, each written as a,b or n1..n5; the remaining nodes form one more group',
       ],
     ],
     options: [

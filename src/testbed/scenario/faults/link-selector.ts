@@ -111,6 +111,19 @@ export function getLinkSelectorDefinition({ links }: SelectedLinks): LinkSelecto
   return LINK_SELECTOR_KINDS[links];
 }
 
+/** Reports whether a group selects the nodes that are in no other group. */
+export function hasRemainder(groups: readonly NodePatterns[]): boolean {
+  return groups.some((group) => group.includes('*'));
+}
+
+/**
+ * Reports whether a selector has the links of a partition, in which every node belongs to a group. Otherwise, a node
+ * outside the groups can be a bridge between them.
+ */
+export function separatesAllNodes(selector: LinkSelector): boolean {
+  return (selector.links === 'across' || selector.links === 'oneWayAcross') && hasRemainder(selector.groups);
+}
+
 /**
  * Returns a human-readable description of a selector, for example `between n1 and n2`. At most three names are listed
  * per group.

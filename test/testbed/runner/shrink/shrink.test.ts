@@ -401,7 +401,8 @@ timeline:
   - {at: 1 s, crash: bob}
   - {at: 2 s, restart: bob}
   - {at: 3 s, partition: [[ann, bob], eve]}
-  - {at: 4 s, partition: [bob, eve]}`);
+  - {at: 4 s, partition: [bob]}
+  - {at: 5 s, linkFailure: all, on: {across: [bob, eve]}}`);
     const explicit = { ...scenario, topology: [['ann', 'bob'] as const, ['bob', 'eve'] as const] };
     const { topology, workload, timeline } = withoutNodes(explicit, new Set(['bob'])) ?? {};
     expect(topology).toEqual([['ann', 'eve']]);

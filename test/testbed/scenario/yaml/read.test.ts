@@ -193,6 +193,16 @@ workload:
     expect(workload[1]).toMatchObject({ size: { min: 20, max: 40 }, messages: 4 });
   });
 
+  test.each([
+    ['partition: [ann, bob]', 'across', [['ann'], ['bob'], ['*']]],
+    ['partition: [[ann, bob]]', 'across', [['ann', 'bob'], ['*']]],
+    ['partition: [[ann, "*"], bob]', 'across', [['ann', '*'], ['bob']]],
+    ['oneWayPartition: [ann, bob]', 'oneWayAcross', [['ann'], ['bob'], ['*']]],
+  ])('a partition puts every node in a group: %s', (entry, links, groups) => {
+    const { timeline } = read(`${SMALL}timeline: {at: 1 s, ${entry}}`);
+    expect(timeline).toMatchObject([{ action: { fault: { on: { links, groups } } } }]);
+  });
+
   test('a timeline can contain both faults and actions', () => {
     const { timeline } = read(`${SMALL}
 timeline:

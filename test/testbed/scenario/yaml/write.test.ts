@@ -49,6 +49,7 @@ describe('formatNetworkFile', () => {
     'churn: {crashes: {every: 700 ms, downtime: 1.5 s}, nodes: [ann, bob], memory: lost, until: 1 min}',
     'timeline: [{at: 1 s, add: {name: "7", neighbors: [ann], settings: {antiEntropy: 2 s}}}, {at: 2 s, publish: {from: ann, text: "a: [b], #c\\nd"}}, {at: 3 s, heal: all}]',
     'timeline: [{at: 1 s, partition: [ann, "*"], for: 2 s, id: wall}, {at: 1500 ms, heal: wall}, {at: 2 s, oneWayPartition: [[ann, bob], eve]}]',
+    'timeline: [{at: 1 s, partition: [ann, "*", bob]}, {at: 2 s, partition: [ann, bob, [eve, "*"]]}, {at: 3 s, partition: ann}]',
     'pcap: captures\nname: "true"\nseed: 0\nwarmUp: 0\nend: 2.5 s',
     'assert: [delivered, inOrder]',
     'assert: [{delivered: {to: ann, fraction: 90%, within: 61.001 s}}, {coverage: {at: 1 s, atMost: 0.5}}, {residue: {atLeast: 1%}}, {packetsLost: {atMost: 7}}]',
@@ -76,6 +77,11 @@ describe('formatNetworkFile', () => {
       { at: 1_000, action: { do: 'crash', nodes: ['ann'] } },
       { at: 2_000, action: { do: 'restart', nodes: ['ann'], memory: 'kept' } },
     ]);
+  });
+
+  test.each(['across', 'oneWayAcross'])('formatNetworkFile writes a bridge as a link failure with %s', (links) => {
+    const entry = `{ at: 1 s, linkFailure: all, on: { ${links}: [ann, eve] }, for: 2 s }`;
+    expect(formatNetworkFile(read(`${SMALL}timeline: ${entry}`))).toContain(entry);
   });
 
   test('formatNetworkFile reproduces the layout of a hand-written file', () => {

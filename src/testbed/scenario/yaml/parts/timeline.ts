@@ -13,10 +13,12 @@ import {
 } from '../../faults/fault.js';
 import {
   getLinkSelectorDefinition,
+  hasRemainder,
   LINK_SELECTOR_KINDS,
   type LinkSelector,
   type LinkSelectorDefinition,
   type LinkSelectorKind,
+  separatesAllNodes,
 } from '../../faults/link-selector.js';
 import {
   defaultFieldValues,
@@ -222,18 +224,22 @@ const entrySchema = variant(
     ...FAULT_SCHEMAS,
     partition: partitionKind(
       'across',
-      'Drops all packets between the given groups. Names take precedence over patterns, and "*" selects all remaining nodes.',
+      'Drops all packets between the given groups. Names take precedence over patterns. The remaining nodes form one more group, unless a group selects them with "*".',
     ),
     oneWayPartition: partitionKind(
       'oneWayAcross',
-      'Drops all packets from each group to the groups that follow it in the list.',
+      'Drops all packets from each group to the groups that follow it in the list. The remaining nodes form the last group, unless a group selects them with "*".',
     ),
     ...variantKinds<keyof typeof ACTION_KINDS, KindDefinition, TimelineAction>(ACTION_KINDS, actionKind),
   },
 );
 
 function partitionKind(links: LinkSelectorKind, description: string): VariantKind<LinkSelector> {
-  return { shape: transform(nodeGroups, (groups) => ({ links, groups })), description, with: ['id', 'for'] };
+  const shape = transform(nodeGroups, (groups) => ({
+    links,
+    groups: hasRemainder(groups) ? groups : [...groups, ['*']],
+  }));
+  return { shape, description, with: ['id', 'for'] };
 }
 
 function actionKind(
@@ -292,9 +298,12 @@ function writeFaultAction({
   duration: durationMs,
 }: TimelineAction & { do: 'fault' }): object {
   const common = { for: mapDefined(durationMs, writeDuration), id };
-  if (fault.kind !== 'linkFailure' || (on.links !== 'across' && on.links !== 'oneWayAcross'))
+  if (fault.kind !== 'linkFailure' || on.links === 'all' || !separatesAllNodes(on))
     return { ...writeFault(fault), on: writeSelector(on), ...common };
-  return { [on.links === 'across' ? 'partition' : 'oneWayPartition']: writeGroups(on.groups), ...common };
+  // The last "*" is implied. It stays after a single group, because `[n1, "*"]` shows both sides.
+  const isImplied = on.groups.length > 2 && on.groups.at(-1)?.join() === '*';
+  const groups = writeGroups(isImplied ? on.groups.slice(0, -1) : on.groups);
+  return { [on.links === 'across' ? 'partition' : 'oneWayPartition']: groups, ...common };
 }
 
 const assertionSchema = variant(
