@@ -71,12 +71,13 @@ func ReasonOf(err error) string {
 	return ""
 }
 
-// IsNodeFailure reports whether the error indicates that a node misbehaved, for example by crashing or by not
-// delivering a message in time. It is false for invalid requests and connection failures.
+// IsNodeFailure reports whether the error indicates that a node or its application misbehaved, for example by
+// crashing or by not delivering a message in time. It is false for invalid requests and connection
+// failures.
 func (e *Error) IsNodeFailure() bool {
 	switch e.Reason {
 	case ReasonTimedOut, ReasonProgramFailed, ReasonClosed, ReasonNoRoute,
-		ReasonNoSource, ReasonSourcesUnresponsive, ReasonCorruptFile:
+		ReasonNoSource, ReasonSourcesUnresponsive, ReasonCorruptFile, ReasonHandlerFailed:
 		return true
 	}
 	return false

@@ -5,6 +5,7 @@ package peerster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -40,14 +41,17 @@ func (r *RunResult) String() string {
 type GradeFunc func(ctx context.Context, network *Network) ([]string, error)
 
 // Grade starts a network, calls run, and stops the network. The outcome combines the failures that run returns with the
-// protocol violations that the server observed. The links have no latency unless an option sets it.
+// protocol violations that the server observed. The network has the same defaults as in a test, so a test with the same
+// options and seed replays the run.
 //
-// A program that fails to build or start counts as a failure, and so does an error from run for which
-// [Error.IsNodeFailure] is true. Grade returns any other error. If the server cannot identify the node in the
-// submission, or if an overloaded machine can explain a build or start timeout, the outcome is [OutcomeInvalid].
+// A program that fails to build or start counts as a failure. As in a test, so does an error, a panic or a call of
+// [runtime.Goexit] in run or in a handler. Grade returns an error from run only if it is an [*Error] for which
+// [Error.IsNodeFailure] is false, or the error of ctx. If the server cannot identify the node in the submission, or if an
+// overloaded machine can explain a build or start timeout, the outcome is [OutcomeInvalid].
+//
+// Applications run in the grader's process, so os.Exit or a panic in a goroutine that they start also ends the grader.
 func Grade(ctx context.Context, run GradeFunc, options ...NetworkOption) (*RunResult, error) {
-	noJitter := creationOption(func(r *npb.CreateNetworkRequest) { r.DefaultJitter = false })
-	network, err := StartNetwork(ctx, append(slices.Clone(options), noJitter)...)
+	network, err := StartNetwork(ctx, options...)
 	if e := (*Error)(nil); errors.As(err, &e) && e.Reason == ReasonProgramFailed {
 		outcome := OutcomeFail
 		if e.Metadata["unclear"] != "" {
@@ -59,14 +63,41 @@ func Grade(ctx context.Context, run GradeFunc, options ...NetworkOption) (*RunRe
 		return nil, err
 	}
 	defer network.Close()
-	failures, err := run(ctx, network)
-	if e := (*Error)(nil); errors.As(err, &e) && e.IsNodeFailure() {
-		failures, err = append(failures, e.Message), nil
-	}
+	failures, err := collectFailures(ctx, run, network)
 	if err != nil {
 		return nil, err
 	}
+	// A handler that blocks until the deadline of ctx is a failure, which needs a result too.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), responseTimeout)
+	defer cancel()
+	for i, failure := range failures {
+		failures[i] = strings.ToValidUTF8(failure, "?") // Protobuf rejects other strings.
+	}
 	return network.Result(ctx, failures...)
+}
+
+// maxErrorLength limits the characters of an error in a result. A submission could otherwise exceed the request size.
+const maxErrorLength = 10_000
+
+// collectFailures calls run on its own goroutine, because runtime.Goexit in a handler also ends the caller of the loop.
+func collectFailures(ctx context.Context, run GradeFunc, network *Network) ([]string, error) {
+	var failures []string
+	err, done := errors.New("runtime.Goexit was called"), make(chan struct{})
+	go func() {
+		defer close(done)
+		err = catchPanic(func() (err error) { failures, err = run(ctx, network); return err })
+	}()
+	<-done
+	var message string
+	switch e := (*Error)(nil); {
+	case errors.As(err, &e) && e.IsNodeFailure() && !errors.Is(ctx.Err(), context.Canceled):
+		message = e.Message
+	case err == nil || e != nil || errors.Is(err, ctx.Err()):
+		return slices.Clone(failures), err
+	default:
+		message = "the grading function failed: " + err.Error()
+	}
+	return append(slices.Clone(failures), fmt.Sprintf("%.*s", maxErrorLength, message)), nil
 }
 
 // SendFromAll publishes the message "from NAME" at every running node, and returns the texts for [CheckDelivery].

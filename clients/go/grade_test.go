@@ -4,6 +4,8 @@ package peerster_test
 
 import (
 	"context"
+	"errors"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -35,6 +37,58 @@ func TestGradeCountsReportedFailuresAndTimeouts(t *testing.T) {
 	output, hasFailure := strings.CutPrefix(result.String(), "FAIL\ncustom failure\n")
 	if result.ExitCode != 1 || !hasFailure || !strings.Contains(output, "n3") {
 		t.Fatalf("status %d: %s", result.ExitCode, result)
+	}
+}
+
+func TestGradeUsesTheDelaysOfATest(t *testing.T) {
+	t.Parallel()
+	run := func(ctx context.Context, network *peerster.Network) ([]string, error) {
+		_, sendErr := network.Node("n1").Send(ctx, "hello")
+		waitErr := network.AwaitConverged(ctx)
+		info, err := network.Info(ctx)
+		return []string{info.GetNetwork().GetTime().AsDuration().String()}, errors.Join(sendErr, waitErr, err)
+	}
+	want, err := run(context.Background(), createNetwork(t, peerster.WithTopology("line", 3), peerster.WithSeed(1)))
+	if got := grade(t, run, peerster.WithSeed(1)).Reasons; err != nil || !slices.Equal(got, want) {
+		t.Fatal(got, want, err)
+	}
+}
+
+// runInHandler returns a grading function that calls handler from a timer of an event loop.
+func runInHandler(handler func(context.Context) error) peerster.GradeFunc {
+	return func(ctx context.Context, network *peerster.Network) ([]string, error) {
+		loop, err := peerster.NewEventLoop(ctx, network)
+		if err != nil {
+			return nil, err
+		}
+		defer loop.Close()
+		loop.CallLater(0, handler)
+		return nil, loop.RunFor(ctx, time.Second)
+	}
+}
+
+func TestGradeCountsBugsOfASubmissionAsFailures(t *testing.T) {
+	t.Parallel()
+	for reason, run := range map[string]peerster.GradeFunc{
+		"long ?xx":            runInHandler(func(context.Context) error { return errors.New("long \xff" + strings.Repeat("x", 5<<20)) }),
+		"panic: in a handler": runInHandler(func(context.Context) error { panic("in a handler") }),
+		"Goexit":              runInHandler(func(context.Context) error { runtime.Goexit(); return nil }),
+		"panic: in a method":  func(context.Context, *peerster.Network) ([]string, error) { panic("in a method") },
+		"from a method":       func(context.Context, *peerster.Network) ([]string, error) { return nil, errors.New("from a method") },
+	} {
+		if result := grade(t, run); result.ExitCode != 1 || !strings.Contains(result.String(), reason) {
+			t.Errorf("want a failure with %q, got %.200s", reason, result)
+		}
+	}
+}
+
+func TestGradeReturnsTheErrorOfACanceledContext(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	result, err := peerster.Grade(ctx, runInHandler(func(context.Context) error { cancel(); return ctx.Err() }))
+	if !errors.Is(err, context.Canceled) {
+		t.Fatal(result, err)
 	}
 }
 

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import os
-from collections.abc import AsyncIterator
+import sys
+from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 
 import pytest
 
 import peerster
-from peerster import Engine, ExternalProgram, Network, Outcome, PeersterError, RunResult, aio, faults
+from peerster import Engine, EventLoop, ExternalProgram, Network, Outcome, PeersterError, RunResult, aio, faults
 from peerster.testing import StartNetwork
 
 pytestmark = pytest.mark.slow
@@ -28,7 +29,70 @@ def test_timeout_in_the_scenario_counts_as_a_failure() -> None:
     assert "n3" in result.reasons[0]
 
 
-def test_error_in_the_scenario_is_raised() -> None:
+def test_network_has_the_delays_of_a_test(create_network: StartNetwork) -> None:
+    def scenario(network: Network) -> list[str]:
+        network["n1"].send("hello")
+        network.await_converged()
+        return [str(network.info().time)]
+
+    result = peerster.grade(scenario, topology="line", nodes=3, seed=1)
+    assert result.reasons == scenario(create_network("line", nodes=3, seed=1))
+
+
+def test_read_from_a_silent_watch_times_out(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("peerster.sync.grading._DEFAULT_TIMEOUT_SECONDS", 0.2)
+    result = peerster.grade(lambda network: [str(next(network["n1"].watch()))], nodes=2)
+    assert "nothing was received within 0.2 s" in result.reasons[0]
+
+
+def throw(error: BaseException) -> None:
+    raise error
+
+
+BUGS = [
+    pytest.param(lambda: throw(ValueError("\ud800" + "x" * 5_000_000)), "ValueError: \\ud800xx", id="exception"),
+    pytest.param(lambda: sys.exit(0), "SystemExit: 0", id="exit"),
+    pytest.param(lambda: throw(asyncio.CancelledError()), "CancelledError", id="cancellation"),
+]
+
+
+@pytest.mark.parametrize(("bug", "reason"), BUGS)
+def test_bug_in_a_handler_counts_as_a_failure(bug: Callable[[], None], reason: str) -> None:
+    def scenario(network: Network) -> list[str]:
+        with EventLoop(network) as loop:
+            loop.start(lambda app: app.call_later(1, bug))
+            loop.run_for(2)
+        return []
+
+    async def aio_scenario(network: aio.Network) -> AsyncIterator[str]:
+        async with aio.EventLoop(network) as loop:
+            await loop.start(lambda app: app.call_later(1, bug))
+            await loop.run_for(2)
+        yield "the bug had no effect"
+
+    for result in peerster.grade(scenario, nodes=2), asyncio.run(aio.grade(aio_scenario, nodes=2)):
+        assert result.outcome is Outcome.FAIL
+        assert reason in result.reasons[0]
+
+
+def test_exception_outside_a_handler_counts_as_a_failure_with_its_location() -> None:
+    def scenario(network: Network) -> list[str]:
+        raise AssertionError("the replicas differ")
+
+    (reason,) = peerster.grade(scenario, nodes=2).reasons
+    assert reason.startswith(f"the scenario failed at {__file__}:")
+    assert reason.endswith("AssertionError: the replicas differ")
+
+
+def test_interrupt_ends_the_grader() -> None:
+    def scenario(network: Network) -> list[str]:
+        raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        peerster.grade(scenario, nodes=2)
+
+
+def test_invalid_call_in_the_scenario_is_raised() -> None:
     with pytest.raises(PeersterError, match="UNKNOWN_NODE"):
         peerster.grade(lambda network: [network["n9"].send("hello").origin], nodes=2)
 

@@ -71,6 +71,7 @@ const NODE_FAILURE_REASONS = new Set<ErrorReason>([
   'NO_SOURCE',
   'SOURCES_UNRESPONSIVE',
   'CORRUPT_FILE',
+  'HANDLER_FAILED',
 ]);
 
 /** Status codes that gRPC reports when a server stops or a connection breaks. */
@@ -120,7 +121,7 @@ export class PeersterError extends Error {
     return TRANSIENT_CODES.has(this.code) && this.reason !== CLIENT_CLOSED;
   }
 
-  /** Whether the error was caused by a misbehaving node, rather than by an invalid call or an unreachable server. */
+  /** Whether a node or its application misbehaved, as opposed to an invalid call or an unreachable server. */
   get isNodeFailure(): boolean {
     return NODE_FAILURE_REASONS.has(this.reason);
   }

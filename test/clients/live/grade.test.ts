@@ -1,6 +1,13 @@
 import { expect, test } from 'vitest';
-import { faults, type Network, network as networks, PeersterError } from '../../../clients/typescript/src/index.js';
-import { checkDelivery, grade, sendFromAll } from '../../../clients/typescript/src/testing/index.js';
+import {
+  type Application,
+  EventLoop,
+  faults,
+  type Network,
+  network as networks,
+  PeersterError,
+} from '../../../clients/typescript/src/index.js';
+import { checkDelivery, grade, sendFromAll, startNetwork } from '../../../clients/typescript/src/testing/index.js';
 
 const { PROGRAM_INTERFACE_STDIO: STDIO } = networks.ProgramInterface;
 
@@ -26,7 +33,41 @@ test.concurrent('grade returns FAIL if the check function reports a failure or t
   expect([partitioned.outcome, partitioned.reasons]).toEqual(['FAIL', [expect.stringContaining('the link from')]]);
 });
 
-test.concurrent('grade rethrows an error from the grading code instead of blaming the nodes under test', async () => {
+test.concurrent('grade uses the link delays of a test', async () => {
+  const check = async (network: Network) => {
+    await network.node('n1').send('hello');
+    await network.awaitConverged();
+    return [String((await network.info()).network?.time?.nanos)];
+  };
+  await using network = await startNetwork({ ...line(3), seed: 1 });
+  expect((await grade({ ...line(3), seed: 1 }, check)).reasons).toEqual(await check(network));
+});
+
+function fail(message: string): never {
+  throw new Error(message);
+}
+
+test.concurrent.for<[string, (app: Application) => unknown]>([
+  ['a long error', () => fail(`a long error${'x'.repeat(5_000_000)}`)],
+  ['process.exit(0)', () => process.exit(0)],
+  ['unhandled rejection', ({ node }) => void node.send('x'.repeat(1_000_000))],
+  ['uncaught exception', () => new Promise(() => setTimeout(fail, 0, 'in a timer'))],
+])('grade fails an application that causes %s', async ([reason, bug]) => {
+  const result = await grade(line(2), async (network) => {
+    await using loop = new EventLoop(network);
+    await loop.start((app) => app.callLater(1, () => bug(app)));
+    await loop.runFor(2);
+    return [];
+  });
+  expect([result.outcome, result.reasons]).toEqual(['FAIL', [expect.stringContaining(reason)]]);
+});
+
+test.concurrent('grade counts an error outside a handler as a failure', async () => {
+  const result = await grade(line(2), async () => fail('the replicas differ'));
+  expect(String(result)).toMatch(/^FAIL\nthe check failed: Error: the replicas differ\n.*grade\.test\.ts/);
+});
+
+test.concurrent('grade rethrows an invalid call of the grading code instead of blaming the nodes under test', async () => {
   const mistaken = grade(line(2), async (network) => [(await network.node('n9').send('hello')).origin]);
   await expect(mistaken).rejects.toMatchObject({ reason: 'UNKNOWN_NODE' });
   await expect(mistaken).rejects.toBeInstanceOf(PeersterError);

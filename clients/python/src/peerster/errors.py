@@ -128,12 +128,13 @@ class PeersterError(Exception):
 
     @property
     def is_node_failure(self) -> bool:
-        """Whether a node misbehaved, as opposed to an invalid request or an unreachable server."""
+        """Whether a node or its application misbehaved, as opposed to an invalid request or an unreachable server."""
         return self.reason in _NODE_FAILURE_REASONS
 
 
 _NODE_FAILURE_REASONS = frozenset(
     {"TIMED_OUT", "PROGRAM_FAILED", "CLOSED", "NO_ROUTE", "NO_SOURCE", "SOURCES_UNRESPONSIVE", "CORRUPT_FILE"}
+    | {"HANDLER_FAILED"}
 )
 _TRANSIENT_CODES = frozenset(
     {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.UNKNOWN, grpc.StatusCode.INTERNAL, grpc.StatusCode.CANCELLED}

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { MessageKind } from '../../../../src/gen/peerster/v1/node.js';
 import { NodeState, Outcome, RunResult as RunResultMessage } from '../../../../src/gen/peerster/v1alpha/network.js';
 import { PeersterError } from '../errors.js';
@@ -7,18 +8,26 @@ import type { Node } from '../node.js';
 import type { CallOptions } from '../options.js';
 import { RunResult } from '../run-result.js';
 import { startNetwork } from './start.js';
+import { UncaughtErrorGuard } from './uncaught-errors.js';
+
+/** Maximum number of characters of an error in a result. A submission could otherwise exceed the request size. */
+const MAX_ERROR_LENGTH = 10_000;
 
 /** A function that exercises a network and returns the failures that it found, one line each. */
 export type GradeFunction = (network: Network) => Promise<readonly string[]>;
 
 /**
  * Starts a network, runs `check` on it, and grades the nodes by the returned failures and their protocol violations.
- * The `delay` option defaults to 0.
+ * The network has the same defaults as in a test, so a test with the same options and seed replays the run.
  *
- * A program that fails to build or start counts as a failure, as does an error for which
- * `PeersterError.isNodeFailure` is true. Any other error is rethrown. If the server cannot identify the node in the
- * submission, or if an overloaded machine can explain a build or start timeout, the outcome is INVALID.
+ * A program that fails to build or start counts as a failure. As in a test, so does an error from `check` or from an
+ * application, including an uncaught exception, an unhandled rejection and `process.exit`. If the server cannot identify
+ * the node in the submission, or if an overloaded machine can explain a build or start timeout, the outcome is INVALID.
  *
+ * Applications run in the grader's process, so an endless loop, or an error after `grade` has returned, also stops the
+ * grader.
+ *
+ * @throws {PeersterError} If a call in `check` fails, and `PeersterError.isNodeFailure` is false.
  * @example
  * ```ts
  * const result = await grade({ topology: 'ring', nodes: 10, external: 'students/ann' }, async (network) => {
@@ -31,10 +40,10 @@ export type GradeFunction = (network: Network) => Promise<readonly string[]>;
  */
 export async function grade(options: NetworkOptions, check: GradeFunction): Promise<RunResult> {
   try {
-    await using network = await startNetwork(
-      options.file === undefined ? { ...options, delay: options.delay ?? 0 } : options,
-    );
-    return await network.result({ failures: await runCheck(network, check) });
+    // The guard outlives the network, because closing the network rejects the calls that nothing awaits.
+    using guard = new UncaughtErrorGuard();
+    await using network = await startNetwork(options);
+    return await network.result({ failures: await guard.run(() => check(network)).catch(toFailures) });
   } catch (error) {
     if (!(error instanceof PeersterError && error.reason === 'PROGRAM_FAILED')) throw error;
     const outcome = error.metadata['unclear'] === undefined ? Outcome.OUTCOME_FAIL : Outcome.OUTCOME_INVALID;
@@ -42,13 +51,10 @@ export async function grade(options: NetworkOptions, check: GradeFunction): Prom
   }
 }
 
-async function runCheck(network: Network, check: GradeFunction): Promise<readonly string[]> {
-  try {
-    return await check(network);
-  } catch (error) {
-    if (!(error instanceof PeersterError && error.isNodeFailure)) throw error;
-    return [error.message];
-  }
+function toFailures(error: unknown): readonly string[] {
+  if (error instanceof PeersterError && !error.isNodeFailure) throw error;
+  const text = error instanceof PeersterError ? error.message : `the check failed: ${inspect(error)}`;
+  return [text.slice(0, MAX_ERROR_LENGTH)];
 }
 
 /**

@@ -28,7 +28,7 @@ class Fiber(Generic[Request, Reply]):
         self._scope = scope
         self._requests: asyncio.Queue[tuple[Request, asyncio.Future[Any]] | None] = asyncio.Queue()
         self._reply: asyncio.Future[Any] | None = None
-        self._error: Warning | None = None
+        self._error: BaseException | None = None
         self._has_ended = self._is_aborted = False
         self._thread_id = threading.get_ident()
         self._description, self._is_virtual = "a handler", False
@@ -68,7 +68,10 @@ class Fiber(Generic[Request, Reply]):
         if item is None:
             if self._error is not None:
                 raise self._error
-            self._task.result()
+            try:
+                self._task.result()
+            except asyncio.CancelledError as error:  # The caller must not mistake this for its own cancellation.
+                raise RuntimeError("the handler raised CancelledError") from error
             await self._check_children()
             return None
         request, self._reply = item
@@ -85,7 +88,10 @@ class Fiber(Generic[Request, Reply]):
         await asyncio.gather(self._task, return_exceptions=True)
 
     async def _main(self, function: Callable[[], Awaitable[None]]) -> None:
-        await self._run_steps(function().__await__())
+        try:
+            await self._run_steps(function().__await__())
+        except SystemExit as error:  # From a task, it would stop the asyncio loop without reaching the caller of `run`.
+            self._error = error
 
     @types.coroutine
     def _run_steps(self, steps: Generator[Any, None, None]) -> Generator[Any, None, None]:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio  # asyncio only
+import traceback
 from collections import Counter
 from collections.abc import AsyncIterable, Callable, Iterable
 from typing import TYPE_CHECKING
@@ -19,19 +21,33 @@ if TYPE_CHECKING:
 Scenario = Callable[[Network], AsyncIterable[str]]
 """A function that exercises a network and produces a description of each failure that it finds."""
 
+_DEFAULT_TIMEOUT_SECONDS = 60.0
+"""Default timeout of reads from watches and event streams, as in the pytest fixtures."""
+_MAX_ERROR_LENGTH = 10_000
+"""Maximum number of characters of an exception in a result. A submission could otherwise exceed the request size."""
+_INTERRUPTIONS = (
+    KeyboardInterrupt,
+    GeneratorExit,
+    asyncio.CancelledError,  # asyncio only
+)
+
 
 async def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunResult:
     """Starts a network, runs a scenario on it, and returns the outcome.
 
+    The network has the same defaults as in a test, so a test with the same options and seed replays the run.
+
     The outcome combines the scenario's failures with the protocol violations in the nodes' traffic. A program that
-    fails to build or start, and any error for which ``PeersterError.is_node_failure`` is true, count as failures.
+    fails to build or start counts as a failure. As in a test, so does an exception from the scenario or from an
+    application, including a failed assertion and ``sys.exit``. Applications run in the grader's process, so an endless
+    loop or ``os._exit`` also stops the grader.
 
     Args:
         scenario: A function that takes the network and produces a description of each failure that it finds.
-        **options: Arguments for ``Network.start``. ``delay`` defaults to 0.
+        **options: Arguments for ``Network.start``.
 
     Raises:
-        PeersterError: A call failed for a reason that is not attributable to the nodes.
+        PeersterError: A call in the scenario failed, and ``is_node_failure`` is false.
 
     Example:
         async def scenario(network):
@@ -43,11 +59,12 @@ async def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunRes
         result = await grade(scenario, topology="ring", nodes=10, external="students/ann")
         sys.exit(result.exit_code)
     """
-    if options.get("file") is None and options.get("delay") is None:
-        options["delay"] = 0
     try:
         async with await Network.start(**options) as network:
-            return await network.result(*await _collect_failures(scenario, network))
+            network._default_timeout = _DEFAULT_TIMEOUT_SECONDS
+            failures = await _collect_failures(scenario, network)
+            # Protobuf rejects lone surrogates.
+            return await network.result(*(each.encode(errors="backslashreplace").decode() for each in failures))
     except PeersterError as error:
         if error.reason != "PROGRAM_FAILED":
             raise
@@ -96,5 +113,11 @@ async def _collect_failures(scenario: Scenario, network: Network) -> list[str]:
     except PeersterError as error:
         if not error.is_node_failure:
             raise
-        failures.append(error.message)
+        failures.append(error.message[:_MAX_ERROR_LENGTH])
+    except _INTERRUPTIONS:
+        raise
+    except BaseException as error:
+        place = traceback.extract_tb(error.__traceback__)[-1]
+        text = "".join(traceback.format_exception_only(error)).strip()
+        failures.append(f"the scenario failed at {place.filename}:{place.lineno}: {text[:_MAX_ERROR_LENGTH]}")
     return failures
