@@ -469,7 +469,7 @@ const (
 	ObstacleKind_OBSTACLE_KIND_PACKET_LOSS ObstacleKind = 6
 	// A neighbor has the rumor but has not delivered it yet. If anti-entropy is enabled, it will repair the gap.
 	ObstacleKind_OBSTACLE_KIND_WAITING ObstacleKind = 7
-	// The rumor is still propagating and has not reached any of the node's neighbors.
+	// A packet is carrying the rumor over `link`. If `link` is unset, the rumor has not reached any of the node's neighbors.
 	ObstacleKind_OBSTACLE_KIND_IN_FLIGHT ObstacleKind = 8
 )
 

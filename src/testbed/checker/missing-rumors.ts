@@ -12,6 +12,7 @@ import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import { lossRateOf } from '../scenario/faults/fault.js';
 import { isSelfOrganizing } from '../scenario/membership.js';
 import { formatNames } from '../scenario/node-patterns.js';
+import type { RumorTransits } from './rumor-transits.js';
 
 /**
  * A range of consecutive rumors from one origin that `node` is missing, although another node has them. The IDs run
@@ -109,7 +110,7 @@ export function highestStoredId(engine: Engine, origin: string): number {
 }
 
 /**
- * A reason why a rumor has not reached a node yet. Nodes are identified by index. In `link-failure` and `waiting`,
+ * A reason why a rumor has not reached a node yet. Nodes are identified by index. If an obstacle has a link,
  * `from` is the node closer to the rumor.
  */
 export type DeliveryObstacle =
@@ -132,6 +133,8 @@ export type DeliveryObstacle =
    * is disabled, and undefined if the time is unknown.
    */
   | { readonly kind: 'waiting'; readonly from: number; readonly to: number; readonly dueInMs: number | undefined }
+  /** A packet with the rumor is on the link to the node, or else the rumor is several hops away. */
+  | { readonly kind: 'in-flight'; readonly from: number; readonly to: number }
   | { readonly kind: 'in-flight'; readonly hops: number };
 
 /** Maximum number of obstacles reported for a missing rumor. */
@@ -148,6 +151,7 @@ export class DeliveryObstacleFinder {
   constructor(
     private readonly network: ObservedNetwork,
     private readonly faultsOn: FaultsBetween,
+    private readonly transits?: RumorTransits,
   ) {
     this.engine = network.engine;
   }
@@ -167,8 +171,8 @@ export class DeliveryObstacleFinder {
     if (distance < 0)
       return hops.isComplete
         ? this.findBoundaryFailures(missing.node)
-        : this.findAdjacentFailures(missing.node, hops.byNode);
-    if (distance === 1) return this.findAdjacentObstacles(missing.node, hops.byNode);
+        : this.findAdjacentFailures(missing, hops.byNode);
+    if (distance === 1) return this.findAdjacentObstacles(missing, hops.byNode);
     const inFlight: DeliveryObstacle = { kind: 'in-flight', hops: distance };
     return [inFlight, ...this.findLossyLinks(missing.node, hops.byNode)].slice(0, MAX_OBSTACLES);
   }
@@ -247,10 +251,11 @@ export class DeliveryObstacleFinder {
   }
 
   /**
-   * Returns the failed links between `node` and those of its neighbors that have the rumor. This is the fallback for
+   * Returns the failed links between a node and those of its neighbors that have the rumor. This is the fallback for
    * networks with too many links to search completely.
    */
-  private findAdjacentFailures(node: number, hops: Int32Array): readonly DeliveryObstacle[] {
+  private findAdjacentFailures(missing: MissingRumor, hops: Int32Array): readonly DeliveryObstacle[] {
+    const { node } = missing;
     const failures: DeliveryObstacle[] = [];
     for (const from of this.engine.neighbors(node)) {
       if (hops[from] !== 0 || !this.isLinkDown(from, node)) continue;
@@ -260,16 +265,20 @@ export class DeliveryObstacleFinder {
       )
         break;
     }
-    return failures.length > 0 ? failures : this.findAdjacentObstacles(node, hops);
+    return failures.length > 0 ? failures : this.findAdjacentObstacles(missing, hops);
   }
 
   /** Returns the obstacles to delivery in the case where one of the node's neighbors already has the rumor. */
-  private findAdjacentObstacles(node: number, hops: Int32Array): readonly DeliveryObstacle[] {
+  private findAdjacentObstacles({ node, origin, first }: MissingRumor, hops: Int32Array): readonly DeliveryObstacle[] {
+    const sender = this.transits?.findSenders(node, origin, first).find((other) => hops[other] === 0);
+    const lossy = this.findLossyLinks(node, hops);
+    if (sender !== undefined)
+      return [...lossy.slice(0, MAX_OBSTACLES - 1), { kind: 'in-flight', from: sender, to: node }];
     const near = [...this.engine.neighbors(node)].filter((other) => hops[other] === 0);
     const waiting = near.map(
       (from): DeliveryObstacle => ({ kind: 'waiting', from, to: node, dueInMs: this.nextAntiEntropy(from, node) }),
     );
-    return [...this.findLossyLinks(node, hops), ...waiting].slice(0, MAX_OBSTACLES);
+    return [...lossy, ...waiting].slice(0, MAX_OBSTACLES);
   }
 
   /**
@@ -390,6 +399,7 @@ export function formatObstacle(obstacle: DeliveryObstacle, nameOf: NodeNameLooku
         ? `neighbor ${nameOf(obstacle.from)} has the rumor; anti-entropy will deliver it`
         : `neighbor ${nameOf(obstacle.from)} has the rumor; the next anti-entropy round is in ${Math.ceil(obstacle.dueInMs)} ms`;
     case 'in-flight':
+      if ('from' in obstacle) return `the rumor is in flight from ${nameOf(obstacle.from)} to ${nameOf(obstacle.to)}`;
       return `the rumor is in flight; the nearest node that has it is ${obstacle.hops} hops away`;
   }
 }

@@ -344,12 +344,12 @@ export class UnicastTracer implements NetworkObserver {
 }
 
 /** Reports whether a packet is in transit. Even on a link without delay, it arrives only when the simulator runs. */
-export function isOnLink({ arrivesAt }: Hop, { now, isDue = false }: Time): boolean {
+export function isOnLink({ arrivesAt }: Pick<Hop, 'arrivesAt'>, { now, isDue = false }: Time): boolean {
   return now < arrivesAt || (now === arrivesAt && isDue);
 }
 
 /** Reports whether a packet is still on its link, or arrived too recently for the receiver to have reacted. */
-export function isProcessing(hop: Hop, time: Time): boolean {
+export function isProcessing(hop: Pick<Hop, 'arrivesAt'>, time: Time): boolean {
   return time.isVirtual ? isOnLink(hop, time) : time.now < hop.arrivesAt + PROCESSING_TIME_MS;
 }
 

@@ -23,6 +23,7 @@ import type {
 } from '../../gen/peerster/v1alpha/network.js';
 import type { NodeControl } from '../../node/control/node-control.js';
 import { VERSION } from '../../version.js';
+import { RumorTransits } from '../checker/rumor-transits.js';
 import { UnicastTracer } from '../checker/unicast-tracer.js';
 import type { Digest } from '../engines/digest.js';
 import type { Engine } from '../engines/engine.js';
@@ -102,6 +103,7 @@ export class HostedNetwork {
   readonly trace: Trace;
   readonly lines: OutputLineStore;
   readonly tracer: UnicastTracer;
+  readonly rumorTransits: RumorTransits;
   readonly programs: ProgramPolicy;
   readonly digest: Digest | undefined;
   /** The dissemination strategy of nodes that do not specify their own. */
@@ -151,6 +153,8 @@ export class HostedNetwork {
     this.lines = new OutputLineStore(engine, request?.maxOutputLines ?? 0);
     this.tracer = new UnicastTracer(engine, faults);
     engine.observe(this.tracer);
+    this.rumorTransits = new RumorTransits(engine.time);
+    engine.observe(this.rumorTransits);
     this.random = new Random(engine.seed).fork('requests');
     // Every waiting call may add a listener, so disable the listener limit.
     setMaxListeners(0, this.closeController.signal);

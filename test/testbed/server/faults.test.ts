@@ -40,6 +40,30 @@ test("a random node selection is determined by the network's seed", async () => 
   expect(other).not.toEqual(one);
 });
 
+test.for([5, 5_000])('the Explain RPC reports a packet in flight with a rumor of %i bytes', async (length) => {
+  const { networks, node } = await startTestNetwork('line', 3);
+  await networks.advance({ duration: toDuration(1_000) });
+  const delay = { distribution: { $case: 'constant', value: toDuration(20) } } as const;
+  await networks.addFaults({ faults: [{ kind: { $case: 'delay', value: delay } }] });
+  await node('n1').sendMessage({ text: 'x'.repeat(length) });
+  expect((await networks.explain({})).description.split('\n')).toEqual([
+    'n2 is missing rumor 1 from n1: the rumor is in flight from n1 to n2',
+    'n3 is missing rumor 1 from n1: the rumor is in flight; the nearest node that has it is 2 hops away',
+  ]);
+  await networks.advance({ duration: toDuration(30) });
+  expect((await networks.explain({})).missing).toMatchObject([{ obstacles: [{ link: { a: 'n2', b: 'n3' } }] }]);
+});
+
+test('the Explain RPC does not mistake a later rumor in flight for a lost rumor', async () => {
+  const { networks, node } = await startTestNetwork('line', 2);
+  await networks.advance({ duration: toDuration(1_000) });
+  await networks.addFaults({ faults: [{ kind: { $case: 'loss', value: 1 } }] });
+  await node('n1').sendMessage({ text: 'lost' });
+  await networks.healFaults({});
+  await node('n1').sendMessage({ text: 'in flight' });
+  expect((await networks.explain({})).description).toContain('neighbor n1 has the rumor');
+});
+
 test('the Explain RPC reports crashed nodes, packet loss, rumors in flight and the next anti-entropy round', async () => {
   const { networks, node } = await startTestNetwork('line', 4, { settings: { startupStatusPeers: 0 } });
   await networks.addFaults({

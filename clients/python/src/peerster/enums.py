@@ -361,7 +361,7 @@ class ObstacleKind(_StrEnum):
     WAITING = "waiting"
     """A neighbor has the rumor and will send it no later than its next anti-entropy round."""
     IN_FLIGHT = "in_flight"
-    """The rumor is still spreading and has not yet reached the node's neighbors."""
+    """A packet is carrying the rumor to the node, or the rumor has not yet reached the node's neighbors."""
 
 
 class Outcome(_StrEnum):

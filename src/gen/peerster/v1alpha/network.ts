@@ -478,7 +478,7 @@ export enum ObstacleKind {
   OBSTACLE_KIND_PACKET_LOSS = 6,
   /** OBSTACLE_KIND_WAITING - A neighbor has the rumor but has not delivered it yet. If anti-entropy is enabled, it will repair the gap. */
   OBSTACLE_KIND_WAITING = 7,
-  /** OBSTACLE_KIND_IN_FLIGHT - The rumor is still propagating and has not reached any of the node's neighbors. */
+  /** OBSTACLE_KIND_IN_FLIGHT - A packet is carrying the rumor over `link`. If `link` is unset, the rumor has not reached any of the node's neighbors. */
   OBSTACLE_KIND_IN_FLIGHT = 8,
   UNRECOGNIZED = -1,
 }

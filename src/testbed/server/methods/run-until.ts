@@ -336,9 +336,16 @@ export function explainRumor(hosted: HostedNetwork, rumor: api.RumorAtNode): api
   };
 }
 
-function toMessages({ engine, network }: HostedNetwork, missing: readonly MissingRumor[]): api.MissingRumors[] {
+function toMessages(
+  { engine, network, rumorTransits }: HostedNetwork,
+  missing: readonly MissingRumor[],
+): api.MissingRumors[] {
   const nameOf: NodeNameLookup = (node) => engine.names[node] as string;
-  const obstacles = new DeliveryObstacleFinder(network, (from, to) => network.faults.affecting(from, to));
+  const obstacles = new DeliveryObstacleFinder(
+    network,
+    (from, to) => network.faults.affecting(from, to),
+    rumorTransits,
+  );
   return missing.map((entry) => {
     const holders = obstacles.holders(entry);
     return {
@@ -378,7 +385,7 @@ const MAX_SIMILAR_OBSTACLES = 2;
 interface Group {
   readonly nodes: readonly string[];
   readonly rumors: readonly string[];
-  /** Descriptions of the obstacles, keyed by obstacle kind and fault ID. */
+  /** Descriptions of the obstacles, keyed by obstacle kind, fault ID and whether they involve a link. */
   readonly reasons: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -397,8 +404,10 @@ function toGroup(
   origins: OriginFormatter,
 ): Group {
   const reasons = new Map<string, string[]>();
-  for (const { kind, faultId, description } of obstacles)
-    reasons.set(`${kind} ${faultId}`, [...(reasons.get(`${kind} ${faultId}`) ?? []), description]);
+  for (const { kind, faultId, link, description } of obstacles) {
+    const key = `${kind} ${faultId} ${link !== undefined}`;
+    reasons.set(key, [...(reasons.get(key) ?? []), description]);
+  }
   return {
     nodes: [node],
     rumors: [formatRumors(origins.format(originOf({ origin, epoch })), firstId, lastId)],

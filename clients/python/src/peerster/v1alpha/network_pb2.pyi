@@ -315,7 +315,7 @@ class _ObstacleKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._E
     OBSTACLE_KIND_WAITING: _ObstacleKind.ValueType  # 7
     """A neighbor has the rumor but has not delivered it yet. If anti-entropy is enabled, it will repair the gap."""
     OBSTACLE_KIND_IN_FLIGHT: _ObstacleKind.ValueType  # 8
-    """The rumor is still propagating and has not reached any of the node's neighbors."""
+    """A packet is carrying the rumor over `link`. If `link` is unset, the rumor has not reached any of the node's neighbors."""
 
 class ObstacleKind(_ObstacleKind, metaclass=_ObstacleKindEnumTypeWrapper):
     """The reason why a node has not received a rumor yet."""
@@ -337,7 +337,7 @@ OBSTACLE_KIND_PACKET_LOSS: ObstacleKind.ValueType  # 6
 OBSTACLE_KIND_WAITING: ObstacleKind.ValueType  # 7
 """A neighbor has the rumor but has not delivered it yet. If anti-entropy is enabled, it will repair the gap."""
 OBSTACLE_KIND_IN_FLIGHT: ObstacleKind.ValueType  # 8
-"""The rumor is still propagating and has not reached any of the node's neighbors."""
+"""A packet is carrying the rumor over `link`. If `link` is unset, the rumor has not reached any of the node's neighbors."""
 global___ObstacleKind = ObstacleKind
 
 class _DeliveryStatus:

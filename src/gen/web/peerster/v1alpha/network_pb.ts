@@ -6135,7 +6135,7 @@ export enum ObstacleKind {
   WAITING = 7,
 
   /**
-   * The rumor is still propagating and has not reached any of the node's neighbors.
+   * A packet is carrying the rumor over `link`. If `link` is unset, the rumor has not reached any of the node's neighbors.
    *
    * @generated from enum value: OBSTACLE_KIND_IN_FLIGHT = 8;
    */
