@@ -55,3 +55,21 @@ test.for<[string, (network: Network) => Promise<unknown>]>([
 ])('a call whose arguments would have no effect fails: %s', async ([message, call]) => {
   await expect(call(await openNetwork({}))).rejects.toThrow(message);
 });
+
+test.each([
+  [{ topology: ['n1', 'n2', 'n3'] }, 'invalid link "n1" in the topology'],
+  [{ topology: [['a', 'b', 'c']] }, 'must be a pair of node names'],
+  [{ topology: [[1, 2]] }, 'must be a pair of node names'],
+  [{ topology: { a: ['b'] } }, 'invalid topology'],
+  [{ nodes: ['a', 'b'] }, 'must be an integer'],
+  [{ join: 'n1', tags: ['role=worker'] }, 'tags must be a plain object'],
+])('rejects the malformed options %j', async (options, message) => {
+  await expect(async () => openNetwork(options as never)).rejects.toThrow(message);
+});
+
+test('methods that take an array do not split a string into characters', async () => {
+  const network = await openNetwork({});
+  expect(() => network.node('n1').search('notes' as never)).toThrow('keywords must be an array');
+  expect(() => network.node('n1').download('', 'a', { sources: 'n2' as never })).toThrow('sources must be an array');
+  await expect(network.result({ failures: 'wrong' as never })).rejects.toThrow('failures must be an array');
+});

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from peerster import Network, Node
+from peerster._topology import Topology
 from peerster.testing import StartNetwork
 
 pytest_plugins = ["pytester"]
@@ -40,7 +41,7 @@ def server() -> Iterator[str]:
 def create_network(server: str) -> StartNetwork:
     """A function that creates a network on the shared server. It takes the network options of ``Network.start``."""
 
-    def create(topology: str | Sequence[tuple[str, str]] | None = "line", **options: Any) -> Network:
+    def create(topology: Topology | None = "line", **options: Any) -> Network:
         return Network.open(server, topology=topology, **options)
 
     return create

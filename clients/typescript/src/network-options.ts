@@ -10,7 +10,7 @@ import {
 } from '../../../src/gen/peerster/v1alpha/network.js';
 import { toDuration } from './durations.js';
 import { invalidRequestError } from './errors.js';
-import { rejectUnknownOptions } from './options.js';
+import { rejectUnknownOptions, requireArray, requireTags } from './options.js';
 
 /** Name of an engine. `emulated` runs in virtual time; the other engines use real sockets. */
 export type EngineName = 'emulated' | 'local' | 'processes' | 'attached';
@@ -29,6 +29,8 @@ const ENGINES: Readonly<Record<EngineName, NetworkEngine>> = {
 };
 
 const DEFAULT_NODE_COUNT = 5;
+
+const TOPOLOGY_ADVICE = "pass a name such as 'ring', or an array of links such as [['a', 'b'], ['b', 'c']]";
 
 /** Options that a network file replaces. */
 const REPLACED_BY_FILE = [
@@ -124,7 +126,8 @@ export interface NetworkOptions {
 /**
  * Converts network options to the API's request.
  *
- * @throws {PeersterError} `INVALID_REQUEST` if the options contradict each other or the engine is unknown.
+ * @throws {PeersterError} `INVALID_REQUEST` if the options contradict each other, the topology is malformed or the
+ *   engine is unknown.
  */
 export function toCreateRequest(options: NetworkOptions): DeepPartial<CreateNetworkRequest> {
   rejectUnknownOptions(options, [...REPLACED_BY_FILE, ...ALLOWED_WITH_FILE]);
@@ -146,6 +149,7 @@ export function toCreateRequest(options: NetworkOptions): DeepPartial<CreateNetw
     files: readFiles(options),
     strategy: isCustomStrategy(strategy) ? resolve(strategy) : strategy,
     join: [join].flat(),
+    tags: requireTags(options.tags),
     defaultJitter: true,
     ...(engine !== undefined && { engine: ENGINES[parseEngine(engine, 'engine')] }),
     ...(seed !== undefined && { seed: BigInt(seed) }),
@@ -173,16 +177,32 @@ function toShape(options: NetworkOptions): DeepPartial<CreateNetworkRequest>['sh
       throw invalidRequestError(`the file option cannot be combined with ${replaced}; use the network file instead`);
     return { $case: 'networkFile', value: readFileSync(file, 'utf8') };
   }
+  if (nodes !== undefined && !Number.isInteger(nodes))
+    throw invalidRequestError(
+      `invalid nodes ${JSON.stringify(nodes)}: must be an integer; to name the nodes, pass links as the topology`,
+    );
   if (typeof topology === 'string')
     return { $case: 'topology', value: { name: topology, nodes: nodes ?? DEFAULT_NODE_COUNT } };
   if (nodes !== undefined) throw invalidRequestError('a list of links defines its own nodes; omit the nodes option');
-  return { $case: 'edges', value: { links: topology.map(([a, b]) => ({ a, b })) } };
+  if (!Array.isArray(topology)) throw invalidRequestError(`invalid topology: ${TOPOLOGY_ADVICE}`);
+  return { $case: 'edges', value: { links: topology.map(toLink) } };
+}
+
+/** Validates a link. Destructuring alone would split a name into characters and ignore a third element. */
+function toLink(link: unknown): { a: string; b: string } {
+  const [a, b] = Array.isArray(link) && link.length === 2 ? link : [];
+  if (typeof a === 'string' && typeof b === 'string') return { a, b };
+  throw invalidRequestError(
+    `invalid link ${JSON.stringify(link)} in the topology: must be a pair of node names; ${TOPOLOGY_ADVICE}`,
+  );
 }
 
 /** Reads the files that the server needs, because the server may run in another directory or on another machine. */
 function readFiles({ file = '', files = [] }: NetworkOptions): Record<string, Uint8Array> {
   if (file === '' && files.length > 0) throw invalidRequestError('the files option requires the file option');
-  return Object.fromEntries(files.map((path) => [path, readFileSync(resolve(dirname(file), path))]));
+  return Object.fromEntries(
+    requireArray('files', files).map((path) => [path, readFileSync(resolve(dirname(file), path))]),
+  );
 }
 
 function toLinkSettings(delay: NetworkOptions['delay'], loss = 0): DeepPartial<CreateNetworkRequest>['links'] {

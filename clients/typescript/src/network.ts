@@ -28,7 +28,13 @@ import { connectLazily } from './lazy-connection.js';
 import { type NodeIdentity, restartNodes } from './lifecycle.js';
 import { type NetworkOptions, toCreateRequest } from './network-options.js';
 import { Node } from './node.js';
-import { type CallOptions, type RestartOptions, rejectUnknownOptions, type WaitOptions } from './options.js';
+import {
+  type CallOptions,
+  type RestartOptions,
+  rejectUnknownOptions,
+  requireArray,
+  type WaitOptions,
+} from './options.js';
 import { RunResult } from './run-result.js';
 import {
   type NodeArguments,
@@ -253,7 +259,10 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    * @throws {PeersterError} `NAME_IN_USE` if a current or removed node has the name, or `INVALID_NAME`.
    */
   async addNode(name = '', neighbors: readonly NodeOrName[] = [], options: CallOptions = {}): Promise<Node> {
-    const request = { network: this.name, nodes: [{ name, neighbors: neighbors.map(nameOf) }] };
+    const request = {
+      network: this.name,
+      nodes: [{ name, neighbors: requireArray('neighbors', neighbors).map(nameOf) }],
+    };
     const { nodes } = await this.rpc.addNodes(request, options);
     this.cacheNodes(nodes);
     return this.node(nodes[0]?.name ?? name);
@@ -516,7 +525,10 @@ export class Network implements AsyncDisposable, Iterable<Node> {
     failures = [],
     ...options
   }: CallOptions & { readonly failures?: readonly string[] } = {}): Promise<RunResult> {
-    const { result } = await this.rpc.getReport({ network: this.name, failures: [...failures] }, options);
+    const { result } = await this.rpc.getReport(
+      { network: this.name, failures: requireArray('failures', failures) },
+      options,
+    );
     return new RunResult(result as RunResultMessage);
   }
 

@@ -25,7 +25,14 @@ import { formatObject, INSPECT, withInspect, withMessageInspect } from './inspec
 import { connectLazily } from './lazy-connection.js';
 import { type NodeIdentity, type NodeLifecycle, networkLifecycle, UNMANAGED_LIFECYCLE } from './lifecycle.js';
 import { type MemberUpdate, type MemberWatchOptions, watchMemberUpdates } from './member-watch.js';
-import { type CallOptions, type RestartOptions, rejectUnknownOptions, type WaitOptions } from './options.js';
+import {
+  type CallOptions,
+  type RestartOptions,
+  rejectUnknownOptions,
+  requireArray,
+  requireTags,
+  type WaitOptions,
+} from './options.js';
 import { fromVersionVector, pagesOf, readAll, toVersionVector, type VersionVector } from './values.js';
 import { type StartingWatch, toStartingWatch, type WatchOptions, watchMessages } from './watch.js';
 
@@ -314,7 +321,7 @@ export class Node implements AsyncDisposable {
       ...options
     }: CallOptions & { onSubscribed?: () => void; onMissed?: (count: number) => void } = {},
   ): AsyncGenerator<TraceEvent, void> {
-    for await (const { payload } of this.rpc.watchEvents({ kinds: [...kinds] }, options)) {
+    for await (const { payload } of this.rpc.watchEvents({ kinds: requireArray('kinds', kinds) }, options)) {
       if (payload?.$case === 'subscribed') onSubscribed?.();
       else if (payload?.$case === 'event') yield payload.value;
       else if (payload?.$case === 'missedEventCount') onMissed?.(Number(payload.value));
@@ -429,9 +436,8 @@ export class Node implements AsyncDisposable {
     tags: Readonly<Record<string, string>>,
     { remove = [], ...options }: CallOptions & { remove?: readonly string[] } = {},
   ): Promise<Record<string, string>> {
-    // A string is also iterable, and each of its characters would become a key.
-    if (!Array.isArray(remove)) throw new TypeError('remove must be an array of keys');
-    return (await this.rpc.updateTags({ tags, removeKeys: remove }, options)).tags;
+    const request = { tags: requireTags(tags), removeKeys: requireArray('remove', remove) };
+    return (await this.rpc.updateTags(request, options)).tags;
   }
 
   /**
@@ -508,7 +514,9 @@ export class Node implements AsyncDisposable {
    * @throws {PeersterError} `INVALID_REQUEST`, `TOO_MANY_SEARCHES`, or `INVALID_STATE` in simple mode.
    */
   search(keywords: readonly string[], { budget = 0, ...options }: CallOptions & { budget?: number } = {}): Search {
-    return new Search(this.rpc.searchFiles({ keywords: [...keywords], budget: BigInt(budget) }, options));
+    return new Search(
+      this.rpc.searchFiles({ keywords: requireArray('keywords', keywords), budget: BigInt(budget) }, options),
+    );
   }
 
   /**
@@ -551,7 +559,7 @@ export class Node implements AsyncDisposable {
     name: string,
     { sources = [], ...options }: CallOptions & { sources?: readonly string[] } = {},
   ): Download {
-    return new Download(this.rpc.downloadFile({ metahash, name, sources: [...sources] }, options));
+    return new Download(this.rpc.downloadFile({ metahash, name, sources: requireArray('sources', sources) }, options));
   }
 
   /**

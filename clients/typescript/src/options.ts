@@ -32,3 +32,15 @@ export function rejectUnknownOptions(options: object, known: readonly string[]):
   if (unknown !== undefined)
     throw invalidRequestError(`unknown option "${unknown}": must be one of ${known.join(', ')}`);
 }
+
+/** Returns a copy of an array. Throws `TypeError` for other values, because a string would be split into characters. */
+export function requireArray<Item>(option: string, items: readonly Item[]): Item[] {
+  if (Array.isArray(items)) return [...items];
+  throw new TypeError(`${option} must be an array, but got ${JSON.stringify(items)}`);
+}
+
+/** Returns the tags. Throws `TypeError` for an array or a string, whose indexes would become the keys. */
+export function requireTags(tags: Readonly<Record<string, string>> = {}): Readonly<Record<string, string>> {
+  if (typeof tags === 'object' && !(Symbol.iterator in tags)) return tags;
+  throw new TypeError("tags must be a plain object such as { role: 'worker' }");
+}

@@ -7,12 +7,14 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypedDict
+from typing import SupportsIndex, TypedDict
 
 from peerster import _requests as to
 from peerster import faults
 from peerster._program import find_program
 from peerster._requests import Seconds
+from peerster._topology import Graph, edge_list, graphml
+from peerster._topology import Topology as Topology
 from peerster.enums import Engine, EngineName, ProgramInterface, ProgramInterfaceName, StrategyName
 from peerster.v1alpha import network_pb2 as pb
 
@@ -67,6 +69,7 @@ class ExternalProgram:
 
     Raises:
         ValueError: ``interface`` is unknown.
+        TypeError: ``build`` is a string instead of a list.
     """
 
     node: str = ""
@@ -82,14 +85,12 @@ class ExternalProgram:
 
     def __post_init__(self) -> None:
         _interface_value(self.interface)
+        to.collection("build", self.build)
 
 
 ExternalProgramOrDirectory = ExternalProgram | str | os.PathLike[str]
 """An external program, or the path of a directory whose build and start commands are detected automatically."""
 
-
-Topology = str | Sequence[tuple[str, str]]
-"""The name of a topology, or a list of links."""
 
 _DEFAULT_NODE_COUNT = 5
 
@@ -174,7 +175,7 @@ def build_create_request(
         if conflicts := [option for option, value in replaced.items() if value is not None]:
             raise ValueError(f"file cannot be combined with {', '.join(conflicts)}: set the values in the network file")
         request.network_file = Path(file).read_text(encoding="utf-8")
-        for path in files:
+        for path in to.collection("files", files):
             request.files[path] = (Path(file).parent / path).read_bytes()
         return request
     if files:
@@ -182,12 +183,18 @@ def build_create_request(
     links = pb.LinkSettings(delay=None if delay is None else _delay_message(delay), loss=loss or 0)
     request.MergeFrom(pb.CreateNetworkRequest(settings=settings or {}, links=links, default_jitter=True))
     node_count = _DEFAULT_NODE_COUNT if nodes is None else nodes
+    if not isinstance(node_count, SupportsIndex):
+        raise TypeError(f"invalid nodes {nodes!r}: must be an integer; to name the nodes, pass links as the topology")
     if topology is None or isinstance(topology, str):
         request.topology.CopyFrom(pb.Topology(name=topology or "", nodes=node_count))
-    elif nodes is None:
-        request.edges.CopyFrom(pb.EdgeList(links=to.links(topology)))
+    elif nodes is not None:
+        raise ValueError(
+            "nodes cannot be combined with a list of links or a graph, which defines the nodes: omit nodes"
+        )
+    elif isinstance(topology, Graph):
+        request.graphml = graphml(topology)
     else:
-        raise ValueError("nodes cannot be combined with a list of links, which defines the nodes: omit nodes")
+        request.edges.CopyFrom(edge_list(topology))
     return request
 
 
@@ -215,7 +222,7 @@ def server_command(program_path: str | None) -> list[str]:
 def _delay_message(delay: Seconds | tuple[Seconds, Seconds]) -> pb.DelayFault:
     if not isinstance(delay, Sequence):
         return faults.delay(delay).delay
-    if len(delay) != 2:
+    if isinstance(delay, str | bytes) or len(delay) != 2:
         raise ValueError(f"invalid delay {delay!r}: must be a duration or a pair such as (0.001, 0.01)")
     return faults.delay(*delay).delay
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from enum import Enum
-from typing import Any, Protocol
+from typing import Any, Protocol, TypeVar
 
 from google.protobuf.duration_pb2 import Duration
 
@@ -32,6 +32,15 @@ NodeRef = str | Named
 
 Nodes = NodeRef | Iterable[NodeRef]
 """One or more nodes or names. A name can be a range such as ``"n3..n7"``, or ``"*"`` for all nodes."""
+
+_Items = TypeVar("_Items", bound=Iterable[Any])
+
+
+def collection(option: str, items: _Items) -> _Items:
+    """Returns ``items``. Raises TypeError for a single value, because each character of a string would become an item."""
+    if isinstance(items, str | bytes) or not isinstance(items, Iterable):
+        raise TypeError(f"invalid {option} {items!r}: must be a list, for example [{items!r}]")
+    return items
 
 
 def duration(time: Seconds) -> Duration:
@@ -145,7 +154,7 @@ def event_filter(
         kinds=[enum_value("event kind", NetworkEventKind, npb.NetworkEventKind, kind) for kind in kinds],
         nodes=[] if at is None else _required_names(at),
         origin=name(origin),
-        trace_kinds=event_kinds(trace_kinds),
+        trace_kinds=event_kinds(collection("trace_kinds", trace_kinds)),
     )
 
 

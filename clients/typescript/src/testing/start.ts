@@ -11,7 +11,7 @@ import type { NodeLifecycle } from '../lifecycle.js';
 import { Network } from '../network.js';
 import { isCustomStrategy, type NetworkOptions, type StrategyNameOrPath, toCreateRequest } from '../network-options.js';
 import { Node, type NodeOrAddress } from '../node.js';
-import type { CallOptions } from '../options.js';
+import { type CallOptions, requireArray, requireTags } from '../options.js';
 import { RESPONSE_TIMEOUT_MS } from '../timeouts.js';
 import { makeDirectory, Program, type ReadyLine } from './program.js';
 
@@ -92,7 +92,8 @@ export type Started<Client> = Client & {
  * ```
  */
 export async function startNode(options: StartNodeOptions = {}): Promise<Started<Node>> {
-  const { name, peers = [], strategy, cluster, clusterKey, membership, tags = {}, data, tls, flags = [] } = options;
+  const { name, peers = [], strategy, cluster, clusterKey, membership, data, tls } = options;
+  const [tags, flags] = [requireTags(options.tags), requireArray('flags', options.flags ?? [])];
   const peerAddresses = await Promise.all(peers.map((peer) => Node.gossipAddressOf(peer)));
   const seedAddresses = await Promise.all((options.join ?? []).map((seed) => Node.gossipAddressOf(seed)));
   const directory = makeDirectory();

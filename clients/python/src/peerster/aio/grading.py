@@ -9,6 +9,7 @@ from collections.abc import AsyncIterable, Callable, Iterable
 from typing import TYPE_CHECKING
 
 from peerster._creation import NetworkOptions
+from peerster._requests import collection
 from peerster.aio.network import Network
 from peerster.aio.node import Node
 from peerster.enums import MessageKind, NodeState, Outcome
@@ -91,7 +92,7 @@ async def check_delivery(network: Network, texts: Iterable[str]) -> list[str]:
     Returns:
         A description of each discrepancy. The list is empty if the check passes.
     """
-    expected, failures = Counter(texts), []
+    expected, failures = Counter(collection("texts", texts)), []
     for node in await _running_nodes(network):
         messages = await node.messages(kind=MessageKind.RUMOR)
         actual = Counter(message.text for message in messages if message.gap is None)

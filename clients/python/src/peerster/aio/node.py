@@ -169,6 +169,7 @@ class Node:
             async with await Node.start("alice", data="alice-data") as alice:
                 await alice.send("hello")
         """
+        flags = to.collection("flags", flags)
         addresses = [await _peer_address(peer) for peer in ([peers] if isinstance(peers, (str, Node)) else peers)]
         seeds = [await _peer_address(seed) for seed in ([join] if isinstance(join, (str, Node)) else join)]
         options = {

@@ -130,8 +130,10 @@ class Network:
         server ignores causes a Python warning.
 
         Args:
-            topology: Name of a topology such as ``"ring"`` (docs/reference/cli.md), or links such as ``[("a", "b")]``.
-                Defaults to a ring (a line for one or two nodes), unless ``join`` or ``file`` is set.
+            topology: Name of a topology such as ``"ring"`` (docs/reference/cli.md), links such as ``[("a", "b")]``, or
+                a networkx graph. Defaults to a ring (a line for one or two nodes), unless ``join`` or ``file`` is set.
+                A graph's nodes keep their order and are named ``str(label)``, so node 0 is ``network["0"]``. Parallel
+                edges become one link, and attributes such as weights are ignored.
             attach: File that lists running nodes for the attached engine (docs/guides/attached-nodes.md). Defaults to
                 $PEERSTER_NETWORK_SERVE_ATTACH.
             tls: Certificate directory. If set, the API requires TLS. Missing certificates are created.
@@ -170,7 +172,9 @@ class Network:
         Raises:
             PeersterError: NOT_STARTED if the server fails to start; INVALID_REQUEST or INVALID_SETTING for invalid
                 options; PROGRAM_FAILED if the external program fails to build or start.
-            ValueError: ``engine`` is unknown, or an option would be ignored, for example ``nodes`` with ``file``.
+            ValueError: ``engine`` is unknown; an option would be ignored, for example ``nodes`` with ``file``; or the
+                graph is directed, has a self-loop, or has two nodes with the same name.
+            TypeError: ``topology`` has another shape, for example a list of names.
             OSError: A file cannot be read.
 
         Example:

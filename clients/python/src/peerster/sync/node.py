@@ -170,6 +170,7 @@ class Node:
             with Node.start("alice", data="alice-data") as alice:
                 alice.send("hello")
         """
+        flags = to.collection("flags", flags)
         addresses = [_peer_address(peer) for peer in ([peers] if isinstance(peers, (str, Node)) else peers)]
         seeds = [_peer_address(seed) for seed in ([join] if isinstance(join, (str, Node)) else join)]
         options = {

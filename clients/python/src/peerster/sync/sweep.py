@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from peerster._data_frame import read_runs, require_pandas
 from peerster._program import find_program
+from peerster._requests import collection
 from peerster._sweep_process import SweepProcess
 from peerster.sync._grpc import run_blocking
 
@@ -60,9 +61,7 @@ def sweep(
             runs = 30
         options = {"--runs": runs, "--seed": seed, "--until": until, "--output-dir": results}
         given = [word for name, value in options.items() if value is not None for word in (name, str(value))]
-        varied = [
-            word for name, values in vary.items() for word in ("--vary", f"{name}={','.join(map(_format, values))}")
-        ]
+        varied = [word for name, values in vary.items() for word in ("--vary", _format_parameter(name, values))]
         command = [*find_program(program_path), "network", "sweep", os.fspath(file)]
         process = SweepProcess([*command, *varied, *given], progress)
         try:
@@ -70,6 +69,10 @@ def sweep(
         finally:
             process.stop()
         return read_runs(results)
+
+
+def _format_parameter(name: str, values: Sequence[object]) -> str:
+    return f"{name}=" + ",".join(map(_format, collection(f"vary[{name!r}]", values)))
 
 
 def _format(value: object) -> str:
