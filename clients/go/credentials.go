@@ -107,9 +107,6 @@ func resolveCredentials(c config.Connection) (directory, token string, err error
 func credentialsFor(ready map[string]any) ConnectOption {
 	directory, _ := ready["tls"].(string)
 	file, _ := ready["tokenFile"].(string)
-	if directory != "" {
-		file = "" // The client certificate already has every scope.
-	}
 	return func(c *config.Connection) { c.TLS, c.TokenFile = &directory, &file }
 }
 

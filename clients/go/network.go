@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"net/url"
 	"sync"
 	"time"
 
@@ -33,6 +34,7 @@ type Network struct {
 	RPC         npb.NetworkServiceClient
 	address     string
 	token       string
+	usesTLS     bool
 	name        string
 	seed        uint64
 	isEmulated  bool
@@ -67,6 +69,10 @@ func OpenNetwork(ctx context.Context, address, name string, options ...NetworkOp
 }
 
 func connectNetwork(ctx context.Context, address string, c *config.Network) (*Network, error) {
+	directory, token, err := resolveCredentials(c.Connection)
+	if err != nil {
+		return nil, err
+	}
 	connection, err := dial(address, c.Connection)
 	if err != nil {
 		return nil, err
@@ -78,6 +84,7 @@ func connectNetwork(ctx context.Context, address string, c *config.Network) (*Ne
 		return nil, err
 	}
 	n.name, n.seed, n.isEmulated = summary.Name, summary.Seed, summary.Engine == EngineEmulated
+	n.token, n.usesTLS = token, directory != ""
 	n.beforeClose, n.afterRun = c.BeforeClose, c.AfterRun
 	return n, nil
 }
@@ -111,10 +118,25 @@ func (n *Network) Name() string { return n.name }
 // Address returns the host:port of the network server's gRPC API.
 func (n *Network) Address() string { return n.address }
 
-// Token returns the bearer token of a server that [StartNetwork] has started, for example for grpcurl. It is empty if
-// the server needs none. Without TLS, a server requires a token if it has a directory, external programs, custom
-// strategies or attached nodes with credentials.
+// Token returns the bearer token for the server, for example for grpcurl. It is empty if the client uses none.
+// [StartNetwork] creates a token if the server has TLS, a directory, external programs, custom strategies or attached
+// nodes with credentials.
 func (n *Network) Token() string { return n.token }
+
+// WebURL returns the URL of this network in the server's live web UI. It works for as long as the network exists.
+//
+// The URL contains [Network.Token], if there is one, so treat it as a secret. With TLS and no token, the browser needs a
+// client certificate (docs/guides/secure-api.md).
+func (n *Network) WebURL() string {
+	scheme, login := "http", ""
+	if n.usesTLS {
+		scheme = "https"
+	}
+	if n.token != "" {
+		login = "?token=" + url.QueryEscape(n.token)
+	}
+	return fmt.Sprintf("%s://%s/%s#/%s", scheme, n.address, login, url.PathEscape(n.name))
+}
 
 // String returns a description such as "Network(net1 at 127.0.0.1:10100)". It makes no RPC.
 func (n *Network) String() string {

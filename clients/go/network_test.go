@@ -4,6 +4,7 @@ package peerster_test
 
 import (
 	"net"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -90,6 +91,22 @@ func TestServerThatAllowsProgramsRequiresItsToken(t *testing.T) {
 		t.Fatalf("got %v without the token", err)
 	}
 	must(peerster.OpenNetwork(ctx, network.Address(), "", peerster.WithToken(network.Token())))(t).Close()
+}
+
+func TestWebURLNamesTheNetworkAndContainsTheToken(t *testing.T) {
+	t.Parallel()
+	ctx, directory, shared := testContext(t), t.TempDir(), createNetwork(t)
+	if got, want := shared.WebURL(), "http://"+shared.Address()+"/#/"+shared.Name(); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	started := must(peerster.StartNetwork(ctx, peerster.WithTLS(directory), peerster.WithName("a/b c")))(t)
+	defer started.Close()
+	opened := must(peerster.OpenNetwork(ctx, started.Address(), "", peerster.WithTLS(directory), peerster.WithToken(started.Token())))(t)
+	defer opened.Close()
+	want := "https://" + started.Address() + "/?token=" + url.QueryEscape(started.Token()) + "#/a%2Fb%20c"
+	if started.WebURL() != want || opened.WebURL() != want {
+		t.Errorf("got %s and %s, want %s", started.WebURL(), opened.WebURL(), want)
+	}
 }
 
 func TestFaultsReachServerWithTheirOptions(t *testing.T) {

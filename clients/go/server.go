@@ -118,16 +118,7 @@ func startServer(ctx context.Context, directory string, flags ...string) (*serve
 // createNetwork creates a network that has a connection of its own.
 func (s *server) createNetwork(ctx context.Context, c *config.Network) (*Network, error) {
 	s.credentials(&c.Connection)
-	_, token, err := resolveCredentials(c.Connection)
-	if err != nil {
-		return nil, err
-	}
-	network, err := connectNetwork(ctx, s.address, c)
-	if err != nil {
-		return nil, err
-	}
-	network.token = token
-	return network, nil
+	return connectNetwork(ctx, s.address, c)
 }
 
 // sharedServer is a server in a serverPool, whose mutex guards networkCount and hasFailed.

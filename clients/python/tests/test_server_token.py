@@ -1,6 +1,10 @@
 """Tests that started servers and nodes protect their owner from other local users."""
 
+import ssl
+from contextlib import closing
+from http.client import HTTPSConnection
 from pathlib import Path
+from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
@@ -23,6 +27,26 @@ def test_server_with_a_directory_requires_its_token(tmp_path: Path, peerster_net
         for network in started, peerster_network(directory=tmp_path):
             with pytest.raises(PeersterError, match="bearer token"):
                 Network.open(network.address)
+
+
+def test_web_url_names_the_network_on_a_shared_server(peerster_network: StartNetwork) -> None:
+    for network in peerster_network(), peerster_network():
+        assert network.web_url == f"http://{network.address}/#/{network.name}"
+
+
+@pytest.mark.slow
+def test_web_url_logs_in_to_a_tls_server_without_a_client_certificate(tmp_path: Path) -> None:
+    with (
+        Network.start(tls=tmp_path) as started,
+        Network.open(started.address, "a/b c", nodes=1, tls=tmp_path, token=started.token) as network,
+    ):
+        url = urlsplit(network.web_url)
+        assert (url.scheme, url.fragment) == ("https", "/a%2Fb%20c")
+        context = ssl.create_default_context(cafile=tmp_path / "ca.pem")
+        headers = {"authorization": f"Bearer {parse_qs(url.query)['token'][0]}", "content-type": "application/json"}
+        with closing(HTTPSConnection(url.netloc, context=context)) as browser:
+            browser.request("POST", "/peerster.v1alpha.NetworkService/ListNetworks", "{}", headers)
+            assert b'"a/b c"' in browser.getresponse().read()
 
 
 @pytest.mark.parametrize("flag", ["--shared", "-downloads"])

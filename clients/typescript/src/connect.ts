@@ -27,6 +27,8 @@ export interface Connection {
 export interface ServerConnection {
   /** Address of the API, as `host:port`. Empty for a network in this process. */
   readonly address: string;
+  /** Returns the credentials in use. Those from the environment are included after the first call. */
+  readonly credentials?: () => Credentials;
   /** Generated NetworkService client. */
   readonly networks: NetworkServiceClient;
   /** Returns a generated NodeService client for the target node, or for the standalone node if the target is empty. */

@@ -20,13 +20,16 @@ const SEND_MESSAGE_PATH = `/${NodeServiceDefinition.fullName}/SendMessage`;
  * Returns a lazy connection to a node or a network server at `host:port`. Unset credentials come from the environment.
  */
 export function connectLazily(address: string, credentials: Credentials = {}): ServerConnection {
-  return createLazyConnection(address, async () => {
+  let resolved = credentials;
+  const connection = createLazyConnection(address, async () => {
     const [{ connectToServer }, { withEnvironment }] = await Promise.all([
       import('./connect.js'),
       import('./credentials.js'),
     ]);
-    return connectToServer(address, withEnvironment(credentials));
+    resolved = withEnvironment(credentials);
+    return connectToServer(address, resolved);
   });
+  return { ...connection, credentials: () => resolved };
 }
 
 /** Returns a connection that calls `connect` on first use. */

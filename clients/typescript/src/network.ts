@@ -171,6 +171,20 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   }
 
   /**
+   * URL of this network in the server's live web UI. It works for as long as the network exists, and is empty for a
+   * network in this process.
+   *
+   * The URL contains the client's token, if there is one, so treat it as a secret. With TLS and no token, the browser
+   * needs a client certificate (docs/guides/secure-api.md).
+   */
+  get webUrl(): string {
+    if (this.address === '') return '';
+    const { tls, token } = this.connection.credentials?.() ?? {};
+    const login = token ? `?token=${encodeURIComponent(token)}` : '';
+    return `${tls ? 'https' : 'http'}://${this.address}/${login}#/${encodeURIComponent(this.name)}`;
+  }
+
+  /**
    * All nodes, including killed and paused nodes, in the order in which they were added. The list reflects this
    * client's changes. Call {@link Network.nodeStatuses} to see changes made by other clients or by a timeline.
    */

@@ -85,8 +85,10 @@ async function serveUntilStopped(
     attached: attach === undefined ? [] : readNodeList(attach),
   };
   // Other local users can reach a server that a client has started for itself, so it is confined or requires a token.
-  const needsProtection = Boolean(io.env['PEERSTER_EXIT_ON_STDIN_CLOSE']) && tls === undefined;
-  const { tokenFile = needsProtection && grantsOwnerPrivileges(policy) ? reserveTokenFile() : undefined } = flags;
+  // With TLS, the token also logs in a browser, which has no client certificate.
+  const needsProtection = Boolean(io.env['PEERSTER_EXIT_ON_STDIN_CLOSE']);
+  const needsToken = needsProtection && (tls !== undefined || grantsOwnerPrivileges(policy));
+  const { tokenFile = needsToken ? reserveTokenFile() : undefined } = flags;
   withUsageErrors(() => checkBindHost({ host, insecure, tls, tokenFile, labels: NETWORK_PORT_LABELS }));
   // Detect the build and start commands here only to print them. Detection runs again whenever a network is created.
   if (defaultProgram !== undefined)

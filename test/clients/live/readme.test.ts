@@ -155,7 +155,7 @@ describe.concurrent('harness tutorials', { timeout: TIMEOUT_MS }, () => {
       tools,
       async ({ expect }) => {
         const page = readPage(`getting-started/harness-${language}`);
-        const [steps = '', replay = ''] = page.split(/^## Replay .*$/m);
+        const [steps = '', replay = ''] = page.split(/^## (?:Replay|Watch a test) .*$/m);
         const project = `harness-${language}`;
         mkdirSync(join(directory.path, project));
         const follow = async (part: string) => {

@@ -61,6 +61,7 @@ test('startNetwork protects a server that allows programs with a token that only
   await using network = await startNetwork({ topology: 'line', nodes: 2, external });
   const { address = '', tokenFile = '' } = await network.program.ready();
   expect([await callServer(address), await callServer(address, network.token)]).toEqual([401, 200]);
+  expect(network.webUrl).toBe(`http://${address}/?token=${encodeURIComponent(network.token ?? '')}#/${network.name}`);
   expect(statSync(dirname(tokenFile)).mode & 0o077).toBe(0);
   expect(readFileSync(join(directory, 'env'), 'utf8')).not.toContain(network.token);
   await network.close();

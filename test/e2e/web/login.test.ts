@@ -3,9 +3,12 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
+import { Network } from '../../../clients/typescript/src/index.js';
+import { startNetwork } from '../../../clients/typescript/src/testing/index.js';
 import { Replay } from '../../../src/gen/peerster/v1alpha/network.js';
 import { encodeReplay } from '../../../src/web/network/replay.js';
 import { makeTokenFile } from '../../api/access/secure-server.js';
+import { directoryForEachTest } from '../../support/test-directory.js';
 import { test as browserTest } from './browser.js';
 import { NetworkServer } from './network-server.js';
 
@@ -18,6 +21,9 @@ const test = browserTest.extend('url', async ({ pages }, { onCleanup }) => {
   await server.start(`--token-file=${makeTokenFile('secret')}`, '--allow-strategies');
   return server.url;
 });
+
+let directory: string;
+directoryForEachTest((path) => void (directory = path));
 
 function linkToReplay(strategy: string): Promise<string> {
   const shape = { $case: 'topology' as const, value: { name: 'line', nodes: 2 } };
@@ -78,4 +84,15 @@ test("a replay link cannot use the user's admin scope", async ({ pages, page, ur
   await page.goto(`${url}?token=secret${await linkToReplay('/s.mjs')}`);
   await page.getByRole('button', { name: 'Start replay' }).click();
   await page.getByText('running a custom strategy, which a replay link is not allowed to do').waitFor();
+});
+
+browserTest("a client's webUrl opens its own network on a TLS server with several networks", async ({ pages }) => {
+  await using started = await startNetwork({ tls: directory });
+  const options = { nodes: 2, tls: directory, token: started.token };
+  await using network = await Network.open(started.address, 'a/b #1', options);
+  await network.node('n1').send('from the client');
+  const page = await pages.open({ ignoreHTTPSErrors: true });
+  await page.goto(network.webUrl);
+  await page.getByText('from the client').first().waitFor();
+  pages.stopCollectingErrors();
 });

@@ -62,7 +62,7 @@ def read_credentials(tls: Directory | None, token: str | None) -> Credentials:
 def credentials_for_program(ready: Mapping[str, str]) -> Credentials:
     """Loads the credentials named in a started program's ready message. Ignores the environment."""
     tls, file = ready.get("tls", ""), ready.get("tokenFile", "")
-    return read_credentials(tls, read_token(file) if file and not tls else "")
+    return read_credentials(tls, read_token(file) if file else "")
 
 
 def read_token(file: str) -> str:

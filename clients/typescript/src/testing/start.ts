@@ -285,7 +285,7 @@ export function connectAndOwn(
  * belong to other servers.
  */
 async function credentialsFor({ tls = '', tokenFile }: ReadyLine): Promise<Credentials> {
-  if (tls !== '' || tokenFile === undefined) return { tls, token: '' };
+  if (tokenFile === undefined) return { tls, token: '' };
   const { readToken } = await import('../credentials.js');
   return { tls, token: readToken(tokenFile) };
 }

@@ -18,6 +18,7 @@ from functools import partial
 from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING
+from urllib.parse import quote
 
 import grpc
 
@@ -108,10 +109,21 @@ class Network:
     def token(self) -> str:
         """The bearer token for the server, for example for grpcurl, or an empty string if the client uses none.
 
-        ``start`` creates a token if the network has a directory, an external program, a custom strategy or attached
-        nodes with credentials.
+        ``start`` creates a token if the network has TLS, a directory, an external program, a custom strategy or
+        attached nodes with credentials.
         """
         return self._credentials.token
+
+    @property
+    def web_url(self) -> str:
+        """The URL of this network in the server's live web UI. It works for as long as the network exists.
+
+        The URL contains ``token``, if there is one, so treat it as a secret. With TLS and no token, the browser needs
+        a client certificate (docs/guides/secure-api.md).
+        """
+        scheme = "http" if self._credentials.channel is None else "https"
+        login = f"?token={quote(self.token, safe='')}" if self.token else ""
+        return f"{scheme}://{self.address}/{login}#/{quote(self.name, safe='')}"
 
     @classmethod
     def start(
