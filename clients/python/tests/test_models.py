@@ -16,6 +16,7 @@ from peerster.v1alpha import network_pb2 as npb
 
 PROTO_NAMES = {
     "ActiveFault": "Fault",
+    "Arrival": "RumorArrival",
     "Engine": "NetworkEngine",
     "Explanation": "ExplainResponse",
     "File": "NodeFile",
@@ -30,6 +31,7 @@ PROTO_NAMES = {
     "Storage": "NodeStorage",
 }
 ADDED_FIELDS = {
+    "Arrival": {"latency"},
     "NetworkEvent": {"kind"},
     "NetworkInfo": {"nodes", "links", "faults", "settings"},
     "Report": {"result", "digest", "json"},

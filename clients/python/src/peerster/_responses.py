@@ -79,6 +79,23 @@ def network_info(response: npb.GetNetworkResponse) -> models.NetworkInfo:
     )
 
 
+def arrivals(response: npb.GetRumorResponse) -> list[models.Arrival]:
+    """Converts a page of arrivals. Absent values become None, because pandas would count a 0 in its statistics."""
+    rumor, result = response.rumor, []
+    for each in response.arrivals:
+        has_latency = each.HasField("time") and rumor.HasField("publish_time")
+        arrival = models.Arrival(
+            node=each.node,
+            sender=each.sender or None,
+            time=each.time.ToNanoseconds() / 1e9 if each.HasField("time") else None,
+            latency=(each.time.ToNanoseconds() - rumor.publish_time.ToNanoseconds()) / 1e9 if has_latency else None,
+            hop_count=each.hop_count or (0 if each.HasField("time") and not each.sender else None),
+            earliest_time=each.earliest_time.ToNanoseconds() / 1e9 if each.HasField("earliest_time") else None,
+        )
+        result.append(arrival)
+    return result
+
+
 def report(response: npb.GetReportResponse) -> models.Report:
     result = convert(models.RunResult, response.result)
     return convert(models.Report, response.report, result=result, digest=response.digest, json=response.json)

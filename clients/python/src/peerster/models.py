@@ -762,6 +762,27 @@ class NetworkEvent:
 
 
 @dataclass(frozen=True)
+class Arrival:
+    """The arrival of a rumor at one node, as returned by ``Network.arrivals``. Times are seconds of network time.
+
+    Attributes:
+        node: Name of the node.
+        sender: Name of the neighbor that delivered the rumor. None if the node published the rumor or is missing it.
+        time: Time at which the node accepted the rumor, since the network was created. None if the node is missing it.
+        latency: Time from the publication to ``time``. None if the node is missing the rumor.
+        hop_count: Number of links that the rumor crossed. None if the node is missing the rumor or the path is unknown.
+        earliest_time: Lower bound for ``time``, given the links and their minimum delay. None if no path has existed.
+    """
+
+    node: str
+    sender: str | None
+    time: float | None
+    latency: float | None
+    hop_count: int | None
+    earliest_time: float | None
+
+
+@dataclass(frozen=True)
 class Obstacle:
     """One reason why a rumor has not reached a node.
 

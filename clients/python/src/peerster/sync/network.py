@@ -643,6 +643,36 @@ class Network:
         responses.first()
         return EventStream(responses, _responses.network_events)
 
+    def arrivals(self, sent: models.SentMessage | models.Message) -> list[models.Arrival]:
+        """Returns when each node received a rumor, and from which neighbor. The call does not wait for the rumor.
+
+        A node that is down keeps its arrival. A node that loses the rumor in a restart is missing it until the rumor
+        arrives again, and then has the new time and sender. Nodes in other processes report their arrivals with a
+        short delay, so call ``await_converged`` first if you expect the rumor everywhere.
+
+        Args:
+            sent: The result of ``send`` on any node, or a message read from any node.
+
+        Returns:
+            One entry for each node in ``nodes``, including the publisher and the nodes that are missing the rumor.
+
+        Raises:
+            PeersterError: INVALID_REQUEST if the network has no record of the rumor.
+            ValueError: ``sent`` is a private or simple message, which has no ID.
+
+        Example:
+            sent = network["n1"].send("hello")
+            network.await_converged()
+            frame = pandas.DataFrame(network.arrivals(sent))
+        """
+        if not isinstance(sent, models.SentMessage | models.Message):
+            raise TypeError(f"invalid message {sent!r}: pass the result of send, or a message that a node returned")
+        if sent.id == 0:
+            raise ValueError("arrivals requires a rumor: private and simple messages have no ID")
+        request = pb.GetRumorRequest(network=self.name, origin=sent.origin, epoch=sent.epoch, id=sent.id)
+        responses = pages(self.rpc.GetRumor, request, self._metadata)
+        return [arrival for page in responses for arrival in _responses.arrivals(page)]
+
     def explain(self, query: Query | None = None) -> models.Explanation:
         """Explains why rumors, private messages or downloads have not arrived.
 
