@@ -29,7 +29,7 @@ export function repositoryLinks(md, base) {
       } else if (/^docs\/.*\.md$/.test(path)) {
         token.attrSet('href', href.replace('README.md', 'index.md'));
       } else {
-        const copy = /\.(json|svg|png)$/.test(path) ? `source/${path}` : `source/${path}.html`;
+        const copy = /\.(json|svg|png|ipynb)$/.test(path) ? `source/${path}` : `source/${path}.html`;
         linkedFiles.set(copy, path);
         token.attrSet('href', base + copy);
         token.attrSet('target', '_self'); // Bypasses the client-side router, which knows only Markdown pages.

@@ -1,0 +1,52 @@
+"""Executes examples/lecture.ipynb in a Jupyter kernel."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+NOTEBOOK = Path(__file__).parents[3] / "examples/lecture.ipynb"
+
+# An additional cell, which checks the claims of the lecture and runs an application inside the kernel's asyncio loop.
+CHECKS = """
+import asyncio, urllib.request
+
+assert runs["tree"].latency.max() < runs["mongering"].latency.max()
+assert (during.time.count(), after.time.count()) == (len(graph) / 2, len(graph))
+with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(network.web_url) as page:
+    assert b"NetworkService" in page.read()
+
+async def main(app):
+    await asyncio.sleep(1)
+    return app.node.send("from an application")
+
+kernel_task = asyncio.current_task()
+with peerster.EventLoop(network) as loop:
+    tasks = loop.start(peerster.asyncio_application(main), "0")
+    loop.run_for(2)
+    assert tasks["0"].result().id == 2
+assert asyncio.current_task() is kernel_task
+network.close()
+"""
+
+
+def test_notebook_has_no_stored_outputs() -> None:
+    assert not any(cell.get("outputs") for cell in json.loads(NOTEBOOK.read_bytes())["cells"])
+
+
+@pytest.mark.slow
+def test_notebook_runs_and_draws_its_figures(tmp_path: Path) -> None:
+    notebook, copy = json.loads(NOTEBOOK.read_bytes()), tmp_path / NOTEBOOK.name
+    notebook["cells"].append({**notebook["cells"][-1], "id": "checks", "source": CHECKS})
+    copy.write_text(json.dumps(notebook), encoding="utf-8")
+    # Ignore the user's kernels and settings, which could select another Python or another plotting backend.
+    environment = {**os.environ, "JUPYTER_DATA_DIR": str(tmp_path), "IPYTHONDIR": str(tmp_path), "MPLBACKEND": ""}
+    command = [str(Path(sys.executable).with_name("jupyter-execute")), "--inplace", "--startup_timeout=300", str(copy)]
+    subprocess.run(command, env=environment, check=True)
+    outputs = [output for cell in json.loads(copy.read_bytes())["cells"] for output in cell.get("outputs", [])]
+    assert sum("image/png" in output.get("data", {}) for output in outputs) == 4
