@@ -190,8 +190,9 @@ class _Loop(asyncio.BaseEventLoop):
         self._waiters: weakref.WeakKeyDictionary[Any, weakref.ref[Any]] = weakref.WeakKeyDictionary()
         self._errors: list[BaseException] = []
         self._thread = threading.current_thread()
-        # The running loop and the hooks for asynchronous generators that `_swap_thread_state` installs next.
-        self._thread_state: Any = self, (None, lambda generator: self._is_dead or self.create_task(generator.aclose()))
+        # The running loop, its task and the hooks for asynchronous generators that `_swap_thread_state` installs next.
+        hooks = None, lambda generator: self._is_dead or self.create_task(generator.aclose())
+        self._thread_state: Any = self, None, hooks
         self._wakeup: Timer | None = None
         self._spin_start: float | None = None  # Start of the chain of due timers that has caused the running handler.
         self._signals: set[int] = set()
@@ -390,8 +391,15 @@ class _Loop(asyncio.BaseEventLoop):
             self._swap_thread_state()
 
     def _swap_thread_state(self) -> None:
-        (loop, hooks), self._thread_state = self._thread_state, (asyncio._get_running_loop(), sys.get_asyncgen_hooks())
+        loop, task, hooks = self._thread_state
+        # The caller can be a task too, for example a Jupyter cell. Since Python 3.14, a thread has one current task.
+        old_loop = asyncio._get_running_loop()
+        if old_task := old_loop and asyncio.current_task(old_loop):
+            asyncio._leave_task(old_task.get_loop(), old_task)
+        self._thread_state = old_loop, old_task, sys.get_asyncgen_hooks()
         asyncio._set_running_loop(loop)
+        if task:
+            asyncio._enter_task(loop, task)
         sys.set_asyncgen_hooks(*hooks)
 
     def call(self, *request: Any) -> Any:
@@ -412,8 +420,6 @@ class _Loop(asyncio.BaseEventLoop):
                 return self._suspend(call)
 
             return job.wait_for(forward())
-        if task := asyncio.current_task(self):
-            asyncio._leave_task(self, task)
         self._swap_thread_state()
         try:
             return call()
@@ -422,8 +428,6 @@ class _Loop(asyncio.BaseEventLoop):
             raise asyncio.CancelledError from None
         finally:
             self._swap_thread_state()
-            if task:
-                asyncio._enter_task(self, task)
 
     def _shut_down(self) -> BaseException | None:
         """Cancels all tasks, so that the garbage collector does not run their cleanup code at an arbitrary time.
