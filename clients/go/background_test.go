@@ -71,3 +71,25 @@ func TestTimeoutIsRealTimeInLoopAndVirtualTimeInNext(t *testing.T) {
 	expectTimeout(t, err, "200ms of virtual time")
 	expectEqual(t, must(network.Advance(ctx, 0))(t), 200*time.Millisecond)
 }
+
+func TestWatchesFirstYieldWhatAKilledNodeHadStreamed(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), createCluster(t)
+	node := network.Node("n2")
+	readers := []func() (string, error){openReader(t, node, "messages"), openReader(t, node, "members")}
+	values := []string{"a", "b"}
+	for _, value := range values {
+		must(node.Send(ctx, value))(t)
+		must(node.UpdateTags(ctx, map[string]string{"value": value}))(t)
+	}
+	check(t, network.Kill(ctx, "n2"))
+	for _, read := range readers {
+		for _, value := range values {
+			if got, err := read(); got != value {
+				t.Fatalf("got %q, %v, want %q", got, err, value)
+			}
+		}
+		_, err := read()
+		expectTimeout(t, err, "of virtual time")
+	}
+}

@@ -158,7 +158,7 @@ func (w *MemberWatch) items(isLoop bool) iter.Seq2[*pb.WatchMembersResponse, err
 // subscribe replaces the current stream and receives the snapshot of the new stream.
 func (w *MemberWatch) subscribe() error {
 	return w.replaceStream(func() error {
-		stream, err := w.node.RPC.WatchMembers(w.streamCtx, &pb.WatchMembersRequest{})
+		stream, err := w.node.RPC.WatchMembers(w.withStreamID(), &pb.WatchMembersRequest{})
 		if err != nil {
 			return err
 		}
@@ -187,7 +187,7 @@ func (w *MemberWatch) receiveWithTimeout() error {
 func (w *MemberWatch) awaitChange() error {
 	limit := cmp.Or(w.timeout, defaultVirtualTimeout)
 	request := &pb.ListMembersRequest{PageSize: 1, Revision: w.revision, WaitTimeout: durationpb.New(limit)}
-	page, err := w.node.RPC.ListMembers(w.streamCtx, request)
+	page, err := w.node.RPC.ListMembers(w.withStreamID(), request)
 	if err != nil {
 		return err
 	}

@@ -42,8 +42,6 @@ type Watch struct {
 	dedup   *dedup
 	unread  []*pb.NodeMessage // received but not yet yielded; kept between calls to All
 
-	// streamID identifies the current stream in the calls that advance virtual time.
-	streamID string
 	// bestEffortCount is the number of best-effort messages that have been read from the current stream.
 	bestEffortCount uint64
 	stallTimeout    time.Duration
@@ -57,6 +55,8 @@ type subscription struct {
 	streamCtx    context.Context // context of the current stream and its auxiliary calls
 	cancelStream context.CancelFunc
 	backoff      time.Duration
+	// streamID identifies the current stream in the calls that advance virtual time.
+	streamID string
 	// item describes what the watch delivers, for error messages.
 	item string
 	// timeout is the maximum wait for each item, or 0 for the default.
@@ -74,7 +74,7 @@ type subscription struct {
 const (
 	heartbeatsPerStallTimeout = 4
 
-	// These keys tie a ListMessages call to a stream. See the overview in network.proto.
+	// These keys tie a ListMessages or ListMembers call to a stream. See the overview in network.proto.
 	watchMetadataKey     = "peerster-watch"
 	watchReadyTrailerKey = "peerster-watch-ready"
 
@@ -364,7 +364,17 @@ func (s *subscription) replaceStream(open func() error) error {
 		}
 	}
 	s.streamCtx, s.cancelStream = context.WithCancel(s.ctx)
+	var id [16]byte
+	if _, err := rand.Read(id[:]); err != nil {
+		return wrap(err)
+	}
+	s.streamID = hex.EncodeToString(id[:])
 	return wrap(s.within(limit, status.Errorf(codes.Unavailable, "no response received within %v", limit), open))
+}
+
+// withStreamID returns a context for the current stream, and for the calls that wait for its next response.
+func (s *subscription) withStreamID() context.Context {
+	return metadata.AppendToOutgoingContext(s.streamCtx, watchMetadataKey, s.streamID)
 }
 
 // resubscribe calls subscribe. If an emulated node is down, a foreground wait advances virtual time to its restart.
@@ -396,12 +406,8 @@ func (w *Watch) subscribe() error {
 
 // openStream opens a stream and returns its first response.
 func (w *Watch) openStream() (*pb.WatchRumorsResponse, error) {
-	var id [16]byte
-	if _, err := rand.Read(id[:]); err != nil {
-		return nil, err
-	}
-	w.streamID, w.bestEffortCount = hex.EncodeToString(id[:]), 0
-	stream, err := w.node.RPC.WatchRumors(metadata.AppendToOutgoingContext(w.streamCtx, watchMetadataKey, w.streamID), w.request)
+	w.bestEffortCount = 0
+	stream, err := w.node.RPC.WatchRumors(w.withStreamID(), w.request)
 	if err != nil {
 		return nil, err
 	}

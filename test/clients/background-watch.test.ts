@@ -106,6 +106,31 @@ test('a loop advances the clock if advanceTime is true', async () => {
   expect(await readInLoop(watch)).toMatchObject({ text: 'hello' });
 });
 
+test.each(['kill', 'pause', 'remove'] as const)(
+  'watches first yield what a node had streamed before %s',
+  async (stop) => {
+    const network = await openCluster();
+    const [n1, n2] = [network.node('n1'), network.node('n2')];
+    const [own, all] = [await open(n2.watch()), await open(network.watch({ filter: { origin: 'n1' } }))];
+    const members = await open(n2.watchMembers());
+    await members.next();
+    for (const value of ['a', 'b']) {
+      await n1.send(value, { destination: 'n2' });
+      await n2.updateTags({ value });
+      await network.advance(1_000);
+    }
+    await network[stop]('n2');
+    const start = await network.advance(0);
+    for (const value of ['a', 'b']) {
+      expect((await own.next()).value).toMatchObject({ text: value });
+      expect((await members.next()).value).toMatchObject({ member: { tags: { value } } });
+      while (((await all.next()).value as { node: string }).node !== 'n2');
+    }
+    expect(await network.advance(0)).toBe(start);
+    await expect(own.next()).rejects.toMatchObject({ reason: stop === 'remove' ? 'UNKNOWN_NODE' : 'TIMED_OUT' });
+  },
+);
+
 test.each(['messages', 'members'])(
   'a foreground wait for %s advances virtual time while its node is down',
   async (kind) => {

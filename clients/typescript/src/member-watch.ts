@@ -3,7 +3,7 @@
 // The watch needs no resume token, because every stream starts with a snapshot. As in watch.ts, the stream never
 // advances an emulated network. A blocking ListMembers call does, and only during a foreground wait.
 
-import { Status } from 'nice-grpc-common';
+import { type CallOptions, Metadata, Status } from 'nice-grpc-common';
 import type { Member, MemberChange, MemberSnapshot } from '../../../src/gen/peerster/v1/node.js';
 import type { Connection } from './connect.js';
 import { toDuration } from './durations.js';
@@ -18,6 +18,7 @@ import {
   type WatchOptions,
   withReconnection,
 } from './watch.js';
+import { WATCH_METADATA_KEY } from './watch-metadata.js';
 
 /** An item of `Node.watchMembers`: the complete list of members, or a change to one member. */
 export type MemberUpdate =
@@ -51,9 +52,10 @@ async function* readUpdates(
   options: InternalWatchOptions,
 ): AsyncGenerator<MemberUpdate | PeersterError> {
   const deadline = new StreamDeadline(state, options);
+  const callOptions = { ...deadline.callOptions, metadata: Metadata({ [WATCH_METADATA_KEY]: crypto.randomUUID() }) };
   let isFirst = true;
   try {
-    for await (const { event, revision, virtualTime } of connection.node.watchMembers({}, deadline.callOptions)) {
+    for await (const { event, revision, virtualTime } of connection.node.watchMembers({}, callOptions)) {
       if (event?.$case !== 'snapshot' && event?.$case !== 'change') continue;
       deadline.clear();
       if (isFirst) options.onSubscribed?.(state.hasSubscribed);
@@ -63,14 +65,15 @@ async function* readUpdates(
       state.revision = revision;
       if (event.$case === 'snapshot') yield { kind: 'snapshot', ...event.value };
       else yield { kind: 'change', ...event.value, member: event.value.member as Member };
-      if (virtualTime) yield* awaitChange(connection, revision, options, deadline);
+      if (virtualTime) yield* awaitChange(connection, revision, options, deadline, callOptions);
     }
     deadline.throwIfExpired();
   } catch (error) {
     deadline.clear();
     // If the node is down, only the long poll can advance virtual time to its restart.
     if (isFirst && state.isVirtual && options.reader?.isForeground !== false && asTransientError(error) !== undefined)
-      for await (const timeout of awaitChange(connection, state.revision, options, deadline)) throw timeout;
+      for await (const timeout of awaitChange(connection, state.revision, options, deadline, callOptions))
+        throw timeout;
     throw deadline.explain(error);
   } finally {
     deadline.clear();
@@ -83,13 +86,14 @@ async function* awaitChange(
   revision: string,
   { timeout, reader }: InternalWatchOptions,
   deadline: StreamDeadline,
+  callOptions: CallOptions,
 ): AsyncGenerator<PeersterError> {
   const ms = timeout ?? DEFAULT_VIRTUAL_TIMEOUT_MS;
   for (;;) {
     if (reader?.isForeground === false) return deadline.limitBackgroundRead(reader, noChangeError);
     // An emulated network has no real-time deadline, because the simulation may take arbitrarily long.
     const request = { pageSize: 1, revision, waitTimeout: toDuration(ms) };
-    if ((await connection.node.listMembers(request, deadline.callOptions)).revision !== revision) return;
+    if ((await connection.node.listMembers(request, callOptions)).revision !== revision) return;
     yield virtualTimeoutError('no member changed', ms);
   }
 }

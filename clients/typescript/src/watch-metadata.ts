@@ -1,4 +1,4 @@
-// The gRPC metadata that ties a long poll to a WatchRumors stream in virtual time. See the overview in network.proto.
+// The gRPC metadata that ties a long poll to a watch's stream in virtual time. See the overview in network.proto.
 
 /** Metadata key whose value is `ID` for a stream, and `ID:COUNT` for a poll that has read COUNT best-effort messages. */
 export const WATCH_METADATA_KEY = 'peerster-watch';

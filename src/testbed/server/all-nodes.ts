@@ -10,7 +10,7 @@ import type { CallContext } from 'nice-grpc-common';
 import { createNotices, Deduplicator } from '../../../clients/typescript/src/deduplicator.js';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import { WATCH_READY_TRAILER_KEY } from '../../../clients/typescript/src/watch-metadata.js';
-import { BestEffortCounter, readWatchPosition, type WatchPosition } from '../../api/best-effort-counter.js';
+import { BestEffortCounter, readWatchPosition } from '../../api/best-effort-counter.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { toVersionVectorEntry } from '../../api/messages/event-messages.js';
 import { toEntryFilter } from '../../api/messages/log-messages.js';
@@ -26,6 +26,7 @@ import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
 import type { Engine } from '../engines/engine.js';
 import { createPacer } from '../engines/time-slicing.js';
 import { foreignTokenError } from './resume-token-guard.js';
+import type { StreamedPositions } from './streamed-positions.js';
 
 const { fullName, methods } = api.NodeServiceDefinition;
 const { watchRumors, listMessages } = methods;
@@ -47,6 +48,7 @@ const STREAMS_PER_STEP = 64;
 /** The parts of a `HostedNetwork` that the merged watch uses. */
 interface WatchedNetwork {
   readonly engine: Engine;
+  readonly streamedPositions: StreamedPositions;
   readonly nodeRoutes: { to(node: number): NodeRoute; endOfLog(node: number): string | undefined };
   /** Time of each node's latest crash, in milliseconds of network time, by node index. */
   readonly crashTimes: ReadonlyMap<number, number>;
@@ -434,7 +436,7 @@ async function awaitMessage(
   const limit = toMilliseconds(request.waitTimeout, 'wait_timeout');
   const hasMessage = engine.time.isVirtual
     ? await engine.time.until(
-        makeUnreadCheck(engine, request, readWatchPosition(call)),
+        makeUnreadCheck(hosted, request, call),
         limit,
         AbortSignal.any([call.signal, hosted.closing]),
       )
@@ -448,7 +450,9 @@ async function awaitMessage(
  * Returns a predicate that reports whether an in-process node has a message that the client has not read. Each
  * evaluation scans only the entries that were added since the previous one.
  */
-function makeUnreadCheck(engine: Engine, poll: api.ListMessagesRequest, watch: WatchPosition): () => boolean {
+function makeUnreadCheck(hosted: WatchedNetwork, poll: api.ListMessagesRequest, call: CallContext): () => boolean {
+  const { engine, streamedPositions } = hosted;
+  const watch = readWatchPosition(call);
   const { pageToken, filter } = poll;
   const tokens = parseResumeTokens(pageToken, engine);
   // In the course mode, the watch that accompanies this call refuses a topic.
@@ -474,7 +478,8 @@ function makeUnreadCheck(engine: Engine, poll: api.ListMessagesRequest, watch: W
         from = position + 1;
       }
     });
-  let hasMessage = false;
+  // The logs of stopped nodes cannot be scanned, but the stream may have sent their messages.
+  let hasMessage = streamedPositions.hasUnread(pageToken, call);
   // Remember a positive result, because later evaluations skip the entries that were already scanned.
   return () => (hasMessage ||= BestEffortCounter.hasUnread(watch) || hasMore());
 }

@@ -46,6 +46,7 @@ import { OutputLineStore } from './output-line-store.js';
 import { type FaultHooks, RandomFaultInjector } from './random-fault-injector.js';
 import { RemoteNodeRoute } from './remote-node-route.js';
 import { ResumeTokenGuard } from './resume-token-guard.js';
+import { StreamedPositions } from './streamed-positions.js';
 import type { TimelineCommand } from './timeline-command.js';
 
 interface HostedNetworkOptions {
@@ -94,6 +95,7 @@ export class HostedNetwork {
   readonly shrinking: ShrinkHooks = {};
   readonly nodeRoutes: NodeRoutes;
   readonly latestOrigins: LatestOrigins;
+  readonly streamedPositions: StreamedPositions;
   /** Time of each node's latest crash, in milliseconds of network time, by node index. */
   readonly crashTimes = new Map<number, number>();
   /** Indexes of the nodes that have received a Shutdown call and have not stopped yet. */
@@ -142,6 +144,7 @@ export class HostedNetwork {
     this.trace = new Trace(engine, faults, network.recorder);
     this.randomFaults = new RandomFaultInjector(this);
     this.latestOrigins = new LatestOrigins(engine);
+    this.streamedPositions = new StreamedPositions(engine);
     engine.observe({
       onNodeChange: (at, node, change) => {
         this.nodeChangeCount++;

@@ -5,6 +5,7 @@
 
 import type { CallContext } from 'nice-grpc-common';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
+import { WATCH_READY_TRAILER_KEY } from '../../../clients/typescript/src/watch-metadata.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import type { NodeRoute } from '../../api/node-route.js';
 import * as api from '../../gen/peerster/v1/node.js';
@@ -15,6 +16,8 @@ type Route = Pick<NodeRoute, 'call'>;
 
 interface LongPoll {
   readonly timeoutMs: number;
+  /** The resume token or the revision after which the poll waits. */
+  readonly token: string;
   /** Encodes the request with a different timeout. */
   encodeRequest(timeoutMs: number): Uint8Array;
   /** Encodes the response that reports a timeout. */
@@ -47,6 +50,7 @@ function readPoll(path: string, bytes: Uint8Array): LongPoll | undefined {
       if (waitTimeout === undefined || resumeToken === '') return undefined;
       return {
         timeoutMs: toMilliseconds(waitTimeout, 'wait_timeout'),
+        token: resumeToken,
         encodeRequest: (ms) => api.ListMessagesRequest.encode({ ...request, waitTimeout: toDuration(ms) }).finish(),
         encodeTimeout: (explanation) =>
           api.ListMessagesResponse.encode({ messages: [], nextPageToken: '', resumeToken, explanation }).finish(),
@@ -58,6 +62,7 @@ function readPoll(path: string, bytes: Uint8Array): LongPoll | undefined {
     if (waitTimeout === undefined || revision === '') return undefined;
     return {
       timeoutMs: toMilliseconds(waitTimeout, 'wait_timeout'),
+      token: revision,
       encodeRequest: (ms) => api.ListMembersRequest.encode({ ...request, waitTimeout: toDuration(ms) }).finish(),
       encodeTimeout: () => api.ListMembersResponse.encode({ members: [], nextPageToken: '', revision }).finish(),
     };
@@ -67,7 +72,7 @@ function readPoll(path: string, bytes: Uint8Array): LongPoll | undefined {
 }
 
 async function* runPoll(
-  { engine, closing }: HostedNetwork,
+  { engine, closing, streamedPositions }: HostedNetwork,
   node: number,
   poll: LongPoll,
   call: CallContext,
@@ -100,7 +105,14 @@ async function* runPoll(
       if (isUnavailable()) awaitRecovery();
       else
         try {
-          return yield* forward(poll.encodeRequest(remainingMs()), AbortSignal.any([call.signal, attempt.signal]));
+          const signal = AbortSignal.any([call.signal, attempt.signal]);
+          for await (const response of forward(poll.encodeRequest(remainingMs()), signal)) {
+            // If the node only reports that the outage has ended the stream, the client would start its timeout over.
+            const isEndOfStream = recovery !== undefined && call.trailer.has(WATCH_READY_TRAILER_KEY);
+            if (isEndOfStream && !streamedPositions.hasUnread(poll.token, call))
+              call.trailer.delete(WATCH_READY_TRAILER_KEY);
+            else return yield response;
+          }
         } catch (error) {
           if (recovery === undefined) throw error;
         }

@@ -409,18 +409,25 @@ function isServerHealthCall(path: string, { metadata }: CallContext): boolean {
   return path.startsWith(`/${HealthDefinition.fullName}/`) && !metadata.has(NODE_METADATA_KEY);
 }
 
-/** Returns the route for a call. Throws the errors of `findNode`. A call to an unavailable node throws CLOSED. */
+/** Returns the route for a call. The route throws the errors of `findNode`, and CLOSED if the node is unavailable. */
 function findRoute(networks: NetworkRegistry, path: string, call: CallContext): Pick<NodeRoute, 'call'> {
   if (isForAllNodes(call)) {
     checkAllNodesMethod(path);
     const hosted = findNetwork(networks, call);
-    return withExplanations(hosted, undefined, hosted.allNodes);
+    return hosted.streamedPositions.record(undefined, withExplanations(hosted, undefined, hosted.allNodes));
   }
+  return findNetwork(networks, call).streamedPositions.answerPolls(() => findNodeRoute(networks, call));
+}
+
+function findNodeRoute(networks: NetworkRegistry, call: CallContext): Pick<NodeRoute, 'call'> {
   const { hosted, node } = findNode(networks, call);
   return withLastingPolls(hosted, node, () => {
     const route = withDestinationCheck(hosted, hosted.nodeRoutes.to(node));
     const explained = withExplanations(hosted, hosted.engine.names[node], route);
-    return withRumorWaits(hosted, node, withTracedSends(hosted, node, explained));
+    return hosted.streamedPositions.record(
+      node,
+      withRumorWaits(hosted, node, withTracedSends(hosted, node, explained)),
+    );
   });
 }
 
