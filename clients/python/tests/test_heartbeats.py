@@ -28,7 +28,7 @@ def test_heartbeats_do_not_restart_a_timeout() -> None:
             time.sleep(0.01)
             yield pb.WatchEventsResponse(heartbeat=pb.Heartbeat())
 
-    responses: Any = send_heartbeats()
+    responses = Mock(__iter__=lambda _: send_heartbeats())
     with pytest.raises(PeersterError, match="within"):
         next(Stream(responses, 0.05))
 

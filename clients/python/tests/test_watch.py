@@ -7,13 +7,16 @@ import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
-from typing import TypeVar
+from queue import Empty, SimpleQueue
+from typing import TypeVar, cast
 
 import grpc
 import pytest
 
-from peerster import Application, EventKind, EventLoop, MessageKind, Node, PeersterError
+from peerster import Application, EventKind, EventLoop, MemberChange, MessageKind, Node, PeersterError
 from peerster._resume import Backoff, Deduplicator
+from peerster.sync._channel import Stream
+from peerster.sync._reader import MAX_READ_AHEAD_BYTES
 from peerster.testing import StartNetwork, StartNode
 from peerster.v1 import node_pb2 as pb
 from peerster.v1 import node_pb2_grpc
@@ -82,6 +85,59 @@ def test_watch_timeout_is_virtual_time_on_an_emulated_network(create_network: St
         network.kill("n2")
         with pytest.raises(PeersterError, match="TIMED_OUT"):
             next(inbox)
+
+
+@pytest.mark.parametrize("stop", ["kill", "pause", "remove"])
+def test_watches_first_yield_what_an_emulated_node_had_streamed(create_network: StartNetwork, stop: str) -> None:
+    network = create_network(None, nodes=2, join="n1")
+    network.await_converged()
+    node = network["n2"]
+    with node.watch() as own, network.watch() as every, node.watch_members() as members:
+        next(members)
+        for value in "ab":
+            node.send(value)
+            node.update_tags({"value": value})
+        getattr(network, stop)(node)
+        start = network.advance(0)
+        for value in "ab":
+            assert next(own).text == next(every).text == value
+            assert cast(MemberChange, next(members)).member.tags == {"value": value}
+        assert network.advance(0) == start
+        with pytest.raises(PeersterError, match="UNKNOWN_NODE" if stop == "remove" else "TIMED_OUT"):
+            next(own)
+
+
+class EndlessCall:
+    """A call that always has another response of 1 MiB."""
+
+    def __init__(self) -> None:
+        self.reads: SimpleQueue[None] = SimpleQueue()
+        self.is_canceled = False
+
+    def __iter__(self) -> Iterator[pb.ReadFileResponse]:
+        while not self.is_canceled:
+            self.reads.put(None)
+            yield pb.ReadFileResponse(data=bytes(1 << 20))
+
+    def cancel(self) -> None:
+        self.is_canceled = True
+
+    def trailing_metadata(self) -> None:
+        pass
+
+
+def test_stream_reads_ahead_up_to_its_limit_and_ends_when_it_is_abandoned() -> None:
+    call = EndlessCall()
+    stream = Stream(call, None)
+    for count in MAX_READ_AHEAD_BYTES >> 20, 1:
+        for _ in range(count):
+            call.reads.get(timeout=30)
+        with pytest.raises(Empty):
+            call.reads.get(timeout=0.05)
+        if count > 1:
+            next(stream)
+    del stream
+    assert call.is_canceled
 
 
 def test_streams_remain_usable_after_a_timeout(alice: Node) -> None:

@@ -39,7 +39,6 @@ def test_watch_follows_the_shared_scenario(scenario: dict[str, Any]) -> None:
         open_reader(client, kind, 1) as read,
         open_reader(client, kind, 20) as read_control,
     ):
-        is_killed = False
         for step in scenario["steps"]:
             action, _, value = step.partition(" ")
             if action == "publish":
@@ -49,12 +48,7 @@ def test_watch_follows_the_shared_scenario(scenario: dict[str, Any]) -> None:
                     node.send(value)
                 assert read_control() == value
             elif action == "read":
-                try:
-                    assert read() == value
-                except PeersterError as error:
-                    # grpcio discards the unread responses of a failed stream. See clients/README.md.
-                    if not is_killed or error.reason != "TIMED_OUT":
-                        raise
+                assert read() == value
             elif action == "time-out":
                 with pytest.raises(PeersterError, match="within 1 s"):
                     read()
@@ -64,4 +58,3 @@ def test_watch_follows_the_shared_scenario(scenario: dict[str, Any]) -> None:
                 assert action == "kill"
                 client.info()  # The response follows everything that the node has streamed.
                 node.kill()
-                is_killed = True

@@ -10,7 +10,6 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 import weakref
@@ -25,6 +24,7 @@ import grpc
 
 from peerster._credentials import Credentials, credentials_for_program
 from peerster._deadline import Deadline
+from peerster._fork import is_inherited, make_temporary_directory, spawn
 from peerster.errors import PeersterError
 from peerster_program import INSTALL_HINT, NodeNotFoundError, find_bundle, find_node
 
@@ -113,8 +113,8 @@ class Process:
         """
         self._remove_private_directory: Callable[[], object] = lambda: None
         if private_paths:
-            private = tempfile.mkdtemp(prefix="peerster-")
-            self._remove_private_directory = weakref.finalize(self, shutil.rmtree, private, ignore_errors=True)
+            private, remove = make_temporary_directory()
+            self._remove_private_directory = weakref.finalize(self, remove)
             command = [*command, *(f"--{flag}={Path(private, name)}" for flag, name in private_paths.items())]
         self.ready_message: dict[str, str] = {}
         self._directory = os.path.abspath(directory or ".")
@@ -161,9 +161,8 @@ class Process:
         self.command = list(command)
         # Start the child in a new session so that Ctrl-C does not reach it. The test runner can then shut it down
         # cleanly.
-        self._child = subprocess.Popen(
+        self._child = spawn(
             command,
-            stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             cwd=self._directory,
@@ -183,8 +182,10 @@ class Process:
         Raises:
             PeersterError: NOT_STARTED if the program exits or the timeout expires. The program is killed.
         """
+        child = self._child
         has_timed_out = not self._ready_or_exited.wait(timeout)
-        if not self._is_ready:
+        # After a cancellation, this wait continues on its thread, and must not kill the child of a later restart.
+        if not self._is_ready and child is self._child:
             self.kill()
             output = "\n".join(self._output) or "(none)"
             within = f" within {timeout:g} s" if has_timed_out else ""
@@ -197,6 +198,8 @@ class Process:
 
         Unlike SIGTERM, closing standard input does not make a node hand over its messages.
         """
+        if is_inherited(self._child):
+            return
         if self._child.stdin is not None:
             self._child.stdin.close()
         # The timeout of Popen.wait would never expire under a frozen clock.

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 
 import grpc
 
+from peerster._fork import spawn
 from peerster._program import CREATION_FLAGS
 from peerster.errors import PeersterError
 
@@ -30,9 +31,8 @@ class SweepProcess:
         else:
             self._terminal, child_terminal = os.openpty()
         try:
-            self._child = subprocess.Popen(
+            self._child = spawn(
                 command,
-                stdin=subprocess.PIPE,
                 stdout=subprocess.DEVNULL,
                 stderr=child_terminal,
                 start_new_session=True,  # Ctrl-C reaches only this process, which then stops the child.

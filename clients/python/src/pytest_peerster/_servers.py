@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from peerster import Network, PeersterError
+from peerster._fork import is_inherited, track
 from peerster.sync._channel import build_metadata, call
 from peerster.sync._grpc import network_stub, open_channel
 from peerster.sync._start import start_program
@@ -41,6 +42,7 @@ class _Server:
         self._is_responsive = True
         self._channel = open_channel(self.process.ready_message["address"], self.process.credentials)
         self._rpc = network_stub(self._channel)
+        track(self)
 
     def check(self, command: list[str]) -> None:
         """Retires the server if it is outdated or does not respond."""
@@ -54,6 +56,8 @@ class _Server:
             self._call(self._rpc.DeleteNetwork, pb.DeleteNetworkRequest(network=name))
 
     def stop(self) -> None:
+        if is_inherited(self):
+            return
         self.networks.clear()
         self._channel.close()
         if self._is_responsive:

@@ -14,7 +14,9 @@ from peerster._clock import monotonic_ns
 from peerster._deadline import Deadline
 from peerster._resume import watch_entries
 from peerster.aio._channel import CALL_TIMEOUT_SECONDS, Stream
-from peerster.aio._grpc import DuplexStream, Future, wait_for_any
+from peerster.aio._grpc import open_duplex
+from peerster.aio._interrupts import Wakeup
+from peerster.aio._reader import StreamReader
 from peerster.aio.network import Network
 from peerster.aio.node import Node
 from peerster.errors import PeersterError, client_closed, invalid_state, translate_errors
@@ -36,11 +38,12 @@ class NetworkSource:
 
     def __init__(self, network: Network) -> None:
         with translate_errors():
-            self._stream = DuplexStream(network.rpc.RunEventLoop, network._metadata)
+            call, self._write = open_duplex(network.rpc.RunEventLoop, network._metadata)
+        self._reader = StreamReader(call, self, on_end=partial(self._write, None))
         self._pending_count = 0
 
     async def exchange(self, request: npb.RunEventLoopRequest) -> npb.RunEventLoopResponse:
-        self._stream.write(request)
+        self._write(request)
         self._pending_count += 1
         with translate_errors():
             while (response := await self._read()) is not None:
@@ -50,10 +53,10 @@ class NetworkSource:
         raise client_closed("the event loop is closed")
 
     def interrupt(self) -> None:
-        self._stream.write(npb.RunEventLoopRequest(interrupt=True))
+        self._write(npb.RunEventLoopRequest(interrupt=True))
 
     async def close(self) -> None:
-        self._stream.write(None)
+        self._write(None)
         with suppress(PeersterError), translate_errors():  # The network may be gone, and the loop with it.
             if self._pending_count == 0:
                 await self._read()  # The server has canceled the handlers' calls when it ends the stream.
@@ -65,8 +68,11 @@ class NetworkSource:
         because some replies have none.
         """
         while True:
-            response = await self._stream.read()
-            if response is None or response.HasField("state"):
+            try:
+                response = await self._reader.next(None)
+            except StopAsyncIteration:
+                return None
+            if response.HasField("state"):
                 return response
 
 
@@ -85,7 +91,7 @@ class NodeSource:
         self._timer_ids: set[int] = set()
         self._scheduler = scheduler(lambda: min(self._batch_time, self._deadline))
         self._deadline = inf
-        self._interrupted: Future[None] = Future()
+        self._wakeup = Wakeup()  # Set by a response or by an interrupt.
 
     async def exchange(self, request: npb.RunEventLoopRequest) -> npb.RunEventLoopResponse:
         response = npb.RunEventLoopResponse()
@@ -108,16 +114,14 @@ class NodeSource:
         return response
 
     def interrupt(self) -> None:
-        with suppress(Exception):  # Another thread may have completed the future already.
-            self._interrupted.set_result(None)
+        self._wakeup.set()
 
     async def close(self) -> None:
         self.interrupt()
         streams, self._streams, self._backlog = self._streams, [], []
         for stream in streams:
             stream.close()
-            with suppress(PeersterError, StopAsyncIteration):  # Waits until the pending read has ended.
-                await stream.read(Deadline(CALL_TIMEOUT_SECONDS))
+            await stream._reader.wait_closed()
 
     def _now(self) -> int:
         return monotonic_ns() - self._created_at
@@ -157,12 +161,11 @@ class NodeSource:
 
     async def _receive(self, until: float) -> None:
         """Reads at most one response from each stream."""
-        reads = [stream._reader.start() for stream in self._streams]
-        await wait_for_any([*reads, self._interrupted], max(0, until - self._now()) / SECOND_NS)
-        self._interrupted = Future()
+        if not any(stream._reader.is_ready for stream in self._streams):
+            await self._wakeup.wait(max(0, until - self._now()) / SECOND_NS)
         try:
-            for stream, read in zip(self._streams, reads, strict=False):
-                if read.done():
+            for stream in list(self._streams):
+                if stream._reader.is_ready:
                     self._accept(await stream.read(Deadline(None)))
         except (PeersterError, StopAsyncIteration) as error:
             await self._disconnect(error)
@@ -190,13 +193,16 @@ class NodeSource:
         position = sum(event.stopped for event in self._batch)
         self._batch.insert(position, npb.LoopEvent(task_id=self._task_id, started=started))
         if started.has_membership:
-            self._streams.append(Stream.open(node.rpc.WatchMembers, pb.WatchMembersRequest(), node._metadata))
+            self._open_stream(node.rpc.WatchMembers, pb.WatchMembersRequest())
         else:
             self._watch_log()
 
     def _watch_log(self) -> None:
         request = pb.WatchRumorsRequest(from_beginning=True, report_caught_up=True, ignore_full_disk=True)
-        self._streams.append(Stream.open(self._node.rpc.WatchRumors, request, self._node._metadata))
+        self._open_stream(self._node.rpc.WatchRumors, request)
+
+    def _open_stream(self, method: Any, request: object) -> None:
+        self._streams.append(Stream.open(method, request, self._node._metadata, arrival=self._wakeup))
 
     def _accept(self, response: pb.WatchRumorsResponse | pb.WatchMembersResponse) -> None:
         event = partial(npb.LoopEvent, task_id=self._task_id)

@@ -148,6 +148,6 @@ class Fiber(Generic[Request, Reply]):
 def _running_function(task: asyncio.Task[Any]) -> str | None:
     """Returns the name of a task's function, or None if the task has ended or belongs to a gRPC stream."""
     frame = getattr(task.get_coro(), "cr_frame", None)
-    if frame is None or frame.f_globals.get("__name__", "grpc.").startswith("grpc."):
+    if frame is None or frame.f_globals.get("__name__", "grpc.").startswith(("grpc.", "peerster.aio._reader")):
         return None
     return str(frame.f_code.co_name)

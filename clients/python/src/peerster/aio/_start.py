@@ -7,26 +7,25 @@ from pathlib import Path
 
 from peerster._program import Process
 from peerster.aio._grpc import run_blocking
+from peerster.aio._interrupts import defer_interrupts
 
 
 async def start_program(
     command: Sequence[str], directory: str | Path | None = None, private_paths: Mapping[str, str] | None = None
 ) -> Process:
     """Starts a program and waits until it is ready. Raises PeersterError with reason NOT_STARTED."""
-    process = Process(command, directory, private_paths)
-    await wait_until_ready(process)
-    return process
+    process = None
+    try:
+        with defer_interrupts():
+            process = Process(command, directory, private_paths)
+        await run_blocking(process.wait_until_ready)
+        return process
+    except BaseException:
+        if process is not None:
+            process.kill()
+        raise
 
 
 async def start_dedicated_server(command: Sequence[str], directory: str | Path | None) -> Process:
     """Starts the server of one network. If ``directory`` is set, a token keeps other local users out of it."""
     return await start_program(command, directory, None if directory is None else {"token-file": "token"})
-
-
-async def wait_until_ready(process: Process) -> None:
-    """Waits for the ready message. Kills the process if the wait fails or is interrupted."""
-    try:
-        await run_blocking(process.wait_until_ready)
-    except BaseException:
-        process.kill()
-        raise

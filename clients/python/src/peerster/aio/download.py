@@ -1,18 +1,23 @@
-"""Progress reporting for file downloads."""
+"""The progress of a download, and the contents of a file."""
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
-
 from peerster._responses import convert
-from peerster.aio._channel import Metadata, Stream
+from peerster.aio._channel import ItemStream, Metadata, Stream
 from peerster.aio._grpc import NodeStub
 from peerster.errors import client_closed
 from peerster.models import DownloadProgress, File
 from peerster.v1 import node_pb2 as pb
 
 
-class Download(AsyncIterator[DownloadProgress]):
+class FileContents(ItemStream[bytes]):
+    """An iterator over the pieces of a file. Unlike a generator, it continues after an interrupt."""
+
+    async def _accept(self, response: pb.ReadFileResponse) -> None:
+        self._buffer.append(response.data)
+
+
+class Download(ItemStream[DownloadProgress]):
     """An iterator over the progress of a download, returned by ``Node.download``.
 
     Updates arrive about four times per second. The download continues on the node even if the iterator is not read.
@@ -20,9 +25,6 @@ class Download(AsyncIterator[DownloadProgress]):
 
     file: File | None = None
     """The downloaded file. None until the download completes."""
-
-    def __init__(self, responses: Stream[pb.DownloadFileResponse]) -> None:
-        self._responses = responses
 
     def __repr__(self) -> str:
         return f"<Download file={self.file!r}>"
@@ -33,13 +35,12 @@ class Download(AsyncIterator[DownloadProgress]):
         await responses.first()
         return cls(responses)
 
-    async def __anext__(self) -> DownloadProgress:
-        response = await anext(self._responses)
+    async def _accept(self, response: pb.DownloadFileResponse) -> None:
         if response.WhichOneof("event") == "progress":
-            return convert(DownloadProgress, response.progress)
-        self.file = convert(File, response.file)
-        await self._responses.finish()
-        raise StopAsyncIteration
+            self._buffer.append(convert(DownloadProgress, response.progress))
+        else:
+            self.file = convert(File, response.file)
+            await self._responses.finish()
 
     async def result(self) -> File:
         """Waits for the download to complete and returns the file.

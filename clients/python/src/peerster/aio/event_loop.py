@@ -31,6 +31,7 @@ from google.protobuf.message_factory import GetMessageClass
 from peerster import _requests as to
 from peerster._clock import monotonic_ns
 from peerster._environment import Environment, use_environment
+from peerster._fork import is_inherited, track
 from peerster._loading import PrivateModules
 from peerster._log_capture import capture_logs, log_sink, to_log_line
 from peerster._requests import Nodes, Seconds
@@ -46,6 +47,7 @@ from peerster.aio._channel import (
 from peerster.aio._event_sources import SECOND_NS, NetworkSource, NodeSource
 from peerster.aio._fiber import Fiber
 from peerster.aio._grpc import Lock, Result, call_if_sync, resolve
+from peerster.aio._interrupts import run_with_checkpoints, uninterrupted
 from peerster.aio.network import Network
 from peerster.aio.node import Node
 from peerster.errors import PeersterError, client_closed, invalid_state, to_rpc_error, translate_errors
@@ -250,6 +252,9 @@ class EventLoop:
     In a network, a call that waits, such as ``send`` with ``min_replicas`` or with storage, suspends only the handler's
     own application. Other handlers run in the meantime, so do not hold a lock that they need across a call.
 
+    Ctrl-C, or the cancellation of the task with asyncio, ends a run between two handlers, and the next run continues
+    with the next event. A handler that is still running one second later is aborted.
+
     On the emulated engine, the clock stops while a handler runs, so a seed determines the whole run. A seed does not
     determine your own threads, the wall clock, randomness other than ``Application.random``, the iteration order of
     sets, or anything on real sockets.
@@ -310,10 +315,11 @@ class EventLoop:
         self._known_time, self._known_at = 0, 0
         self._is_batch_stale = self._was_clock_read = False
         self._is_running = self._is_waiting = self._is_closed = False
-        call_if_sync(self._open)
+        track(self)
+        call_if_sync(uninterrupted(self._open))
 
     async def __aenter__(self) -> EventLoop:
-        await self._open()
+        await uninterrupted(self._open)()
         return self
 
     async def __aexit__(
@@ -321,8 +327,11 @@ class EventLoop:
     ) -> None:
         await self.close()
 
+    @uninterrupted
     async def close(self) -> None:
         """Ends the loop and its waiting handlers. Nodes keep running, and mappings from ``start`` keep their values."""
+        if is_inherited(self):
+            return
         if not self._is_running or current_flush.get() == self._flush:
             with suppress(PeersterError):  # The network may be gone, and the loop with it.
                 await self._flush()
@@ -366,15 +375,20 @@ class EventLoop:
         if self._is_running and not is_in_handler:
             raise invalid_state("the event loop is already running: call start from a handler, or between runs")
         instances: dict[str, Instance] = {}
-        start = pb.StartApplications(factory_id=len(self._factories), nodes=to.nodes(*nodes or ["*"]))
-        await self._exchange(start=start)
+        await self._register(factory, instances, to.nodes(*nodes or ["*"]))
+        if not is_in_handler:
+            await self.run_until(lambda: self._starting_count == 0)
+        return MappingProxyType(instances)
+
+    @uninterrupted
+    async def _register(
+        self, factory: Callable[[Application], object], instances: dict[str, Any], nodes: pb.NodeSelection
+    ) -> None:
+        await self._exchange(start=pb.StartApplications(factory_id=len(self._factories), nodes=nodes))
         self._factories.append((factory, instances))
         if isinstance(self._target, Network) and self._virtual_start is not None and not self._is_closed:
             self._target._wait_checks.add(self._check_wait)
         self._is_batch_stale = True
-        if not is_in_handler:
-            await self.run_until(lambda: self._starting_count == 0)
-        return MappingProxyType(instances)
 
     def call_later(self, delay: Seconds, callback: Callable[[], object]) -> Timer:
         """Like ``Application.call_later``, but independent of any node. Use it to schedule faults.
@@ -393,7 +407,7 @@ class EventLoop:
     async def time(self) -> float:
         """Returns the Unix time in seconds, like ``Application.time`` but without skew."""
         if not self._is_running:
-            await self._exchange()
+            await uninterrupted(self._exchange)()
         return self._unix_time()
 
     async def run_for(self, duration: Seconds | None = None) -> None:
@@ -446,6 +460,11 @@ class EventLoop:
 
     async def _run(self, condition: Callable[[], object] | None, duration: int | None) -> bool:
         """Returns true as soon as the condition holds, or false after the duration."""
+        return await run_with_checkpoints(partial(self._run_exclusively, condition, duration), self._interrupt_source)
+
+    async def _run_exclusively(
+        self, condition: Callable[[], object] | None, duration: int | None, checkpoint: Callable[[], None]
+    ) -> bool:
         if self._is_running:
             raise invalid_state("the event loop is already running: in a handler, use call_later instead of waiting")
         self._is_running = True
@@ -454,7 +473,7 @@ class EventLoop:
         current_flush.set(self._flush)
         try:
             with capture_logs() if self._methods else nullcontext():
-                is_met = await self._run_handlers(condition, duration)
+                is_met = await self._run_handlers(condition, duration, checkpoint)
             await self._flush()
             return is_met
         except GeneratorExit:  # An abandoned coroutine cannot wait.
@@ -468,13 +487,16 @@ class EventLoop:
             self._wake()  # The server must stop the clock if the run was canceled.
             self._is_running = self._is_waiting = False
 
-    async def _run_handlers(self, condition: Callable[[], object] | None, duration: int | None) -> bool:
+    async def _run_handlers(
+        self, condition: Callable[[], object] | None, duration: int | None, checkpoint: Callable[[], None]
+    ) -> bool:
         await self._exchange(next=pb.NextEvents())
         wait = pb.NextEvents(wait=True, has_condition=condition is not None)
         if duration is not None:
             wait.deadline.FromNanoseconds(self._known_time + duration)
         has_ended = False
         while True:
+            checkpoint()
             if condition is not None and (has_ended or self._are_instances_current()):
                 self._was_clock_read = False
                 if await resolve(condition()):
@@ -619,7 +641,11 @@ class EventLoop:
         return timer
 
     def _wake(self) -> None:
-        if self._is_waiting and self._source is not None:
+        if self._is_waiting:
+            self._interrupt_source()
+
+    def _interrupt_source(self) -> None:
+        if self._source is not None:
             self._source.interrupt()
 
     async def _open(self) -> NetworkSource | NodeSource:

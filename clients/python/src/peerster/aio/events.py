@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import AsyncIterator, Callable, Iterable
+from collections.abc import Callable, Iterable
 from types import TracebackType
 from typing import Any, Generic, TypeVar
 
-from peerster.aio._channel import Stream
+from peerster.aio._channel import ItemStream, Stream
 
 Event = TypeVar("Event")
 
 
-class EventStream(AsyncIterator[Event], Generic[Event]):
+class EventStream(ItemStream[Event], Generic[Event]):
     """An iterator over events, returned by ``Node.events`` and ``Network.events``.
 
     If no event arrives within the timeout, iteration raises PeersterError with reason TIMED_OUT and the stream remains
@@ -23,10 +22,9 @@ class EventStream(AsyncIterator[Event], Generic[Event]):
     """
 
     def __init__(self, responses: Stream[Any], extract_events: Callable[[Any], Iterable[Event]]) -> None:
+        super().__init__(responses)
         self.missed_event_count = 0
-        self._responses = responses
         self._extract_events = extract_events
-        self._buffer: deque[Event] = deque()
 
     def __repr__(self) -> str:
         return f"<EventStream missed_event_count={self.missed_event_count}>"
@@ -39,12 +37,9 @@ class EventStream(AsyncIterator[Event], Generic[Event]):
     ) -> None:
         self.close()
 
-    async def __anext__(self) -> Event:
-        while not self._buffer:
-            response = await anext(self._responses)
-            self.missed_event_count += response.missed_event_count
-            self._buffer.extend(self._extract_events(response))
-        return self._buffer.popleft()
+    async def _accept(self, response: Any) -> None:
+        self.missed_event_count += response.missed_event_count
+        self._buffer.extend(self._extract_events(response))
 
     def close(self) -> None:
         """Cancels the subscription and ends the iteration."""

@@ -25,12 +25,14 @@ from peerster import _requests as to
 from peerster import _responses, models
 from peerster._creation import CreationKeywords, Topology, build_create_request, server_command, server_flags
 from peerster._credentials import Credentials, Directory, choose_credentials
+from peerster._fork import is_inherited
 from peerster._program import Process
 from peerster._queries import Query, build_explain_request
 from peerster._requests import NodeRef, Nodes, Seconds
 from peerster._responses import convert
 from peerster.aio._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages
 from peerster.aio._grpc import Channel, call_if_sync, close_channel, open_channel, run_blocking
+from peerster.aio._interrupts import uninterrupted
 from peerster.aio._start import start_dedicated_server
 from peerster.aio.events import EventStream
 from peerster.aio.node import Node
@@ -255,8 +257,11 @@ class Network:
     ) -> None:
         await self.close()
 
+    @uninterrupted
     async def close(self) -> None:
         """Closes the connection, and stops the network if ``start`` or a pytest fixture started it. Idempotent."""
+        if is_inherited(self._node_template):
+            return
         before_close, self._before_close = self._before_close, None
         if before_close is not None:
             await run_blocking(partial(before_close, sys.exc_info()[1]))

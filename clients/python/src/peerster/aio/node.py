@@ -23,6 +23,7 @@ from peerster import _responses, models
 from peerster._content import Content, open_content, upload_requests
 from peerster._credentials import Directory, choose_credentials
 from peerster._deadline import Deadline
+from peerster._fork import is_inherited, track
 from peerster._program import Process, find_program, pin_node_flags, private_node_paths
 from peerster._requests import NodeRef, Seconds
 from peerster._responses import convert
@@ -38,8 +39,9 @@ from peerster.aio._grpc import (
     run_blocking,
     sleep,
 )
-from peerster.aio._start import start_program, wait_until_ready
-from peerster.aio.download import Download
+from peerster.aio._interrupts import uninterrupted
+from peerster.aio._start import start_program
+from peerster.aio.download import Download, FileContents
 from peerster.aio.events import EventStream
 from peerster.aio.search import Search
 from peerster.aio.watch import MemberWatch, WaitOptions, Watch
@@ -115,6 +117,7 @@ class Node:
         self._owns_channel = True
         self._owner = threading.current_thread()
         self._closed = False
+        track(self)
         self.rpc = node_stub(self._channel)
         self._network_rpc = network_stub(self._channel)
 
@@ -228,12 +231,13 @@ class Node:
     ) -> None:
         await self.close()
 
+    @uninterrupted
     async def close(self) -> None:
         """Closes the connection and stops the process if ``start`` started it.
 
         This method has no effect on a node obtained from a ``Network``, which shares the network's connection.
         """
-        if not self._owns_channel:
+        if not self._owns_channel or is_inherited(self):
             return
         self._closed = True
         await close_channel(self._channel)
@@ -653,7 +657,7 @@ class Node:
         responses = pages(self.rpc.ListFiles, pb.ListFilesRequest(), self._metadata)
         return [convert(models.File, file) async for page in responses for file in page.files]
 
-    async def read_file(self, metahash: str) -> AsyncIterator[bytes]:
+    def read_file(self, metahash: str) -> AsyncIterator[bytes]:
         """Yields the contents of a file that the node has, in order.
 
         Args:
@@ -662,8 +666,7 @@ class Node:
         Raises:
             PeersterError: The node does not have the file, or chunks are missing.
         """
-        async for response in Stream.open(self.rpc.ReadFile, pb.ReadFileRequest(metahash=metahash), self._metadata):
-            yield response.data
+        return FileContents(Stream.open(self.rpc.ReadFile, pb.ReadFileRequest(metahash=metahash), self._metadata))
 
     async def search(self, *keywords: str, budget: int = 0) -> Search:
         """Starts a search for files on other nodes.
@@ -723,6 +726,7 @@ class Node:
         """
         await self._call(self.rpc.DeleteFile, pb.DeleteFileRequest(metahash=metahash, name=name))
 
+    @uninterrupted
     async def kill(self) -> None:
         """Stops the node abruptly, like a crash. A started process receives SIGKILL.
 
@@ -740,6 +744,7 @@ class Node:
             raise PeersterError(grpc.StatusCode.FAILED_PRECONDITION, message, "INVALID_STATE")
         await run_blocking(process.kill)
 
+    @uninterrupted
     async def restart(self, *, keep_memory: bool = False) -> None:
         """Restarts the node and waits until it is ready. A node that is still running is killed first.
 
@@ -766,7 +771,7 @@ class Node:
             raise client_closed()
         await run_blocking(process.kill)
         process.respawn(pin_node_flags(process.command, process.ready_message))
-        await wait_until_ready(process)
+        await run_blocking(process.wait_until_ready)
         await self._wait_until_connected()
 
     async def shutdown(self) -> None:

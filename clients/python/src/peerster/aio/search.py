@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
-
 from peerster._responses import convert
-from peerster.aio._channel import Metadata, Stream, call
+from peerster.aio._channel import ItemStream, Metadata, Stream, call
 from peerster.aio._grpc import NodeStub
 from peerster.models import SearchEnded, SearchMatch
 from peerster.v1 import node_pb2 as pb
 
 
-class Search(AsyncIterator[SearchMatch]):
+class Search(ItemStream[SearchMatch]):
     """An iterator over the matches of a file search, returned by ``Node.search``.
 
     The iteration ends when the search ends. The search continues on the node even if the iterator is not read.
@@ -23,9 +21,9 @@ class Search(AsyncIterator[SearchMatch]):
     def __init__(
         self, stub: NodeStub, metadata: Metadata, search_id: int, responses: Stream[pb.SearchFilesResponse]
     ) -> None:
+        super().__init__(responses)
         self._rpc = stub
         self._metadata = metadata
-        self._responses = responses
         self.id = search_id
         """The ID of the search on its node."""
 
@@ -37,13 +35,12 @@ class Search(AsyncIterator[SearchMatch]):
         responses = Stream.open(stub.SearchFiles, request, metadata)
         return cls(stub, metadata, (await responses.first()).started.search_id, responses)
 
-    async def __anext__(self) -> SearchMatch:
-        response = await anext(self._responses)
+    async def _accept(self, response: pb.SearchFilesResponse) -> None:
         if response.WhichOneof("event") == "found":
-            return convert(SearchMatch, response.found)
-        self.ended = convert(SearchEnded, response.ended)
-        await self._responses.finish()
-        raise StopAsyncIteration
+            self._buffer.append(convert(SearchMatch, response.found))
+        else:
+            self.ended = convert(SearchEnded, response.ended)
+            await self._responses.finish()
 
     async def cancel(self) -> None:
         """Cancels the search on the node."""

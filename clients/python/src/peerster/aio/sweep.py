@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
 
 from peerster._data_frame import read_runs, require_pandas
+from peerster._fork import make_temporary_directory
 from peerster._program import find_program
 from peerster._requests import collection
 from peerster._sweep_process import SweepProcess
 from peerster.aio._grpc import run_blocking
+from peerster.aio._interrupts import defer_interrupts
 
 if TYPE_CHECKING:
     from pandas import DataFrame
@@ -54,7 +56,9 @@ async def sweep(
         runs = await sweep("ring.yaml", {"loss": [0, "5%"], "strategy": ["tree", "mongering"]}, runs=100)
     """
     require_pandas()
-    with TemporaryDirectory() as temporary:
+    with ExitStack() as cleanup:
+        temporary, remove = make_temporary_directory()
+        cleanup.callback(remove)
         results = Path(directory or temporary)
         if runs is None and until is None:
             runs = 30
@@ -62,11 +66,10 @@ async def sweep(
         given = [word for name, value in options.items() if value is not None for word in (name, str(value))]
         varied = [word for name, values in vary.items() for word in ("--vary", _format_parameter(name, values))]
         command = [*find_program(program_path), "network", "sweep", os.fspath(file)]
-        process = SweepProcess([*command, *varied, *given], progress)
-        try:
-            await run_blocking(process.wait)
-        finally:
-            process.stop()
+        with defer_interrupts():
+            process = SweepProcess([*command, *varied, *given], progress)
+            cleanup.callback(process.stop)
+        await run_blocking(process.wait)
         return read_runs(results)
 
 

@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+from abc import abstractmethod
+from collections import deque
 from collections.abc import Iterator, Callable, Iterator
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar, cast
@@ -17,13 +19,13 @@ from peerster._requests import Seconds
 from peerster.sync._grpc import (
     ResponseStream,
     Result,
-    StreamReader,
     call_if_sync,
     call_with_deadline,
     call_without_deadline,
     resolve,
-    unary_result,
 )
+from peerster.sync._interrupts import Wakeup, defer_interrupts
+from peerster.sync._reader import StreamReader
 from peerster.errors import PeersterError, describe_timeout, timed_out, to_rpc_error, translate_errors
 from peerster.v1alpha.network_pb2 import CallResult, NetworkState
 
@@ -37,7 +39,7 @@ Out = TypeVar("Out")
 CALL_TIMEOUT_SECONDS = 30.0
 """Default timeout for a unary call and for the first response of a stream."""
 WATCH_METADATA_KEY = "peerster-watch"
-"""Ties a ListMessages call to a stream. See the overview in network.proto."""
+"""Ties a ListMessages or ListMembers call to a stream. See the overview in network.proto."""
 _WATCH_READY_TRAILER_KEY = "peerster-watch-ready"
 _STATE_TRAILER_KEY = "peerster-network-state-bin"
 
@@ -76,7 +78,7 @@ class TunneledCall:
     def is_watch_ready(self) -> bool:
         return self._result is not None and self._result.watch_ready
 
-    def cancel(self) -> None:
+    def close(self) -> None:
         self._result = CallResult()
 
     def trailing_metadata(self) -> None:
@@ -121,14 +123,15 @@ def _call_directly(
     method: UnaryUnaryMultiCallable[In, Out], request: In, metadata: Metadata, timeout: float | None
 ) -> tuple[Out, Any]:
     """Makes a unary call outside the stream of any event loop, and returns its response and its trailers."""
-    _flush_loop()
     invoke = call_without_deadline if is_wall_clock_faked() else call_with_deadline
-    try:
-        response, trailers = invoke(method, request, metadata, timeout)
-    except grpc.RpcError as error:
-        _report_state(getattr(error, "trailing_metadata", tuple)())
-        raise
-    _report_state(trailers)
+    with defer_interrupts():
+        _flush_loop()
+        try:
+            response, trailers = invoke(method, request, metadata, timeout)
+        except grpc.RpcError as error:
+            _report_state(getattr(error, "trailing_metadata", tuple)())
+            raise
+        _report_state(trailers)
     return response, trailers
 
 
@@ -172,30 +175,43 @@ def pages(
 
 def upload(method: StreamUnaryMultiCallable[In, Out], requests: Iterator[In], metadata: Metadata) -> Out:
     """Makes a client-streaming call without a timeout."""
-    _flush_loop()
-    with translate_errors():
-        return unary_result(method(requests, metadata=metadata))
+    with translate_errors(), defer_interrupts():
+        _flush_loop()
+        response, _ = call_without_deadline(cast(Any, method), requests, metadata, None)
+        return cast(Out, response)
 
 
 class Stream(Iterator[Out], Generic[Out]):
-    """An iterator over the responses of a server-streaming call. The stream remains usable after TIMED_OUT."""
+    """An iterator over the responses of a server-streaming call. The stream remains usable after TIMED_OUT.
 
-    def __init__(self, rpc: ResponseStream[Out] | TunneledCall, timeout: Seconds | None) -> None:
+    Read and store a response within one ``defer_interrupts`` context, so that an interrupt cannot drop the response.
+    """
+
+    def __init__(
+        self, rpc: ResponseStream[Out] | TunneledCall, timeout: Seconds | None, arrival: Wakeup | None = None
+    ) -> None:
         self._rpc = rpc
-        self._reader: StreamReader[Out] = cast(Any, rpc) if isinstance(rpc, TunneledCall) else StreamReader(rpc)
+        self._reader: StreamReader[Out] = (
+            cast(Any, rpc) if isinstance(rpc, TunneledCall) else StreamReader(rpc, self, arrival)
+        )
         self._timeout = timeout
         self._closed = False
 
     @classmethod
     def open(
-        cls, method: UnaryStreamMultiCallable[In, Out], request: In, metadata: Metadata, timeout: Seconds | None = None
+        cls,
+        method: UnaryStreamMultiCallable[In, Out],
+        request: In,
+        metadata: Metadata,
+        timeout: Seconds | None = None,
+        arrival: Wakeup | None = None,
     ) -> Stream[Out]:
-        """Starts the call. ``timeout`` applies to each response."""
+        """Starts the call. ``timeout`` applies to each response. See ``StreamReader`` for ``arrival``."""
         if (handler := current_handler.get()) and (tunneled := handler.tunnel(method, request, metadata, None)):
             return cls(tunneled, timeout)
-        call_if_sync(_flush_loop)
-        with translate_errors():
-            return cls(method(request, metadata=metadata), timeout)
+        with translate_errors(), defer_interrupts():
+            call_if_sync(_flush_loop)
+            return cls(method(request, metadata=metadata), timeout, arrival)
 
     def __next__(self) -> Out:
         return self.read_content(Deadline(self._timeout))
@@ -230,11 +246,41 @@ class Stream(Iterator[Out], Generic[Out]):
     def finish(self) -> None:
         """Reads the end of a stream that has delivered its last response."""
         next(self, None)
-        _report_state(self._rpc.trailing_metadata())
+        if not self._closed:
+            _report_state(self._rpc.trailing_metadata())
 
     def close(self) -> None:
         self._closed = True
-        self._rpc.cancel()
+        self._reader.close()
+
+
+class ItemStream(Iterator[Out], Generic[Out]):
+    """An iterator over the items that a subclass extracts from each response. An interrupted read loses no item."""
+
+    def __init__(self, responses: Stream[Any]) -> None:
+        self._responses = responses
+        self._buffer: deque[Out] = deque()
+
+    def __next__(self) -> Out:
+        while not self._buffer:
+            with defer_interrupts():
+                self._accept(next(self._responses))
+        return take_first(self._buffer)
+
+    def close(self) -> None:
+        """Cancels the call and ends the iteration."""
+        self._responses.close()
+
+    @abstractmethod
+    def _accept(self, response: Any) -> None:
+        """Adds the items of a response to the buffer."""
+
+
+def take_first(items: deque[Out]) -> Out:
+    """Like ``popleft``, but makes no call after the removal, because CPython runs signal handlers after each call."""
+    item = items[0]
+    del items[0]
+    return item
 
 
 def _has_content(response: Any) -> bool:

@@ -15,7 +15,9 @@ from peerster._clock import monotonic_ns
 from peerster._deadline import Deadline
 from peerster._resume import watch_entries
 from peerster.sync._channel import CALL_TIMEOUT_SECONDS, Stream
-from peerster.sync._grpc import DuplexStream, Future, wait_for_any
+from peerster.sync._grpc import open_duplex
+from peerster.sync._interrupts import Wakeup
+from peerster.sync._reader import StreamReader
 from peerster.sync.network import Network
 from peerster.sync.node import Node
 from peerster.errors import PeersterError, client_closed, invalid_state, translate_errors
@@ -37,11 +39,12 @@ class NetworkSource:
 
     def __init__(self, network: Network) -> None:
         with translate_errors():
-            self._stream = DuplexStream(network.rpc.RunEventLoop, network._metadata)
+            call, self._write = open_duplex(network.rpc.RunEventLoop, network._metadata)
+        self._reader = StreamReader(call, self, on_end=partial(self._write, None))
         self._pending_count = 0
 
     def exchange(self, request: npb.RunEventLoopRequest) -> npb.RunEventLoopResponse:
-        self._stream.write(request)
+        self._write(request)
         self._pending_count += 1
         with translate_errors():
             while (response := self._read()) is not None:
@@ -51,10 +54,10 @@ class NetworkSource:
         raise client_closed("the event loop is closed")
 
     def interrupt(self) -> None:
-        self._stream.write(npb.RunEventLoopRequest(interrupt=True))
+        self._write(npb.RunEventLoopRequest(interrupt=True))
 
     def close(self) -> None:
-        self._stream.write(None)
+        self._write(None)
         with suppress(PeersterError), translate_errors():  # The network may be gone, and the loop with it.
             if self._pending_count == 0:
                 self._read()  # The server has canceled the handlers' calls when it ends the stream.
@@ -66,8 +69,11 @@ class NetworkSource:
         because some replies have none.
         """
         while True:
-            response = self._stream.read()
-            if response is None or response.HasField("state"):
+            try:
+                response = self._reader.next(None)
+            except StopIteration:
+                return None
+            if response.HasField("state"):
                 return response
 
 
@@ -86,7 +92,7 @@ class NodeSource:
         self._timer_ids: set[int] = set()
         self._scheduler = scheduler(lambda: min(self._batch_time, self._deadline))
         self._deadline = inf
-        self._interrupted: Future[None] = Future()
+        self._wakeup = Wakeup()  # Set by a response or by an interrupt.
 
     def exchange(self, request: npb.RunEventLoopRequest) -> npb.RunEventLoopResponse:
         response = npb.RunEventLoopResponse()
@@ -109,16 +115,14 @@ class NodeSource:
         return response
 
     def interrupt(self) -> None:
-        with suppress(Exception):  # Another thread may have completed the future already.
-            self._interrupted.set_result(None)
+        self._wakeup.set()
 
     def close(self) -> None:
         self.interrupt()
         streams, self._streams, self._backlog = self._streams, [], []
         for stream in streams:
             stream.close()
-            with suppress(PeersterError, StopIteration):  # Waits until the pending read has ended.
-                stream.read(Deadline(CALL_TIMEOUT_SECONDS))
+            stream._reader.wait_closed()
 
     def _now(self) -> int:
         return monotonic_ns() - self._created_at
@@ -158,12 +162,11 @@ class NodeSource:
 
     def _receive(self, until: float) -> None:
         """Reads at most one response from each stream."""
-        reads = [stream._reader.start() for stream in self._streams]
-        wait_for_any([*reads, self._interrupted], max(0, until - self._now()) / SECOND_NS)
-        self._interrupted = Future()
+        if not any(stream._reader.is_ready for stream in self._streams):
+            self._wakeup.wait(max(0, until - self._now()) / SECOND_NS)
         try:
-            for stream, read in zip(self._streams, reads, strict=False):
-                if read.done():
+            for stream in list(self._streams):
+                if stream._reader.is_ready:
                     self._accept(stream.read(Deadline(None)))
         except (PeersterError, StopIteration) as error:
             self._disconnect(error)
@@ -191,13 +194,16 @@ class NodeSource:
         position = sum(event.stopped for event in self._batch)
         self._batch.insert(position, npb.LoopEvent(task_id=self._task_id, started=started))
         if started.has_membership:
-            self._streams.append(Stream.open(node.rpc.WatchMembers, pb.WatchMembersRequest(), node._metadata))
+            self._open_stream(node.rpc.WatchMembers, pb.WatchMembersRequest())
         else:
             self._watch_log()
 
     def _watch_log(self) -> None:
         request = pb.WatchRumorsRequest(from_beginning=True, report_caught_up=True, ignore_full_disk=True)
-        self._streams.append(Stream.open(self._node.rpc.WatchRumors, request, self._node._metadata))
+        self._open_stream(self._node.rpc.WatchRumors, request)
+
+    def _open_stream(self, method: Any, request: object) -> None:
+        self._streams.append(Stream.open(method, request, self._node._metadata, arrival=self._wakeup))
 
     def _accept(self, response: pb.WatchRumorsResponse | pb.WatchMembersResponse) -> None:
         event = partial(npb.LoopEvent, task_id=self._task_id)

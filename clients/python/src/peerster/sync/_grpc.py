@@ -4,12 +4,9 @@ from __future__ import annotations
 
 import inspect
 import threading
-import time
-from collections.abc import Callable, Iterable, Iterator
-from concurrent.futures import FIRST_COMPLETED, wait
-from concurrent.futures import Future as Future
-from queue import Empty, SimpleQueue
-from typing import TYPE_CHECKING, Annotated, Any, Generic, Protocol, TypeAlias, TypeVar
+from collections.abc import Callable, Iterator
+from queue import SimpleQueue
+from typing import TYPE_CHECKING, Annotated, Any, Protocol, TypeAlias, TypeVar
 
 import grpc
 
@@ -20,6 +17,8 @@ if TYPE_CHECKING:
 
 from peerster._credentials import Credentials
 from peerster._channel_options import OPTIONS, TLS_OPTIONS
+from peerster._deadline import Deadline
+from peerster.sync._interrupts import Wakeup
 from peerster.v1alpha.network_pb2_grpc import NetworkServiceStub
 from peerster.v1.node_pb2_grpc import NodeServiceStub
 
@@ -30,7 +29,6 @@ network_stub = NetworkServiceStub
 
 Channel = grpc.Channel
 Lock = threading.RLock
-sleep = time.sleep
 
 In = TypeVar("In")
 Out = TypeVar("Out")
@@ -50,7 +48,7 @@ _CLOSE_TIMEOUT_SECONDS = 2
 
 
 def close_channel(channel: Channel) -> None:
-    """Closes a channel. If Ctrl-C has interrupted the start of a call, gRPC waits forever for that call to end."""
+    """Closes a channel. If Ctrl-C has ended a blocking call to a hung server, gRPC can wait forever for that call."""
     closer = threading.Thread(target=channel.close, name="peerster-close", daemon=True)
     try:
         closer.start()
@@ -58,6 +56,13 @@ def close_channel(channel: Channel) -> None:
         channel.close()
     else:
         closer.join(_CLOSE_TIMEOUT_SECONDS)
+
+
+def sleep(seconds: float) -> None:
+    """Like ``time.sleep``, but also a safe point for interrupts."""
+    deadline, wakeup = Deadline(seconds), Wakeup()
+    while remaining := deadline.remaining():
+        wakeup.wait(remaining)
 
 
 def run_blocking(function: Callable[[], Out]) -> Out:
@@ -90,11 +95,6 @@ def resolve(result: Out) -> Out:
     return result
 
 
-def unary_result(result: Out) -> Out:
-    """Returns the result of a call. The asyncio client waits for the call here."""
-    return result
-
-
 def call_with_deadline(
     method: UnaryUnaryMultiCallable[Any, Out], request: object, metadata: Any, timeout: float | None
 ) -> tuple[Out, Any]:
@@ -108,11 +108,13 @@ def call_without_deadline(
 ) -> tuple[Out, Any]:
     """Makes a unary call that has no gRPC deadline. Cancels it and raises TimeoutError after ``timeout`` seconds."""
     pending = method.future(request, metadata=metadata)
-    done = threading.Event()
+    deadline, done = Deadline(timeout), Wakeup()
     pending.add_done_callback(lambda _: done.set())
     try:
-        if not done.wait(timeout):
-            raise TimeoutError
+        while not pending.done():
+            if deadline.remaining() == 0:
+                raise TimeoutError
+            done.wait(deadline.remaining())
         return pending.result(), pending.trailing_metadata()
     finally:
         pending.cancel()
@@ -128,80 +130,20 @@ class ResponseStream(Protocol[Out_co]):
     def trailing_metadata(self) -> Any: ...
 
 
-class StreamReader(Generic[Out]):
-    """Reads responses with a timeout. A read that times out stays pending, so no response is lost."""
-
-    def __init__(self, responses: ResponseStream[Out]) -> None:
-        self._responses = iter(responses)
-        self._pending: Future[Out] | None = None
-
-    def start(self) -> Future[Out]:
-        """Returns the pending read, and starts one if there is none."""
-        self._pending = self._pending or _in_background(lambda: next(self._responses))
-        return self._pending
-
-    def next(self, timeout: float | None) -> Out:
-        """Returns the next response. Raises TimeoutError after ``timeout`` seconds."""
-        if timeout is None and self._pending is None:
-            return next(self._responses)
-        pending = self.start()
-        wait([pending], timeout)
-        if not pending.done():
-            raise TimeoutError
-        self._pending = None
-        return pending.result()
+def iterate_responses(call: ResponseStream[Out]) -> Iterator[Out]:
+    return iter(call)
 
 
-class DuplexStream(Generic[In, Out]):
-    """A bidirectional call. A thread receives the responses, because gRPC cannot continue a read after Ctrl+C."""
-
-    def __init__(self, method: grpc.StreamStreamMultiCallable[In, Out], metadata: Any) -> None:
-        self._requests: SimpleQueue[In | None] = SimpleQueue()
-        self._responses: SimpleQueue[Out | Exception | None] = SimpleQueue()
-        call = method(iter(self._requests.get, None), metadata=metadata)
-        threading.Thread(target=self._receive, args=(call,), daemon=True).start()
-
-    def write(self, request: In | None) -> None:
-        """Sends a request without blocking. None ends the requests."""
-        self._requests.put(request)
-
-    def read(self) -> Out | None:
-        """Returns the next response, or None at the end of the call."""
-        while True:
-            try:
-                response = self._responses.get(timeout=0.1)  # On Windows, Ctrl+C does not interrupt the wait.
-            except Empty:
-                continue
-            if response is None or isinstance(response, Exception):
-                self._responses.put(response)  # Later reads end in the same way.
-            if isinstance(response, Exception):
-                raise response
-            return response
-
-    def _receive(self, call: Iterable[Out]) -> None:
-        try:
-            for response in call:
-                self._responses.put(response)
-            self._responses.put(None)
-        except Exception as error:
-            self._responses.put(error)
-        self.write(None)  # Ends gRPC's thread for the requests.
+def open_duplex(
+    method: grpc.StreamStreamMultiCallable[In, Out], metadata: Any
+) -> tuple[ResponseStream[Out], Callable[[In | None], None]]:
+    """Starts a bidirectional call. Also returns a reentrant function that sends a request, or None for the end."""
+    requests: SimpleQueue[In | None] = SimpleQueue()
+    return method(iter(requests.get, None), metadata=metadata), requests.put
 
 
-def wait_for_any(futures: Iterable[Future[Any]], timeout: float | None) -> None:
-    """Waits until one of the futures is done, or for ``timeout`` seconds."""
-    wait(futures, timeout, FIRST_COMPLETED)
-
-
-def _in_background(function: Callable[[], Out]) -> Future[Out]:
-    """Runs a blocking read on a daemon thread, so that an abandoned read does not prevent process exit."""
-    future: Future[Out] = Future()
-
-    def work() -> None:
-        try:
-            future.set_result(function())
-        except BaseException as error:
-            future.set_exception(error)
-
-    threading.Thread(target=work, daemon=True).start()
-    return future
+def start_background(function: Callable[[], None]) -> object:
+    """Runs a function on a daemon thread, so that an open stream does not prevent process exit."""
+    thread = threading.Thread(target=function, name="peerster-reader", daemon=True)
+    thread.start()
+    return thread

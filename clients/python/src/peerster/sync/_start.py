@@ -8,26 +8,25 @@ from pathlib import Path
 
 from peerster._program import Process
 from peerster.sync._grpc import run_blocking
+from peerster.sync._interrupts import defer_interrupts
 
 
 def start_program(
     command: Sequence[str], directory: str | Path | None = None, private_paths: Mapping[str, str] | None = None
 ) -> Process:
     """Starts a program and waits until it is ready. Raises PeersterError with reason NOT_STARTED."""
-    process = Process(command, directory, private_paths)
-    wait_until_ready(process)
-    return process
+    process = None
+    try:
+        with defer_interrupts():
+            process = Process(command, directory, private_paths)
+        run_blocking(process.wait_until_ready)
+        return process
+    except BaseException:
+        if process is not None:
+            process.kill()
+        raise
 
 
 def start_dedicated_server(command: Sequence[str], directory: str | Path | None) -> Process:
     """Starts the server of one network. If ``directory`` is set, a token keeps other local users out of it."""
     return start_program(command, directory, None if directory is None else {"token-file": "token"})
-
-
-def wait_until_ready(process: Process) -> None:
-    """Waits for the ready message. Kills the process if the wait fails or is interrupted."""
-    try:
-        run_blocking(process.wait_until_ready)
-    except BaseException:
-        process.kill()
-        raise

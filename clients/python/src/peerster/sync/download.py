@@ -1,19 +1,24 @@
 # Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
-"""Progress reporting for file downloads."""
+"""The progress of a download, and the contents of a file."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from peerster._responses import convert
-from peerster.sync._channel import Metadata, Stream
+from peerster.sync._channel import ItemStream, Metadata, Stream
 from peerster.sync._grpc import NodeStub
 from peerster.errors import client_closed
 from peerster.models import DownloadProgress, File
 from peerster.v1 import node_pb2 as pb
 
 
-class Download(Iterator[DownloadProgress]):
+class FileContents(ItemStream[bytes]):
+    """An iterator over the pieces of a file. Unlike a generator, it continues after an interrupt."""
+
+    def _accept(self, response: pb.ReadFileResponse) -> None:
+        self._buffer.append(response.data)
+
+
+class Download(ItemStream[DownloadProgress]):
     """An iterator over the progress of a download, returned by ``Node.download``.
 
     Updates arrive about four times per second. The download continues on the node even if the iterator is not read.
@@ -21,9 +26,6 @@ class Download(Iterator[DownloadProgress]):
 
     file: File | None = None
     """The downloaded file. None until the download completes."""
-
-    def __init__(self, responses: Stream[pb.DownloadFileResponse]) -> None:
-        self._responses = responses
 
     def __repr__(self) -> str:
         return f"<Download file={self.file!r}>"
@@ -34,13 +36,12 @@ class Download(Iterator[DownloadProgress]):
         responses.first()
         return cls(responses)
 
-    def __next__(self) -> DownloadProgress:
-        response = next(self._responses)
+    def _accept(self, response: pb.DownloadFileResponse) -> None:
         if response.WhichOneof("event") == "progress":
-            return convert(DownloadProgress, response.progress)
-        self.file = convert(File, response.file)
-        self._responses.finish()
-        raise StopIteration
+            self._buffer.append(convert(DownloadProgress, response.progress))
+        else:
+            self.file = convert(File, response.file)
+            self._responses.finish()
 
     def result(self) -> File:
         """Waits for the download to complete and returns the file.

@@ -3,17 +3,16 @@
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Iterator, Callable, Iterable
+from collections.abc import Callable, Iterable
 from types import TracebackType
 from typing import Any, Generic, TypeVar
 
-from peerster.sync._channel import Stream
+from peerster.sync._channel import ItemStream, Stream
 
 Event = TypeVar("Event")
 
 
-class EventStream(Iterator[Event], Generic[Event]):
+class EventStream(ItemStream[Event], Generic[Event]):
     """An iterator over events, returned by ``Node.events`` and ``Network.events``.
 
     If no event arrives within the timeout, iteration raises PeersterError with reason TIMED_OUT and the stream remains
@@ -24,10 +23,9 @@ class EventStream(Iterator[Event], Generic[Event]):
     """
 
     def __init__(self, responses: Stream[Any], extract_events: Callable[[Any], Iterable[Event]]) -> None:
+        super().__init__(responses)
         self.missed_event_count = 0
-        self._responses = responses
         self._extract_events = extract_events
-        self._buffer: deque[Event] = deque()
 
     def __repr__(self) -> str:
         return f"<EventStream missed_event_count={self.missed_event_count}>"
@@ -40,12 +38,9 @@ class EventStream(Iterator[Event], Generic[Event]):
     ) -> None:
         self.close()
 
-    def __next__(self) -> Event:
-        while not self._buffer:
-            response = next(self._responses)
-            self.missed_event_count += response.missed_event_count
-            self._buffer.extend(self._extract_events(response))
-        return self._buffer.popleft()
+    def _accept(self, response: Any) -> None:
+        self.missed_event_count += response.missed_event_count
+        self._buffer.extend(self._extract_events(response))
 
     def close(self) -> None:
         """Cancels the subscription and ends the iteration."""

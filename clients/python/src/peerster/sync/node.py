@@ -24,6 +24,7 @@ from peerster import _responses, models
 from peerster._content import Content, open_content, upload_requests
 from peerster._credentials import Directory, choose_credentials
 from peerster._deadline import Deadline
+from peerster._fork import is_inherited, track
 from peerster._program import Process, find_program, pin_node_flags, private_node_paths
 from peerster._requests import NodeRef, Seconds
 from peerster._responses import convert
@@ -39,8 +40,9 @@ from peerster.sync._grpc import (
     run_blocking,
     sleep,
 )
-from peerster.sync._start import start_program, wait_until_ready
-from peerster.sync.download import Download
+from peerster.sync._interrupts import uninterrupted
+from peerster.sync._start import start_program
+from peerster.sync.download import Download, FileContents
 from peerster.sync.events import EventStream
 from peerster.sync.search import Search
 from peerster.sync.watch import MemberWatch, WaitOptions, Watch
@@ -116,6 +118,7 @@ class Node:
         self._owns_channel = True
         self._owner = threading.current_thread()
         self._closed = False
+        track(self)
         self.rpc = node_stub(self._channel)
         self._network_rpc = network_stub(self._channel)
 
@@ -229,12 +232,13 @@ class Node:
     ) -> None:
         self.close()
 
+    @uninterrupted
     def close(self) -> None:
         """Closes the connection and stops the process if ``start`` started it.
 
         This method has no effect on a node obtained from a ``Network``, which shares the network's connection.
         """
-        if not self._owns_channel:
+        if not self._owns_channel or is_inherited(self):
             return
         self._closed = True
         close_channel(self._channel)
@@ -663,8 +667,7 @@ class Node:
         Raises:
             PeersterError: The node does not have the file, or chunks are missing.
         """
-        for response in Stream.open(self.rpc.ReadFile, pb.ReadFileRequest(metahash=metahash), self._metadata):
-            yield response.data
+        return FileContents(Stream.open(self.rpc.ReadFile, pb.ReadFileRequest(metahash=metahash), self._metadata))
 
     def search(self, *keywords: str, budget: int = 0) -> Search:
         """Starts a search for files on other nodes.
@@ -724,6 +727,7 @@ class Node:
         """
         self._call(self.rpc.DeleteFile, pb.DeleteFileRequest(metahash=metahash, name=name))
 
+    @uninterrupted
     def kill(self) -> None:
         """Stops the node abruptly, like a crash. A started process receives SIGKILL.
 
@@ -741,6 +745,7 @@ class Node:
             raise PeersterError(grpc.StatusCode.FAILED_PRECONDITION, message, "INVALID_STATE")
         run_blocking(process.kill)
 
+    @uninterrupted
     def restart(self, *, keep_memory: bool = False) -> None:
         """Restarts the node and waits until it is ready. A node that is still running is killed first.
 
@@ -767,7 +772,7 @@ class Node:
             raise client_closed()
         run_blocking(process.kill)
         process.respawn(pin_node_flags(process.command, process.ready_message))
-        wait_until_ready(process)
+        run_blocking(process.wait_until_ready)
         self._wait_until_connected()
 
     def shutdown(self) -> None:

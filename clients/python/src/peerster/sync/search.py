@@ -3,16 +3,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from peerster._responses import convert
-from peerster.sync._channel import Metadata, Stream, call
+from peerster.sync._channel import ItemStream, Metadata, Stream, call
 from peerster.sync._grpc import NodeStub
 from peerster.models import SearchEnded, SearchMatch
 from peerster.v1 import node_pb2 as pb
 
 
-class Search(Iterator[SearchMatch]):
+class Search(ItemStream[SearchMatch]):
     """An iterator over the matches of a file search, returned by ``Node.search``.
 
     The iteration ends when the search ends. The search continues on the node even if the iterator is not read.
@@ -24,9 +22,9 @@ class Search(Iterator[SearchMatch]):
     def __init__(
         self, stub: NodeStub, metadata: Metadata, search_id: int, responses: Stream[pb.SearchFilesResponse]
     ) -> None:
+        super().__init__(responses)
         self._rpc = stub
         self._metadata = metadata
-        self._responses = responses
         self.id = search_id
         """The ID of the search on its node."""
 
@@ -38,13 +36,12 @@ class Search(Iterator[SearchMatch]):
         responses = Stream.open(stub.SearchFiles, request, metadata)
         return cls(stub, metadata, (responses.first()).started.search_id, responses)
 
-    def __next__(self) -> SearchMatch:
-        response = next(self._responses)
+    def _accept(self, response: pb.SearchFilesResponse) -> None:
         if response.WhichOneof("event") == "found":
-            return convert(SearchMatch, response.found)
-        self.ended = convert(SearchEnded, response.ended)
-        self._responses.finish()
-        raise StopIteration
+            self._buffer.append(convert(SearchMatch, response.found))
+        else:
+            self.ended = convert(SearchEnded, response.ended)
+            self._responses.finish()
 
     def cancel(self) -> None:
         """Cancels the search on the node."""

@@ -25,8 +25,18 @@ from peerster._deadline import Deadline
 from peerster._requests import Seconds, duration
 from peerster._responses import convert
 from peerster._resume import Backoff, ResumeState
-from peerster.sync._channel import CALL_TIMEOUT_SECONDS, WATCH_METADATA_KEY, In, Metadata, Stream, call, poll_watch
+from peerster.sync._channel import (
+    CALL_TIMEOUT_SECONDS,
+    WATCH_METADATA_KEY,
+    In,
+    Metadata,
+    Stream,
+    call,
+    poll_watch,
+    take_first,
+)
 from peerster.sync._grpc import BACKGROUND_HINT, FOREGROUND_HINT, NodeStub, is_foreground, sleep
+from peerster.sync._interrupts import defer_interrupts
 from peerster.errors import PeersterError, timed_out
 from peerster.models import MemberChange, MemberSnapshot, Message
 from peerster.v1 import node_pb2 as pb
@@ -95,6 +105,7 @@ class _ReconnectingWatch(Iterator[_Item], Generic[_Item, _Response]):
         self._options = options
         self._virtual = False
         self._responses: Stream[_Response] | None = None
+        self._stream_id = ""  # Identifies the current stream in the calls that advance virtual time.
         self._subscribed = False
         self._closed = False
         self._backoff = Backoff()
@@ -133,12 +144,13 @@ class _ReconnectingWatch(Iterator[_Item], Generic[_Item, _Response]):
         deadline = Deadline(options.default_timeout if foreground and options.timeout is None else options.timeout)
         stall_deadline = Deadline(STALL_TIMEOUT_SECONDS if not foreground and options.advance_time is None else None)
         while not self._buffer:
-            response = self._read(deadline, foreground)
+            with defer_interrupts():
+                response = self._read(deadline, foreground)
             # A heartbeat that was queued before this read began may describe a stall that has ended.
             if response is not None and stall_deadline.remaining() == 0:
                 self._check_stall(response)
         self._backoff.reset()
-        return self._buffer.popleft()
+        return take_first(self._buffer)
 
     def close(self) -> None:
         """Cancels the subscription and ends the iteration. The synchronous client allows calls from another thread."""
@@ -201,12 +213,14 @@ class _ReconnectingWatch(Iterator[_Item], Generic[_Item, _Response]):
                 raise timed_out(deadline) from None
 
     def _replace_stream(
-        self, method: UnaryStreamMultiCallable[In, _Response], request: In, deadline: Deadline, metadata: Metadata = ()
+        self, method: UnaryStreamMultiCallable[In, _Response], request: In, deadline: Deadline
     ) -> _Response:
         """Closes the current stream, if any, opens a new stream and returns its first response."""
         if self._responses is not None:
             self._responses.close()
-        responses = self._responses = Stream.open(method, request, self._metadata + metadata)
+        self._stream_id = uuid.uuid4().hex
+        metadata = (*self._metadata, (WATCH_METADATA_KEY, self._stream_id))
+        responses = self._responses = Stream.open(method, request, metadata)
         if self._closed:  # Another thread closed the watch before this stream was assigned.
             responses.close()
         return responses.read(deadline)
@@ -238,7 +252,6 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
         self._resume = resume
         resume.request.progress_interval.CopyFrom(duration(STALL_TIMEOUT_SECONDS / HEARTBEATS_PER_STALL_TIMEOUT))
         self._is_on_sockets = False  # Whether the node belongs to a network that runs in real time.
-        self._stream_id = ""  # Identifies the current stream in the calls that advance virtual time.
         self._best_effort_count = 0  # Number of best-effort messages that have been read from the current stream.
 
     def _receive(self, responses: Stream[pb.WatchRumorsResponse], deadline: Deadline) -> pb.WatchRumorsResponse:
@@ -291,9 +304,8 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
         raise timed_out(deadline, page.explanation)
 
     def _subscribe(self, deadline: Deadline) -> None:
-        self._stream_id, self._best_effort_count = uuid.uuid4().hex, 0
-        metadata = ((WATCH_METADATA_KEY, self._stream_id),)
-        first = self._replace_stream(self._rpc.WatchRumors, self._resume.request, deadline, metadata)
+        self._best_effort_count = 0
+        first = self._replace_stream(self._rpc.WatchRumors, self._resume.request, deadline)
         self._virtual = first.subscribed.virtual_time
         self._is_on_sockets = not first.subscribed.virtual_time and "peerster-node" in dict(self._metadata)
         self._buffer.extend(convert(Message, message) for message in self._resume.read(first))
@@ -320,7 +332,8 @@ class MemberWatch(_ReconnectingWatch[MemberSnapshot | MemberChange, pb.WatchMemb
 
     def _advance(self, timeout: float) -> None:
         request = pb.ListMembersRequest(page_size=1, revision=self._revision, wait_timeout=duration(timeout))
-        if (call(self._rpc.ListMembers, request, self._metadata, None)).revision == self._revision:
+        metadata = (*self._metadata, (WATCH_METADATA_KEY, self._stream_id))
+        if (call(self._rpc.ListMembers, request, metadata, None)).revision == self._revision:
             raise _virtual_timeout_error(timeout)
 
     def _receive(self, responses: Stream[pb.WatchMembersResponse], deadline: Deadline) -> pb.WatchMembersResponse:
