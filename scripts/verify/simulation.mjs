@@ -62,6 +62,7 @@ function printSummary() {
   const verb = interruption.signal.aborted ? 'Interrupted after' : 'Ran';
   const duration = formatDuration(process.uptime());
   console.log(`${CLEAR_LINE}\n${verb} ${endedJobs} of ${jobs.length} seeds in ${duration}, starting at ${firstSeed}.`);
+  printExemptions();
   for (const mode of new Set(outcomes.map((outcome) => outcome.mode).sort((a, b) => b.localeCompare(a)))) {
     const runCount = outcomes.filter((outcome) => outcome.mode === mode).length;
     const failed = failures.filter((failure) => failure.mode === mode).sort((a, b) => a.seed - b.seed);
@@ -69,6 +70,17 @@ function printSummary() {
     else console.log(`${interruption.signal.aborted ? 'INCOMPLETE' : 'PASS'}  ${mode} mode: ${runCount} runs passed`);
     for (const [group, seeds] of groupByProperty(failed))
       console.log(`  ${group}: ${seeds.size === 1 ? 'seed' : `${seeds.size} seeds:`} ${[...seeds].join(' ')}`);
+  }
+}
+
+/** Prints the number of runs that have needed each exemption of the swarm's checks. */
+function printExemptions() {
+  const runs = outcomes.map(({ exemptions }) => exemptions).filter((exemptions) => exemptions !== undefined);
+  if (runs[0] === undefined) return;
+  console.log('Runs of the swarm that needed an exemption:');
+  for (const name of Object.keys(runs[0])) {
+    const count = runs.filter((run) => run[name]).length;
+    if (count > 0 || !isReplay) console.log(`${String(count).padStart(7)}  ${name}`);
   }
 }
 

@@ -33,7 +33,7 @@ import { IdReuse } from './id-reuse.js';
 import { LogClient } from './log-client.js';
 import { labelOf, listStoredLabels } from './payloads.js';
 import { MIN_REACHABLE_MS, type Reachability } from './reachability.js';
-import { formatTime, type Report } from './report.js';
+import { type Exemption, formatTime, type Report } from './report.js';
 import type { RetentionChecker } from './retention.js';
 
 /** Time that an origin must have left before it expires for gaps to be owed for its deleted messages, in milliseconds. */
@@ -86,6 +86,12 @@ export interface Entry {
 
 type Copy = Entry & { readonly message: Message };
 type IdRange = Pick<CheckedGap, 'epoch' | 'firstId' | 'lastId'>;
+
+/** A message that a survivor is missing. */
+interface Undelivered {
+  readonly problem: string;
+  readonly exemption: Exemption | undefined;
+}
 
 /** The situation in which a graceful stop began. */
 export interface Stop {
@@ -204,9 +210,7 @@ export class Oracle {
 
   /** Checks that a node has the messages of its earlier runs that all of its neighbors could have returned in time. */
   private checkEarlierRuns(node: number, startedAt: number): void {
-    const { features, network } = this;
-    if (DELAYING_FEATURES.some((feature) => features.has(feature))) return;
-    if (this.delays.maxRoundTripMs >= MAX_TIMELY_ROUND_TRIP_MS) return;
+    const { network, report } = this;
     const [first, ...others] = this.reachability.listNeighborsSince(node, startedAt);
     if (first === undefined || 1 + others.length < [...network.neighbors(node)].length) return;
     const listEarlier = (neighbor: number): readonly Message[] =>
@@ -217,8 +221,14 @@ export class Oracle {
       (message) =>
         !hasPassed(this.logOf(node), message) && others.every((other) => listEarlier(other).includes(message)),
     );
-    if (missing !== undefined)
-      this.report.fail('run order', `n${node} published before it had fetched ${describe(missing)}`);
+    if (missing === undefined) return;
+    if (report.exempts('late response about earlier runs', this.mayRespondAfter(MAX_TIMELY_ROUND_TRIP_MS))) return;
+    report.fail('run order', `n${node} published before it had fetched ${describe(missing)}`);
+  }
+
+  /** Returns whether the first response of a neighbor can take `ms` milliseconds or longer. */
+  private mayRespondAfter(ms: number): boolean {
+    return DELAYING_FEATURES.some((feature) => this.features.has(feature)) || this.delays.maxRoundTripMs >= ms;
   }
 
   /** Requires a run's first message to follow the newest message of the same node that is in the node's own log. */
@@ -279,14 +289,13 @@ export class Oracle {
               at < since - MAX_TRANSIT_MS - this.delays.maxAddedMs,
           ),
         );
-    const mayRespondLate =
-      DELAYING_FEATURES.some((feature) => this.features.has(feature)) ||
-      this.delays.maxRoundTripMs >= this.features.settings.idRecoveryTimeout;
-    const isTimely = hasResponse || !mayRespondLate;
-    if (isTimely && listWitnesses(startedAt).length >= Math.max(1, [...network.neighbors(node)].length))
+    const mayBeLate = !hasResponse && this.mayRespondAfter(this.features.settings.idRecoveryTimeout);
+    const isKnownToAll = listWitnesses(startedAt).length >= Math.max(1, [...network.neighbors(node)].length);
+    if (isKnownToAll && !report.exempts('late response about used IDs', mayBeLate))
       report.fail('ID recovery', `n${node} reused its ID ${id}, which all of its neighbors had received`);
     // On a slow link, fetching the earlier messages can take any amount of time.
-    if (!this.features.has('bandwidth limit') && listWitnesses(network.now - MAX_RECOVERY_MS).length > 0)
+    const isOverdue = listWitnesses(network.now - MAX_RECOVERY_MS).length > 0;
+    if (isOverdue && !report.exempts('slow recovery of used IDs', this.features.has('bandwidth limit')))
       report.fail('ID recovery', `n${node} still reuses its ID ${id}, which a reachable neighbor has long had`);
   }
 
@@ -303,7 +312,8 @@ export class Oracle {
     if (content !== undefined && textOf({ content }) === entry.privateText) return;
     // A private message has no copies from which the node could repair it.
     if (entry.isDamaged && entry.privateText !== undefined && gap !== undefined) return;
-    if (entry.mayBeUnidentified && gap !== undefined && origin === '') {
+    const isUnidentified = gap !== undefined && origin === '';
+    if (isUnidentified && this.report.exempts('unidentified damaged record', entry.mayBeUnidentified === true)) {
       // The node has no trace of the message anymore, so it must fetch the message again.
       const { at, savedBefore } = entry;
       this.logOf(node).entries[position] = { at, savedBefore, isOwn: false, mayBeUnidentified: true };
@@ -525,9 +535,10 @@ export class Oracle {
   /** Checks whether a node skips a message because its neighbor, the publisher, has evicted the only copy. */
   private checkOnlyCopies(node: number, gap: CheckedGap): void {
     for (const { message, publisher, at } of this.evictions) {
-      if (!covers(gap, message) || message.receivedAt.size > 1 || message.hasDamagedCopy) continue;
-      if (this.idReuse.isReused(message)) continue;
+      if (!covers(gap, message) || message.receivedAt.size > 1) continue;
       if (!this.reachability.listNeighbors(publisher, at).includes(node)) continue;
+      if (this.report.exempts('damaged only copy', message.hasDamagedCopy === true)) continue;
+      if (this.report.exempts('only copy with a reused ID', this.idReuse.isReused(message))) continue;
       const problem = `n${node} skipped ${describe(message)}, which its neighbor n${publisher} evicted at ${formatTime(at)}`;
       return this.report.fail('only copy', problem);
     }
@@ -563,27 +574,34 @@ export class Oracle {
     const { node, startedAt } = stop;
     const reportedCount = outcome?.remainingMessages ?? 0;
     const log = this.logOf(node);
+    const { report } = this;
+    const running = this.allLogs.filter((other) => other !== log && other.live !== undefined);
     // The node cannot notice in time if the neighbor that has taken a message crashes during the stop.
-    const others = this.allLogs.filter(
-      (other) =>
-        other !== log &&
-        (other.live !== undefined || (other.crashedAt ?? Number.NEGATIVE_INFINITY) >= startedAt - CONFIRMATION_MS),
+    const crashed = this.allLogs.filter(
+      (other) => other !== log && (other.crashedAt ?? Number.NEGATIVE_INFINITY) >= startedAt - CONFIRMATION_MS,
     );
     // A neighbor that began to stop later is responsible for what it has taken, and its announcement may have been lost.
-    const takers = [...others, ...this.allLogs.filter(({ reportingStopAt = 0 }) => reportingStopAt > startedAt)];
-    const isStranded = (message: Message): boolean =>
-      message.isAcknowledged && !takers.some((other) => hasPassed(other, message));
+    const stopped = this.allLogs.filter(({ reportingStopAt = 0 }) => reportingStopAt > startedAt);
+    const isStranded = (message: Message): boolean => {
+      const isIn = (logs: readonly Log[]): boolean => logs.some((other) => hasPassed(other, message));
+      return (
+        message.isAcknowledged &&
+        !isIn(running) &&
+        !report.exempts('neighbor crashed during a stop', isIn(crashed)) &&
+        !report.exempts('neighbor stopped later', isIn(stopped))
+      );
+    };
     const retained = this.listRetained(node).map(({ message }) => message);
     // A drain covers the messages that the node had when it began to stop, and those that stopping neighbors send later.
     // The sender of any other message must report that message in its own stop.
     const isReportedBySender = ({ message, at, isHandover }: Copy): boolean =>
-      startedAt < at && !isHandover && message.isReported === true;
+      report.exempts('loss reported by the sender', startedAt < at && !isHandover && message.isReported === true);
     const stranded = this.listRetained(node)
       .filter((copy) => isStranded(copy.message) && !isReportedBySender(copy))
       .map(({ message }) => message);
     const hasPeer = this.listPeers(node).some((peer) => stop.peers.includes(peer) && !this.announcers.has(peer));
     if (outcome?.isFailure === false) this.checkHandover(stop, stranded, hasPeer);
-    const remaining = others.filter((other) => !this.reachability.stopping.has(other.node));
+    const remaining = [...running, ...crashed].filter((other) => !this.reachability.stopping.has(other.node));
     const unconfirmed = retained.filter((message) => !remaining.some((other) => hasPassed(other, message)));
     if (reportedCount >= unconfirmed.length) {
       log.reportingStopAt = startedAt;
@@ -599,7 +617,7 @@ export class Oracle {
       .filter((message) => message.receivedAt.size === 1 && !this.mayExpire(message) && isStranded(message));
     // A node whose peers have all stopped does not report the messages that other nodes had.
     const isExcused = ({ receivedAt }: Message): boolean =>
-      !hasPeer && receivedAt.size > 1 && !this.features.has('course mode');
+      report.exempts('all peers have stopped', !hasPeer && receivedAt.size > 1 && !this.features.has('course mode'));
     const reportable = stranded.filter((message) => !isExcused(message));
     if (reportedCount < Math.max(reportable.length, Math.min(1, unseen.length)))
       for (const message of [...reportable, ...unseen]) message.droppedBy = node;
@@ -624,30 +642,38 @@ export class Oracle {
   }
 
   /**
-   * Describes the messages that the survivors still lack, with neither a copy nor a gap. A survivor's log must contain
-   * a message for it to be owed. Any other message was lost in a crash or a stop, which `finish` checks.
+   * Returns the messages that the survivors are still missing, with neither a copy nor a gap. A survivor's log must
+   * contain a message for it to be owed. Any other message was lost in a crash or a stop, which `finish` checks.
    *
    * @param healedAt Time at which the last fault ended. A deleted message is not owed if its origin was about to
    *   expire at that time.
    */
-  listUndelivered(healedAt: number): readonly string[] {
+  listUndelivered(healedAt: number): readonly Undelivered[] {
     const survivors = this.reachability.active;
     const current = new Set(survivors.map((node) => toEpochName(this.network.node(node).origin).epoch));
-    // A log accounts for each epoch without holes, so the newest message of the epoch stands for all of them.
-    const newest = new Map<string, Message>();
     const retained = new Set(survivors.flatMap((node) => this.listRetained(node).map(({ message }) => message)));
-    const isOwed = (message: Message): boolean =>
-      !this.idReuse.isReused(message) &&
-      !this.isAwaitingReuse(message) &&
-      (retained.has(message) || current.has(message.epoch) || !this.mayExpire(message, healedAt));
-    for (const { message } of survivors.flatMap((node) => this.logOf(node).entries))
-      if (message !== undefined && message.id > (newest.get(message.epoch)?.id ?? 0) && isOwed(message))
-        newest.set(message.epoch, message);
-    return [...newest.values()].flatMap((message) =>
-      survivors
-        .filter((node) => !hasPassed(this.logOf(node), message) && !this.isHiddenFrom(node, message))
-        .map((node) => `n${node} has neither a copy of nor a gap for ${describe(message)}`),
+    const findExemption = (node: number, message: Message): Exemption | undefined => {
+      if (this.idReuse.isReused(message)) return 'missing message with a reused ID';
+      if (this.isAwaitingReuse(message)) return 'missing message whose ID will be reused';
+      if (!retained.has(message) && !current.has(message.epoch) && this.mayExpire(message, healedAt))
+        return 'missing message of an expired origin';
+      return this.isHiddenFrom(node, message) ? 'origin hidden from a node with joinHistory' : undefined;
+    };
+    const logged = new Set(
+      survivors.flatMap((node) => this.logOf(node).entries.flatMap(({ message }) => message ?? [])),
     );
+    const newestFirst = [...logged].sort((a, b) => b.id - a.id);
+    return survivors.flatMap((node) => {
+      // A log accounts for each epoch without holes, so the newest owed message of the epoch stands for all of them.
+      const decidedEpochs = new Set<string>();
+      return newestFirst.flatMap((message) => {
+        if (decidedEpochs.has(message.epoch)) return [];
+        const exemption = findExemption(node, message);
+        if (exemption === undefined) decidedEpochs.add(message.epoch);
+        if (hasPassed(this.logOf(node), message)) return [];
+        return { problem: `n${node} has neither a copy of nor a gap for ${describe(message)}`, exemption };
+      });
+    });
   }
 
   /**

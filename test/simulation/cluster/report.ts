@@ -68,9 +68,37 @@ export const EVENT_KINDS = [
 ] as const;
 type EventKind = (typeof EVENT_KINDS)[number];
 
+/** The special cases in which a check accepts what would otherwise be a violation. */
+export const EXEMPTIONS = [
+  'late response about earlier runs',
+  'late response about used IDs',
+  'slow recovery of used IDs',
+  'damaged only copy',
+  'only copy with a reused ID',
+  'missing message with a reused ID',
+  'missing message whose ID will be reused',
+  'missing message of an expired origin',
+  'origin hidden from a node with joinHistory',
+  'unidentified damaged record',
+  'neighbor crashed during a stop',
+  'neighbor stopped later',
+  'loss reported by the sender',
+  'all peers have stopped',
+  'conflict after a clock was set back',
+  'slow transfer through small queues',
+  'private message on a full disk',
+  'starved download',
+  'competing downloads',
+  'deletion after a missed clock step',
+  'deletion on a full disk',
+] as const;
+export type Exemption = (typeof EXEMPTIONS)[number];
+
 export class Report {
   /** The kinds of events that have occurred, so that a test can check that its seeds exercise all of them. */
   readonly kinds = new Set<EventKind>();
+  /** The exemptions that the run has needed. An exemption that a long check never needs should be deleted. */
+  readonly exemptions = new Set<Exemption>();
   /** The first violation of each property. Later violations are usually consequences of the first. */
   readonly violations = new Map<Property, string>();
 
@@ -83,6 +111,12 @@ export class Report {
   note(kind: EventKind, description: string): void {
     this.kinds.add(kind);
     this.addLine(description);
+  }
+
+  /** Returns `applies`, and records the exemption if it does. Call this method only if the check would fail otherwise. */
+  exempts(exemption: Exemption, applies: boolean): boolean {
+    if (applies) this.exemptions.add(exemption);
+    return applies;
   }
 
   fail(property: Property, problem: string): void {

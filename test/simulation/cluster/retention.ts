@@ -80,10 +80,13 @@ export class RetentionChecker {
         `n${node} deleted an unsent message ${formatTime(now - startedAt)} after a restart`,
       );
     const steps = this.missedSteps.filter((step) => step.node === node && step.at >= at);
-    const age = now - at + (isRestored ? steps.reduce((sum, { ms }) => sum + ms, AGE_PRECISION_MS) : 0);
+    const missedMs = isRestored ? steps.reduce((sum, { ms }) => sum + ms, 0) : 0;
+    const age = now - at + (isRestored ? AGE_PRECISION_MS : 0);
     const mayBeFull =
       (this.fullAt[node] ?? Number.NEGATIVE_INFINITY) >= now - RETRY_INTERVAL_MS && Number.isFinite(retentionSize);
-    if (age >= retentionAge || bytes >= retentionSize || mayBeFull) return;
+    if (age >= retentionAge || bytes >= retentionSize) return;
+    if (this.report.exempts('deletion after a missed clock step', age + missedMs >= retentionAge)) return;
+    if (this.report.exempts('deletion on a full disk', mayBeFull)) return;
     this.report.fail('retention', `n${node} deleted an entry of age ${formatTime(age)} and kept only ${bytes} bytes`);
   }
 

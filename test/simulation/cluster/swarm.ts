@@ -265,7 +265,8 @@ class Swarm {
   private onEvent(node: number, event: NodeEvent): void {
     this.bestEffort.onEvent(node, event);
     if (event.kind === 'private') this.oracle.onPrivatePacket(event.message);
-    if (event.kind === 'name-conflict' && !this.features.has('course mode') && !this.rewoundNodes.has(node))
+    const isConflict = event.kind === 'name-conflict' && !this.features.has('course mode');
+    if (isConflict && !this.report.exempts('conflict after a clock was set back', this.rewoundNodes.has(node)))
       this.report.fail('false conflict', `n${node} reported a name conflict with its own earlier run`);
     if (event.kind === 'join-refused') this.report.fail('membership', `n${node} was refused: ${event.reason}`);
     if (event.kind !== 'member' || event.reason === 'joined') return;
@@ -591,7 +592,7 @@ class Swarm {
     const hasConverged = (): boolean =>
       this.pendingCalls === 0 &&
       this.workloads.listOwed().length === 0 &&
-      oracle.listUndelivered(healedAt).length === 0 &&
+      oracle.listUndelivered(healedAt).every(({ exemption }) => exemption !== undefined) &&
       this.listWrongViews().length === 0;
     await this.waitUntil(hasConverged, 2_000);
     await this.awaitSlowTransfer(hasConverged, () =>
@@ -600,7 +601,9 @@ class Swarm {
     if (this.pendingCalls > 0) report.fail('progress', `${this.pendingCalls} publications or stops never returned`);
     for (const operation of this.workloads.listOwed()) report.fail(operation.property, operation.describe());
     for (const problem of this.listWrongViews()) report.fail('membership', problem);
-    for (const problem of oracle.listUndelivered(healedAt)) report.fail('delivery', problem);
+    for (const { problem, exemption } of oracle.listUndelivered(healedAt))
+      if (exemption === undefined) report.fail('delivery', problem);
+      else report.exemptions.add(exemption);
     for (const node of this.reachability.active) oracle.readFromBeginning(node);
     await this.waitUntil(() => oracle.listUnread().length === 0, 500);
     for (const problem of oracle.listUnread()) report.fail('reading', problem);
@@ -620,7 +623,7 @@ class Swarm {
       await this.waitUntil(() => active.every((node) => this.network.logDisks?.of(node)?.full === undefined), 100);
     }
     // The chunks that a canceled download has requested stay in the send queues until they are delivered.
-    if (workloads.cancelCompetingDownloads()) await this.wait(HEAL_TIMEOUT_MS);
+    if (report.exempts('competing downloads', workloads.cancelCompetingDownloads())) await this.wait(HEAL_TIMEOUT_MS);
     workloads.requireSuccess();
     for (const start of [
       (node: number) => workloads.sendPrivateMessage(node),
@@ -701,6 +704,7 @@ class Swarm {
     if (!this.features.has('small queues')) return;
     let count = 0;
     while (!isDone() && countMessages() > count) {
+      this.report.exemptions.add('slow transfer through small queues');
       count = countMessages();
       await this.wait(MAX_TRANSFER_PAUSE_MS);
     }

@@ -91,7 +91,7 @@ export class Workloads {
     else network.time.at(network.now + DEFAULT_ROUTE_TIMEOUT_MS, send);
     this.add('private messages', {
       poll: () => oracle.privateRecipients.has(text),
-      isExempt: () => isDiskFull,
+      isExempt: () => this.report.exempts('private message on a full disk', isDiskFull),
       describe: () => `the private message from n${node} to n${to} failed: ${problem}`,
     });
   }
@@ -170,7 +170,7 @@ export class Workloads {
           report.fail('download', `${name} is corrupt`);
         return true;
       },
-      isExempt: () => this.isStarved(download),
+      isExempt: () => report.exempts('starved download', this.isStarved(download)),
       describe: () => `n${node} has not downloaded ${name}: ${download.error?.message ?? download.state}`,
     });
   }
