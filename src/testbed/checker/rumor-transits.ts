@@ -16,7 +16,7 @@ interface Transit {
   readonly from: number;
   readonly to: number;
   readonly arrivesAt: number;
-  /** Undefined for a fragment, and if the engine does not report the contents. Such a packet may carry any rumor. */
+  /** Undefined for a fragment, and if the engine does not report the contents. */
   readonly packet: SentPacket | undefined;
 }
 
@@ -50,7 +50,7 @@ export class RumorTransits implements NetworkObserver {
   /** Returns the senders of the packets that are carrying a rumor to node `to`. */
   findSenders(to: number, origin: string, id: number): readonly number[] {
     return ((this.byReceiver ??= this.indexByReceiver()).get(to) ?? [])
-      .filter((each) => isProcessing(each, this.time) && (!each.packet || containsRumor(each.packet, origin, id)))
+      .filter((each) => isProcessing(each, this.time) && mayCarry(each.packet, origin, id))
       .map(({ from }) => from);
   }
 
@@ -61,8 +61,9 @@ export class RumorTransits implements NetworkObserver {
   }
 }
 
-function containsRumor(sent: SentPacket, origin: string, id: number): boolean {
+/** Reports whether a packet contains a rumor. A packet whose contents are unknown or in another format may carry any. */
+function mayCarry(sent: SentPacket | undefined, origin: string, id: number): boolean {
   const packet = sent instanceof Uint8Array ? decode(sent, 'course') : sent;
-  if (typeof packet !== 'object') return false;
+  if (typeof packet !== 'object') return true;
   return unbundle(packet).some((each) => isRumor(each) && each.origin === origin && each.id === id);
 }
