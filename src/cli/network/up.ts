@@ -344,15 +344,15 @@ async function runPartitionPhase(demo: Demo): Promise<void> {
 }
 
 /**
- * Partitions the two halves from each other. Returns a function that heals the partition, unless a client has already
- * healed it.
+ * Partitions the two halves from each other. Nodes that are added later form a third group. Returns a function that heals
+ * the partition, unless a client has already healed it.
  */
 function partitionNetwork(
   { network: { faults }, board, display, signal }: Demo,
   halves: readonly (readonly number[])[],
 ): () => void {
   const groups = halves.map((half) => half.map((node) => board.names[node] as string));
-  const id = faults.add({ on: { links: 'across', groups }, fault: { kind: 'linkFailure' } });
+  const id = faults.add({ on: { links: 'across', groups: [...groups, ['*']] }, fault: { kind: 'linkFailure' } });
   const stopListening = faults.onChange((changed) => {
     if (changed !== id) return;
     stopListening();
