@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import importlib
+import os
 import sys
 import traceback
 from pathlib import Path
@@ -69,6 +70,21 @@ def test_nodes_and_restarts_share_no_module_state(peerster_network: StartNetwork
         for name in "n1", "n2":
             assert (replicas[name].lists, replicas[name].senders) == ([[name]] * 4, {"n1", "n2"})
     assert not {"replica", "helper", "late", "library", "library.nested"} & sys.modules.keys()
+
+
+def test_a_file_that_replaces_another_with_the_same_size_and_time_is_loaded(
+    peerster_network: StartNetwork, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(sys, "dont_write_bytecode", False)
+    network = peerster_network("line", nodes=2)
+    for version in 1, 2:
+        main = f"from library import nested\ndef start(app): return {version}, nested.VERSION"
+        files = {"submission.py": main, "library/nested.py": f"VERSION = {version}"}
+        write(tmp_path, files)
+        for name in files:
+            os.utime(tmp_path / name, (1e9, 1e9))
+        with EventLoop(network) as loop:
+            assert loop.start(load_application(tmp_path / "submission.py", "start"))["n1"] == (version, version)
 
 
 def test_concurrent_asyncio_loops_share_no_module_state(peerster_aio_network: StartAioNetwork, replica: Path) -> None:

@@ -11,10 +11,11 @@ import importlib.util
 import os
 import sys
 import threading
-from collections.abc import Callable, Mapping
-from importlib.machinery import ModuleSpec, PathFinder
+from collections.abc import Callable, Mapping, Sequence
+from functools import lru_cache
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from pathlib import Path
-from types import ModuleType
+from types import CodeType, ModuleType
 from typing import Any
 
 _SHARED_NAMES = sys.stdlib_module_names | {"__main__", "peerster"}
@@ -104,6 +105,18 @@ def _list_modules(directory: Path) -> list[str]:
     return names
 
 
+class _SourceLoader(SourceFileLoader):
+    """Ignores ``__pycache__``, which returns old code if a file of the same size replaces another within a second."""
+
+    def get_code(self, fullname: str) -> CodeType:
+        return _compile(self.get_data(self.path), self.path)
+
+
+@lru_cache(maxsize=1024)
+def _compile(source: bytes, path: str) -> CodeType:
+    return compile(source, path, "exec", dont_inherit=True)
+
+
 class PrivateModules:
     """The modules of one instance. Inside a ``with`` block, they replace the process's modules with the same names."""
 
@@ -141,9 +154,13 @@ class PrivateModules:
             found |= {name: module for name, module in sys.modules.copy().items() if name.startswith(prefixes)}
         return found
 
-    def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
-        """Implements a finder for ``sys.meta_path``. Python finds submodules through their package."""
-        return PathFinder.find_spec(name, [self._directories[name]]) if name in self._directories else None
+    def find_spec(self, name: str, path: Sequence[str] | None = None, target: object = None) -> ModuleSpec | None:
+        """Implements a finder for ``sys.meta_path``. For a submodule, ``path`` has the directories of its package."""
+        directory = self._directories.get(name.partition(".")[0])
+        spec = None if directory is None else PathFinder.find_spec(name, [directory] if path is None else path)
+        if spec is not None and isinstance(spec.loader, SourceFileLoader):
+            spec.loader = _SourceLoader(name, spec.loader.path)
+        return spec
 
     def _activate(self) -> None:
         _lock.acquire()
