@@ -7,6 +7,7 @@ import os
 import sys
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -95,6 +96,12 @@ def test_interrupt_ends_the_grader() -> None:
 def test_invalid_call_in_the_scenario_is_raised() -> None:
     with pytest.raises(PeersterError, match="UNKNOWN_NODE"):
         peerster.grade(lambda network: [network["n9"].send("hello").origin], nodes=2)
+
+
+@pytest.mark.parametrize("returned", [None, "one failure"])
+def test_scenario_that_returns_no_collection_is_rejected(returned: Any) -> None:
+    with pytest.raises(TypeError, match="must yield a string for each failure"):
+        peerster.grade(lambda _: returned, nodes=2)
 
 
 def test_program_that_does_not_start_fails(tmp_path: Path) -> None:

@@ -48,7 +48,9 @@ async def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunRes
         **options: Arguments for ``Network.start``.
 
     Raises:
-        PeersterError: A call in the scenario failed, and ``is_node_failure`` is false.
+        PeersterError: A call in the scenario failed, and ``is_node_failure`` is false. This includes a call by
+            an application's method that the scenario calls directly, so call such methods with ``app.call_later``.
+        TypeError: The scenario does not produce an iterable of failures.
 
     Example:
         async def scenario(network):
@@ -109,8 +111,11 @@ async def _running_nodes(network: Network) -> list[Node]:
 async def _collect_failures(scenario: Scenario, network: Network) -> list[str]:
     failures: list[str] = []
     try:
-        async for failure in scenario(network):
-            failures.append(failure)
+        produced: object = scenario(network)
+        if isinstance(produced, AsyncIterable) and not isinstance(produced, str):
+            async for failure in produced:
+                failures.append(failure)
+            return failures
     except PeersterError as error:
         if not error.is_node_failure:
             raise
@@ -121,4 +126,6 @@ async def _collect_failures(scenario: Scenario, network: Network) -> list[str]:
         place = traceback.extract_tb(error.__traceback__)[-1]
         text = "".join(traceback.format_exception_only(error)).strip()
         failures.append(f"the scenario failed at {place.filename}:{place.lineno}: {text[:_MAX_ERROR_LENGTH]}")
+    else:  # This is a mistake in the grader, so it must not fail the submission.
+        raise TypeError(f"the scenario returned {produced!r}: it must yield a string for each failure that it finds")
     return failures

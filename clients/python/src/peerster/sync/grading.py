@@ -47,7 +47,9 @@ def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunResult:
         **options: Arguments for ``Network.start``.
 
     Raises:
-        PeersterError: A call in the scenario failed, and ``is_node_failure`` is false.
+        PeersterError: A call in the scenario failed, and ``is_node_failure`` is false. This includes a call by
+            an application's method that the scenario calls directly, so call such methods with ``app.call_later``.
+        TypeError: The scenario does not produce an iterable of failures.
 
     Example:
         def scenario(network):
@@ -108,8 +110,11 @@ def _running_nodes(network: Network) -> list[Node]:
 def _collect_failures(scenario: Scenario, network: Network) -> list[str]:
     failures: list[str] = []
     try:
-        for failure in scenario(network):
-            failures.append(failure)
+        produced: object = scenario(network)
+        if isinstance(produced, Iterable) and not isinstance(produced, str):
+            for failure in produced:
+                failures.append(failure)
+            return failures
     except PeersterError as error:
         if not error.is_node_failure:
             raise
@@ -120,4 +125,6 @@ def _collect_failures(scenario: Scenario, network: Network) -> list[str]:
         place = traceback.extract_tb(error.__traceback__)[-1]
         text = "".join(traceback.format_exception_only(error)).strip()
         failures.append(f"the scenario failed at {place.filename}:{place.lineno}: {text[:_MAX_ERROR_LENGTH]}")
+    else:  # This is a mistake in the grader, so it must not fail the submission.
+        raise TypeError(f"the scenario returned {produced!r}: it must yield a string for each failure that it finds")
     return failures
