@@ -28,6 +28,36 @@ class Chat:
     def post(self, text):
         self.history.append(text)
 """
+IMMEDIATE_ECHO = """
+class Chat:
+    def __init__(self, app):
+        self.app, self.history = app, []
+        app.on_message(self.receive)
+
+    def post(self, text):
+        self.history.append(text)
+        self.app.node.send(",".join(self.history))
+
+    def receive(self, message):
+        self.history += [text for text in message.text.split(",") if text not in self.history]
+"""
+SORTED_BY_TIME = """
+class Chat:
+    def __init__(self, app):
+        self.app, self.history, self.pending = app, [], []
+        app.on_message(self.receive)
+
+    def post(self, text):
+        self.app.node.send(f"{self.app.time():.6f},{text}")
+
+    def receive(self, message):
+        self.pending.append(message.text)
+        self.app.call_later(1, self.show)
+
+    def show(self):
+        self.history += [each.split(",")[1] for each in sorted(self.pending)]
+        self.pending.clear()
+"""
 
 
 def posting(statements: str) -> str:
@@ -69,6 +99,14 @@ def test_a_chat_without_causal_order_loses_points_and_the_student_can_replay_the
     assert timeline.findall(output) == timeline.findall(failure) != []
     assert failure.splitlines()[0] in output
     assert "differs from the original run" not in output
+
+
+def test_a_chat_that_shows_its_own_posts_at_once_gets_full_points(tmp_path: Path) -> None:
+    assert grade(tmp_path, IMMEDIATE_ECHO) == (100, {})
+
+
+def test_a_chat_that_waits_a_second_and_sorts_by_time_loses_points(tmp_path: Path) -> None:
+    assert grade(tmp_path, SORTED_BY_TIME)[1]["test_causal_order"].startswith("causal order: n3 shows")
 
 
 FAULTY_CHATS = {

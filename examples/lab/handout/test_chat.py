@@ -30,12 +30,15 @@ def test_partition(room):
 
 
 def test_causal_order(room):
-    room.network.partition("n3")  # n3 later receives the whole conversation at once, grouped by origin.
-    for name in "n1", "n2", "n1", "n2":
-        room.post(name)
-        room.await_delivery(["n1", "n2"])
-    room.network.heal()
-    room.await_delivery()
+    # n3 receives the first conversation at once, grouped by origin, and the second in any order, seconds apart.
+    for fault in peerster.faults.partition("n3"), peerster.faults.delay(0, 20, at="n3"):
+        room.network.add_faults(fault)
+        for name in ["n1", "n2"] * 4:
+            room.post(name)
+            room.await_delivery(["n1", "n2"])
+        room.run(20)
+        room.network.heal()
+        room.await_delivery()
 
 
 def test_restart(room):
