@@ -109,6 +109,19 @@ def test_a_chat_that_waits_a_second_and_sorts_by_time_loses_points(tmp_path: Pat
     assert grade(tmp_path, SORTED_BY_TIME)[1]["test_causal_order"].startswith("causal order: n3 shows")
 
 
+@pytest.mark.parametrize(
+    ("submission", "error"), [("solution", "add or remove test_crash, test_restart"), ("typo", "is not a directory")]
+)
+def test_a_mistake_of_the_instructor_produces_no_grade(tmp_path: Path, submission: str, error: str) -> None:
+    lab = shutil.copytree(LAB, tmp_path / "lab")
+    tests = lab / "handout/test_chat.py"
+    tests.write_text(tests.read_text(encoding="utf-8").replace("test_restart", "test_crash"), encoding="utf-8")
+    command = [sys.executable, "grader/grade.py", submission, "results"]
+    process = subprocess.run(command, cwd=lab, capture_output=True, text=True)
+    assert process.returncode != 0 and error in process.stderr
+    assert not (lab / "results").exists()
+
+
 FAULTY_CHATS = {
     "starter": (STARTER, "NotImplementedError: implement Chat.post"),
     "shares a class attribute": (SHARED_HISTORY, "no message was sent, and replicas share no class attributes"),

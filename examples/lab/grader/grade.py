@@ -23,14 +23,15 @@ POINTS = {
 SEEDS = range(1000, 1005)  # Each test must pass with all of these consecutive seeds.
 MAX_FEEDBACK_CHARACTERS = 20_000
 LAB = Path(__file__).resolve().parents[1]
+TESTS = LAB / "handout/test_chat.py"
 
 
 def run_tests(submission, time_limit):
     """Returns the records that conftest.py has written, and a description of how the process ended."""
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
         # The submission stays outside this directory, so pytest ignores any tests and configuration in it.
-        for name in "handout/test_chat.py", "handout/pytest.ini", "grader/conftest.py":
-            shutil.copy(LAB / name, directory)
+        for source in TESTS, LAB / "handout/pytest.ini", LAB / "grader/conftest.py":
+            shutil.copy(source, directory)
         environment = {name: value for name, value in os.environ.items() if not name.startswith("PEERSTER_TEST_")}
         environment |= {
             "LAB_SUBMISSION": str(submission),
@@ -65,7 +66,7 @@ def find_failure(test, records, ending):
         return None
     last = records[-1][0]
     seed = SEEDS[sum(each[:2] == [last, "started"] for each in records) - 1]
-    return f"{test} did not finish: {ending} in {last}. Replay:\npytest test_chat.py::{last} --peerster-seed {seed}"
+    return f"{test} did not finish: {ending} in {last}. Replay:\npytest {TESTS.name}::{last} --peerster-seed {seed}"
 
 
 def format_feedback(text):
@@ -79,19 +80,21 @@ def format_feedback(text):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("submission", type=Path, help="directory that contains chat.py")
+    parser.add_argument("submission", type=Path, help="directory with the student's files")
     parser.add_argument("results", type=Path, help="directory for the two files (created if missing)")
     parser.add_argument("--time-limit", type=float, default=300, help="seconds for all tests (default: 300)")
     options = parser.parse_args()
+    if not options.submission.is_dir():
+        parser.error(f"{options.submission} is not a directory: pass the directory with the student's files")
+    if mismatches := POINTS.keys() ^ re.findall(r"^def (test\w*)", TESTS.read_text("utf-8"), re.M):
+        sys.exit(f"POINTS must list exactly the tests in {TESTS.name}: add or remove {', '.join(sorted(mismatches))}")
     records, ending = run_tests(options.submission.resolve(), options.time_limit)
-    if unknown := {name for name, _, _ in records} - POINTS.keys():
-        sys.exit(f"add these tests to POINTS: {', '.join(sorted(unknown))}")
 
     tests, suite = [], ElementTree.Element("testsuite", name="lab", tests=str(len(POINTS)))
     for name, points in POINTS.items():
         failure = find_failure(name, records, ending)
         tests.append({"name": name, "score": points, "max_score": points})
-        case = ElementTree.SubElement(suite, "testcase", classname="test_chat", name=name)
+        case = ElementTree.SubElement(suite, "testcase", classname=TESTS.stem, name=name)
         if failure is not None:
             tests[-1] |= {"score": 0, "output": format_feedback(failure)}
             ElementTree.SubElement(case, "failure", message=f"0 of {points} points").text = tests[-1]["output"]
