@@ -6738,7 +6738,7 @@ type RunEventLoopResponse_DeadlineReached struct {
 }
 
 type RunEventLoopResponse_Livelock struct {
-	// The handlers keep producing events while virtual time stands still. The value is an error message that names the
+	// The handlers keep producing events without virtual time advancing. The value is an error message that names the
 	// most active handler.
 	Livelock string `protobuf:"bytes,6,opt,name=livelock,proto3,oneof"`
 }

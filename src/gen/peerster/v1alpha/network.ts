@@ -2077,7 +2077,7 @@ export interface RunEventLoopResponse {
     { $case: "deadlineReached"; value: boolean }
     | //
     /**
-     * The handlers keep producing events while virtual time stands still. The value is an error message that names the
+     * The handlers keep producing events without virtual time advancing. The value is an error message that names the
      * most active handler.
      */
     { $case: "livelock"; value: string }

@@ -1,4 +1,4 @@
-// Detects handlers that keep each other busy while virtual time stands still, so that no timeout can expire.
+// Detects handlers that keep each other busy without virtual time advancing, so that no timeout can expire.
 //
 // The number of events at one instant does not identify a livelock, because a restarted application receives its whole
 // log at once. The backlog of ready events does: a batch causes a few further events per entry and ends, whereas a
@@ -77,6 +77,6 @@ export class LivelockDetector {
     const isGrowing = this.growthSteps > ALLOWED_GROWTH_STEPS && this.causeCount > ALLOWED_CAUSES;
     if (!isEndless && !isGrowing) return undefined;
     const [handler = 'a handler'] = [...this.causes].sort(([, a], [, b]) => b - a)[0] ?? [];
-    return `${handler} keeps causing events, and virtual time has stood still for ${this.eventCount} events; check whether it replies to its own messages or repeats without a delay`;
+    return `${handler} keeps causing events, and virtual time has not advanced for ${this.eventCount} events; check whether it replies to its own messages or repeats without a delay`;
   }
 }

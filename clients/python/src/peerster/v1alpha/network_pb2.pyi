@@ -3208,7 +3208,7 @@ class RunEventLoopResponse(google.protobuf.message.Message):
     deadline_reached: builtins.bool
     """The run has reached its deadline, and the batch is empty."""
     livelock: builtins.str
-    """The handlers keep producing events while virtual time stands still. The value is an error message that names the
+    """The handlers keep producing events without virtual time advancing. The value is an error message that names the
     most active handler.
     """
     @property

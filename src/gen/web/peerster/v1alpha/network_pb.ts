@@ -3287,7 +3287,7 @@ export type RunEventLoopResponse = Message<"peerster.v1alpha.RunEventLoopRespons
     case: "deadlineReached";
   } | {
     /**
-     * The handlers keep producing events while virtual time stands still. The value is an error message that names the
+     * The handlers keep producing events without virtual time advancing. The value is an error message that names the
      * most active handler.
      *
      * @generated from field: string livelock = 6;
