@@ -78,6 +78,14 @@ test('CONTRIBUTING.md documents every public Make target', () => {
   expect(targets.filter((target) => !listed.includes(`\`make ${target}\``))).toEqual([]);
 });
 
+test('ARCHITECTURE.md states the purpose of exactly the dependencies in package.json', () => {
+  const { dependencies } = JSON.parse(read('package.json')) as { dependencies: Record<string, string> };
+  const [, section = ''] = read('ARCHITECTURE.md').split(/^## Dependencies$/m);
+  const listed = section.match(/(?<=`)[@\w/-]+(?=`(?:, `[^|\n]*)? \|$)/gm) ?? [];
+  expect(listed.toSorted()).toEqual(Object.keys(dependencies).toSorted());
+  expect(section).toContain(`lists ${listed.length} dependencies`);
+});
+
 describe('documentation images', () => {
   const IMAGES = readdirSync(join(ROOT, 'docs/media')).filter((name) => name.endsWith('.svg'));
 
