@@ -18,38 +18,26 @@ export const FAILURE_CHART_TITLE = "Messages delivered when Peerster's relay or 
 const RESTART_SECONDS = 10;
 const CHART_END_SECONDS = 13;
 
-/** The rows of the README's table that follow the new cluster. Each ID lacks the name of the system. */
-const README_ROWS = [
-  { id: 'jetstream.base.rate', label: 'Warm batches in memory (messages/s)' },
-  { id: 'jetstream.disk.rate', label: 'Warm batches on disk (messages/s)' },
-  { id: 'jetstream.large.rate', label: 'Warm batches of 4 kB messages (messages/s)' },
-  { id: 'failures.relay.pause', label: 'Pause if the relay or leader is killed (ms)' },
-  { id: 'failures.other.pause', label: 'Pause if another server is killed (ms)' },
-  { id: 'failures.other.catch-up', label: 'Restart and catch-up of a killed server (ms)' },
-];
 /** Matches the rows that have no winner, because the two values come with different guarantees. */
 const INCOMPARABLE_ROWS = /^failures\.(freeze-local\.|freeze\.(pause|failed))/;
 
-/** Returns the README's table of medians, and the paragraph that explains it. */
+/** Returns the README's table of medians, and the paragraphs that explain the table and the failure chart. */
 export function formatReadmeResults(results: Results): string {
-  const systems = ['peerster', 'jetstream', 'nats', 'serf', 'floor'] as const;
-  const newClusterRows = NEW_CLUSTER_METRICS.map((metric) => ({
-    id: `new-cluster.${metric.name}`,
-    label: formatMetric(metric),
-  }));
-  const rows = [...newClusterRows, ...README_ROWS].map(({ id, label }) => [
-    label,
-    ...systems.map((system) => {
-      const row = findRow(results, `${id}.${system}`);
-      return row === undefined ? '' : formatValue(row.median);
-    }),
+  const systems = ['peerster', 'serf', 'nats', 'jetstream'] as const;
+  const median = (id: string): string => {
+    const row = findRow(results, id);
+    return row === undefined ? 'not measured' : formatValue(row.median);
+  };
+  const rows = NEW_CLUSTER_METRICS.map((metric) => [
+    formatMetric(metric),
+    ...systems.map((system) => median(`new-cluster.${metric.name}.${system}`)),
   ]);
   return `${formatMarkdownTable(['Five servers, 100-byte messages: median', ...systems.map(formatHeading)], rows)}
 
-All servers share one machine. The first four rows use new servers with default settings and single calls, which Serf only queues. Node.js ${IMAGE_NODE_MAJOR},
-used here, gives a harness ${formatNodeGain(results)} the call rate of Node.js 20. In the other rows, the systems encrypt and wait for three copies, but not for a disk
-sync (\`--sync=interval\`, which is not Peerster's default). The clients' own servers never fail. The 4 kB rate needs loopback, where Peerster sends larger
-datagrams. See [all benchmarks](docs/studies/benchmarks.md) and the comparisons with [Serf](docs/studies/serf.md) and [other tools](docs/concepts/comparison.md).`;
+All servers share one machine and use default settings, and Peerster runs on Node.js ${IMAGE_NODE_MAJOR}. Serf's calls only queue a message. See [all benchmarks](docs/studies/benchmarks.md).
+
+Peerster has no leader to elect. With three replicas on disk (\`--sync=interval\`), deliveries pause for ${median('failures.relay.pause.peerster')} ms if the node that relays them is killed, and for
+${median('failures.relay.pause.jetstream')} ms if JetStream's leader is killed. JetStream recovers sooner if another server is killed.`;
 }
 
 /** Returns the range of the factors by which the current Node.js version makes more calls per second than Node.js 20. */

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 import signal
@@ -83,14 +84,26 @@ def test_the_printed_command_shrinks_the_failure_as_the_page_shows(
     assert "differs from the original run" not in replayed
 
 
-def test_the_readme_example_finds_its_bug_and_draws_the_diagram_that_the_readme_shows(project: pytest.Pytester) -> None:
+@pytest.mark.skipif(sys.platform == "win32", reason="runs the command in a POSIX shell")
+def test_the_readme_example_finds_its_bug_and_shrinks_to_the_report_and_diagram_that_the_readme_shows(
+    project: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
+) -> None:
     readme = (ROOT / "README.md").read_text(encoding="utf-8")
     [example] = re.findall(r"-->\n```python\n(.*?)^```", readme, re.M | re.S)
+    [search] = re.findall(r"`pytest (test_register.py .*?)`", readme)
+    [(command, report)] = re.findall(r"^```console\n\$ peerster (.*?)\n(.*?)^```", readme, re.M | re.S)
     project.makepyfile(test_register=example)
-    project.runpytest_inprocess("test_register.py", "-x", "--peerster-runs=50").stdout.fnmatch_lines(["*assert 2 == 1"])
+    found = project.runpytest_inprocess(*shlex.split(search))
+    found.stdout.fnmatch_lines(["*AssertionError: the replicas disagree"])
 
-    result = project.runpytest_inprocess("test_register.py", "--peerster-seed=16")
-    [drawn] = [line.removeprefix("diagram: ") for line in result.outlines if line.startswith("diagram: ")]
+    # The report names the program by its path if `peerster` is not on the PATH.
+    [program] = re.findall(r"^(.*) network shrink -- ", found.stdout.str(), re.M)
+    monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=os.pathsep)
+    monkeypatch.setenv("TMPDIR", str(project.path))
+    shrunk = subprocess.run(["sh", "-c", f"{program} {command}"], capture_output=True, text=True, check=True).stdout
+    assert re.fullmatch(".*".join(map(re.escape, report.split("…\n"))), shrunk, re.S), shrunk
+
+    [drawn] = re.findall(r"^diagram +(.*)", shrunk, re.M)
     shown = ROOT / "docs/media/lamport.svg"
     assert Path(drawn).read_bytes() == shown.read_bytes(), f"check the README's text, and copy {drawn} to {shown}"
 

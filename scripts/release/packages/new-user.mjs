@@ -19,9 +19,10 @@ export async function runInEmptyDirectory(name, commands, { files, env }) {
   }
 }
 
-/** Returns the first code block in the given language from a Markdown file. */
-export function readExample(page, language) {
-  const example = new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 's').exec(readFileSync(page, 'utf8'));
-  if (example === null) throw new Error(`${page} has no ${language} example`);
+/** Returns the first code block of a Markdown file that is in the given language and contains `marker`. */
+export function readExample(page, language, marker = '') {
+  const blocks = readFileSync(page, 'utf8').matchAll(new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 'gs'));
+  const example = [...blocks].find(([block]) => block.includes(marker));
+  if (example === undefined) throw new Error(`${page} has no matching ${language} example`);
   return example[1];
 }

@@ -36,7 +36,7 @@ export function testWheel(wheel) {
     env/bin/python cluster.py`;
   const files = {
     'example.py': readExample(join(SOURCES, 'README.md'), 'python'),
-    'test_gossip.py': readExample('README.md', 'python'),
+    'test_gossip.py': readExample('README.md', 'python', 'def test_'),
     'cluster.py': readFileSync(new URL('cluster.py', import.meta.url), 'utf8'),
   };
   return runInEmptyDirectory(

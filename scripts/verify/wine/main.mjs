@@ -49,7 +49,7 @@ async function installWithPip() {
 }
 
 async function runPythonTests() {
-  writeFileSync(join(PROJECT, 'test_gossip.py'), readExample('README.md', 'python'));
+  writeFileSync(join(PROJECT, 'test_gossip.py'), readExample('README.md', 'python', 'def test_'));
   cpSync('scripts/verify/wine/test_restart.py', join(PROJECT, 'test_restart.py'));
   await runInVenv('pytest test_gossip.py test_restart.py');
   await runInVenv('pytest test_gossip.py --peerster-engine=local');

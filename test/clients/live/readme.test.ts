@@ -2,7 +2,7 @@
 // the install prefix and the path of the clone are substituted, and programs that are already installed are reused.
 import { mkdirSync, mkdtempSync, readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, describe, test } from 'vitest';
+import { afterAll, describe, type ExpectStatic, test } from 'vitest';
 import { freePorts } from '../../../scripts/lib/free-ports.mjs';
 import { ROOT } from '../../architecture/sources.js';
 import { TestProcess } from '../../e2e/test-processes.js';
@@ -14,6 +14,7 @@ import { makeTestDirectory } from '../../support/test-directory.js';
 /** With empty caches, Go first downloads and compiles gRPC, which takes minutes on a busy machine. */
 const TIMEOUT_MS = 900_000;
 const README = readFileSync(join(ROOT, 'README.md'), 'utf8');
+const GRPCURL_SECTION = 'Control nodes with grpcurl';
 
 const directory = makeTestDirectory();
 const shells: TestProcess[] = [];
@@ -23,7 +24,7 @@ afterAll(() => Promise.all(shells.map((shell) => shell.stop())));
 function readSection(heading: string): string {
   const section = README.split(/^## /m).find((text) => text.startsWith(`${heading}\n`));
   if (section === undefined) throw new Error(`README.md has no section "${heading}"`);
-  return section.replaceAll('/path/to/peerster/', ROOT).replaceAll('~/.local', join(directory.path, 'prefix'));
+  return section.replaceAll('/path/to/peerster/', ROOT);
 }
 
 function joinBlocks(section: string, language: string): string {
@@ -77,21 +78,64 @@ function normalize(json: string): string {
   return json.replaceAll(/"(resumeToken|acceptTime|epoch)": ?"[^"]+"/g, '"$1": "…"').replaceAll(/\s/g, '');
 }
 
+/** Starts a command that runs until the reader presses Ctrl-C. */
+function startCommand(command: string, env: Readonly<Record<string, string>> = {}): TestProcess {
+  const shell = new TestProcess('sh', ['-c', `cd '${ROOT}'\nexec ${command}`], env);
+  shells.push(shell);
+  return shell;
+}
+
+function substitute(text: string, replacements: Readonly<Record<string, unknown>>): string {
+  return text.replaceAll(/\w+/g, (word) => String(Object.hasOwn(replacements, word) ? replacements[word] : word));
+}
+
+/**
+ * Runs the README's four calls, and checks that the responses contain the documented fields and that grpcurl reports no
+ * error. `replacements` maps the documented ports and node names to the actual ones.
+ */
+async function checkCalls(expect: ExpectStatic, replacements: Readonly<Record<string, unknown>>): Promise<void> {
+  const section = substitute(readSection(GRPCURL_SECTION), replacements);
+  const commands = joinBlocks(section, 'sh').match(/^grpcurl (?:.*\\\n)*.*$/gm) ?? [];
+  const env = { PATH: `${dirname(ensureGrpcurl())}:${process.env['PATH']}` };
+  let output = '';
+  for (const command of commands) {
+    const call = startCommand(command, env);
+    if (command.endsWith('WatchRumors')) {
+      await call.until(({ stdout }) => /"batch".*^\}$/ms.test(stdout));
+      await call.stop();
+    } else {
+      expect(await call.exited, call.stderr).toBe(0);
+    }
+    expect(call.stderr).toBe('');
+    output += call.stdout;
+  }
+  // The ID depends on the number of messages that the demo has published at n1.
+  const parse = (json: string): unknown => JSON.parse(json.replaceAll(/"id": \d+/g, '"id": 1'));
+  const documented = joinBlocks(section, 'json').trim().split('\n');
+  expect(commands).toHaveLength(4);
+  expect(output.split(/(?<=^\})\n(?=\{)/m).map(parse)).toMatchObject(documented.map(parse));
+}
+
 describe.concurrent('README.md', { timeout: TIMEOUT_MS }, () => {
-  test('the grpcurl commands print the documented output', requires('grpcurl', 'make'), async ({ expect }) => {
-    const documentedPorts = ['5000', '5001', '10000', '10001'];
-    const ports = await freePorts(documentedPorts.length);
-    const section = readSection('Control nodes with grpcurl').replaceAll(/\b\d{4,5}\b/g, (number) =>
-      String(ports[documentedPorts.indexOf(number)] ?? number),
-    );
-    const cleanup = `trap 'kill $alice $bob 2>/dev/null' EXIT; trap exit TERM`;
-    const commands = joinBlocks(section, 'sh').replace(/^GOBIN=.*$/m, (install) =>
-      findInstalledGrpcurl() === undefined ? `GOFLAGS="${GRPCURL_GOFLAGS}" ${install}` : '',
-    );
-    const { status, stdout, output } = await runShell(ROOT, `${cleanup}\n${commands}`);
-    const responses = stdout.slice(stdout.search(/^\{$/m)); // Skips the output of the installation.
-    expect(normalize(responses), output).toBe(normalize(joinBlocks(section, 'json')));
-    expect(status, output).toBe(0);
+  test('the grpcurl commands work on the nodes of make run', requires('grpcurl', 'make'), async ({ expect }) => {
+    const demo = startCommand(`make run ARGS='--ui-port=0 --port=0'`);
+    await demo.until(({ stdout }) => /UIPorts:.* n10 \d+\n/s.test(stdout));
+    const portOf = (name: string) => new RegExp(`UIPorts:.* ${name} (\\d+)`, 's').exec(demo.stdout)?.[1];
+    await checkCalls(expect, { 10000: portOf('n1'), 10005: portOf('n6') });
+    await demo.stop();
+  });
+
+  test('the grpcurl commands work on the standalone nodes', requires('grpcurl'), async ({ expect }) => {
+    const [aliceUi, bobUi, aliceGossip, bobGossip] = await freePorts(4);
+    const ports = { 11000: aliceUi, 11001: bobUi, 5000: aliceGossip, 5001: bobGossip };
+    const commands = substitute(readSection(GRPCURL_SECTION), ports).match(/^node .*$/gm) ?? [];
+    const nodes = commands.map((command) => startCommand(command));
+    await Promise.all(nodes.map((node) => node.until(({ stderr }) => stderr.includes('node started'))));
+    await checkCalls(expect, { 10000: aliceUi, 10005: bobUi, n1: 'alice', n6: `127.0.0.1:${bobGossip}` });
+    for (const node of nodes) {
+      expect(await node.stop(), node.stderr).toBe(0);
+      expect(node.stderr).not.toMatch(/ (warn|error) /);
+    }
   });
 
   test('the Python example passes in an empty project', requires('python', 'make'), async ({ expect }) => {
@@ -119,7 +163,7 @@ describe.concurrent('API walkthroughs', { timeout: TIMEOUT_MS, ...requires('grpc
       const documentedPorts = ['5000', '5001', '10000', '10001'];
       const ports = await freePorts(documentedPorts.length);
       const page = readPage(name)
-        .replace(/^GOBIN=.*$/m, '') // The README test covers the installation.
+        .replace(/^GOBIN=.*$/m, '') // The next test covers the installation.
         .replaceAll(/^<!-- not run: [^\n]*\n```sh\n.*?^```/gms, '')
         .replaceAll(/\b\d{4,5}\b/g, (number) => String(ports[documentedPorts.indexOf(number)] ?? number));
       const project = join(directory.path, name);
@@ -131,6 +175,16 @@ describe.concurrent('API walkthroughs', { timeout: TIMEOUT_MS, ...requires('grpc
       expect(status, output).toBe(0);
     },
   );
+
+  test('the documented commands install peerster and grpcurl', requires('make'), async ({ expect }) => {
+    const prefix = join(directory.path, 'prefix');
+    const [peerster = ''] = /^make build\n[^`]*/m.exec(readPage('getting-started/installation')) ?? [];
+    const [grpcurl = 'false'] = /^GOBIN=.*$/m.exec(readPage('getting-started/quickstart')) ?? [];
+    const installGrpcurl = findInstalledGrpcurl() === undefined ? `GOFLAGS="${GRPCURL_GOFLAGS}" ${grpcurl}` : '';
+    const script = `set -e\n${peerster}${installGrpcurl}\n~/.local/bin/peerster --version\ngrpcurl -version`;
+    const { status, output } = await runShell(ROOT, script.replaceAll('~/.local', prefix));
+    expect(status, output).toBe(0);
+  });
 });
 
 /**
