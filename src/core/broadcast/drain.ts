@@ -32,7 +32,7 @@ import type { RouteRepair } from '../unicast/route-repair.js';
 export interface DrainReport {
   /**
    * Number of messages that no remaining neighbor has confirmed, including private messages. If all peers have announced
-   * their stop, the default mode omits the messages that one of them had.
+   * their stop, the default mode omits the messages that one of them had, and those that were restored from the disk.
    */
   readonly remainingMessages: number;
   /** Number of the remaining messages that are on disk, from where a restarted node sends them again. */

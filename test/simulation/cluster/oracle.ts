@@ -356,7 +356,9 @@ export class Oracle {
 
   private findDamageableLabel({ message, privateText, isDamaged }: Entry): string | undefined {
     if (isDamaged) return undefined;
-    if (message !== undefined) return this.isRepublished(message) ? undefined : labelOf(message.text);
+    // The repair of a message with a reused ID can return the other message with that ID.
+    if (message !== undefined)
+      return this.isRepublished(message) || this.idReuse.isReused(message) ? undefined : labelOf(message.text);
     return privateText !== undefined && this.features.has('damaged private messages')
       ? labelOf(privateText)
       : undefined;
@@ -615,9 +617,14 @@ export class Oracle {
     const unseen = (this.features.has('disks') ? [] : log.entries)
       .flatMap(({ message }) => message ?? [])
       .filter((message) => message.receivedAt.size === 1 && !this.mayExpire(message) && isStranded(message));
-    // A node whose peers have all stopped does not report the messages that other nodes had.
-    const isExcused = ({ receivedAt }: Message): boolean =>
-      report.exempts('all peers have stopped', !hasPeer && receivedAt.size > 1 && !this.features.has('course mode'));
+    // A node whose peers have all stopped does not report the messages that other nodes had. It has no record of
+    // which messages of its earlier runs they had.
+    const ownEpoch = toEpochName(this.network.node(node).origin).epoch;
+    const isExcused = ({ receivedAt, epoch }: Message): boolean =>
+      report.exempts(
+        'all peers have stopped',
+        !hasPeer && (receivedAt.size > 1 || epoch !== ownEpoch) && !this.features.has('course mode'),
+      );
     const reportable = stranded.filter((message) => !isExcused(message));
     if (reportedCount < Math.max(reportable.length, Math.min(1, unseen.length)))
       for (const message of [...reportable, ...unseen]) message.droppedBy = node;
