@@ -157,6 +157,8 @@ const EXTENSION_FEATURES: readonly Feature[] = [
   'damaged private messages',
   'damaged last writes',
   'graceful stops',
+  // A peer that is still returning rumors cannot tell another restart from a delayed Status, and then responds late.
+  'crash loops',
   'replica counts',
   'private bursts',
   'best-effort messages',
