@@ -127,6 +127,42 @@ describe('the order of epochs', () => {
     expect(delivered(node.receive(b, message(1, 1)))).toEqual(['gap 1-1', '1.1']);
   });
 
+  describe('with more waiting messages than the node can hold', () => {
+    const names = Array.from({ length: LIMITS.heldEpochs + 1 }, (_, at) => `n${at}`);
+    const successorOf = (name: string, run = 1): Rumor => ({
+      ...message(run + 1, 1, after(run, 1), name),
+      origin: joinOrigin(name, epoch(run + 1)),
+    });
+
+    /** Lets ten seconds pass, during which the neighbors resend `rumors` and report that they have no first runs. */
+    function resend(node: NodeHarness, rumors: readonly Rumor[]): void {
+      const wants = names.map((name) => want(joinOrigin(name, epoch(1)), 1));
+      const answer = { kind: 'pollReply', status: status(wants, LISTED_ORIGINS, DEFAULT_CAPABILITIES) } as const;
+      for (let second = 0; second < 10; second++)
+        node
+          .receive(a, ...rumors, answer)
+          .receive(b, answer)
+          .wait(1_000);
+    }
+
+    test('a node delivers all messages although their retransmissions keep arriving', () => {
+      const [node, rumors] = [createNode(), names.map((name) => successorOf(name))];
+      for (let round = 0; round < 3; round++) resend(node, rumors);
+      expect(delivered(node).filter((text) => names.includes(text))).toHaveLength(names.length);
+    });
+
+    test('a message replaces the held message that waits for it', () => {
+      const node = createNode().receive(a, ...names.map((name) => successorOf(name, 2)));
+      resend(node, [successorOf('n7')]);
+      expect(delivered(node)).toEqual(['gap 1-1', 'n7']);
+    });
+
+    test('a message from a validated peer replaces a message from an unvalidated address', () => {
+      const node = createNode().receive(peer(9), ...names.map((name) => successorOf(name)));
+      expect(delivered(node.receive(a, message(2, 1, after(1, 1)), message(1, 1)))).toEqual(['1.1', '2.1']);
+    });
+  });
+
   test('forged epochs that name each other are discarded', () => {
     const node = createNode().receive(a, message(1, 1, after(2, 1)), message(2, 1, after(1, 1)));
     expect(delivered(node.wait(2_000).receive(a, message(1, 1)))).toEqual(['1.1']);

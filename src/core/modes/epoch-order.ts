@@ -59,7 +59,7 @@ export class EpochOrder implements Timer {
     private readonly expiry: OriginExpiry | undefined,
   ) {}
 
-  /** Holds a rumor if it must wait for the previous epoch. Returns whether the rumor is held. */
+  /** Returns whether a rumor must wait for the previous epoch. If so, holds the rumor unless the table is full. */
   hold(rumor: Rumor, link: PreviousEpoch, from: Peer): boolean {
     if (rumor.id < this.nextIdOf(rumor.origin)) return false;
     const { context, peers, rumors, vector } = this.parts;
@@ -70,10 +70,7 @@ export class EpochOrder implements Timer {
     this.host.receiver.ignore(rumor, from);
     const earlier = this.held.get(rumor.origin);
     if (earlier !== undefined && (peers.isValidated(earlier.from) || !peers.isValidated(from))) return true;
-    if (earlier === undefined && this.held.size >= LIMITS.heldEpochs) {
-      this.held.delete(this.held.keys().next().value as string);
-      context.outbox.onLimit?.('heldEpochs');
-    }
+    if (earlier === undefined && !this.makeRoomFor(rumor.origin)) return true;
     this.held.set(rumor.origin, {
       rumor,
       from,
@@ -88,6 +85,19 @@ export class EpochOrder implements Timer {
     if (!this.held.has(previous)) context.outbox.send(vector.withEntry(want(previous, nextId)), from);
     context.timers.armBy(this, context.now + POLL_INTERVAL_MS);
     return true;
+  }
+
+  /**
+   * Discards a held message if the table is full, and returns whether there is room. A message that is waiting for a
+   * missing epoch keeps its place. Otherwise, retransmissions would displace each other, and no wait would ever end.
+   */
+  private makeRoomFor(origin: string): boolean {
+    if (this.held.size < LIMITS.heldEpochs) return true;
+    const { context, peers } = this.parts;
+    context.outbox.onLimit?.('heldEpochs');
+    for (const [name, { previous, from }] of this.held)
+      if (previous === origin || this.held.has(previous) || !peers.isValidated(from)) return this.held.delete(name);
+    return false;
   }
 
   /** Returns whether an origin's next rumor is held. A rumor from an unvalidated peer may be forged and does not count. */
