@@ -76,20 +76,24 @@ export class StreamReceiver {
     isReady: (origin: string) => boolean,
   ): DropReason | void {
     if (!this.allowsLookups(entries, from)) return 'busy';
-    const { context, rumors } = this.parts;
+    const { context, mode, rumors } = this.parts;
     const neighbor = this.parts.peers.find(from);
     if (neighbor !== undefined)
       neighbor.stream = { probeTimeout: Math.min(probeTimeout, MAX_RESPONSE_DELAY_MS), at: context.now };
     let room = MAX_CHECKPOINT_RANGES;
     const answers = entries.map(({ origin, nextId: end, ranges, isOnDisk = false }): CheckpointEntry => {
+      const nextId = rumors.nextIdOf(origin);
+      // A rumor that waits for its previous epoch is not lost. Its retransmissions would only delay that epoch.
+      const isHeld = mode.isHoldingNext?.(origin) === true;
+      const firstId = isHeld ? nextId + 1 : nextId;
       const missing = limitRanges(
-        ranges.flatMap((range) => rumors.listMissing(origin, range)),
+        ranges.flatMap((range) => rumors.listMissing(origin, { from: Math.max(range.from, firstId), to: range.to })),
         Math.max(1, room),
       );
       room -= missing.length;
       const isWanted = rumors.find(origin) !== undefined || rumors.wantsOrigin(origin, end, from);
       const isRefused = !isReady(origin) || (end > 0 && !(isWanted && this.grant(origin, end, from, isOnDisk)));
-      return { origin, nextId: rumors.nextIdOf(origin), ranges: missing, isRefused };
+      return { origin, nextId, ranges: missing, isRefused: isRefused || isHeld };
     });
     const received = packets?.[0] && neighbor?.received?.list(packets[0]);
     context.outbox.send(
