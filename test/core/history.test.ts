@@ -258,6 +258,19 @@ test('a node believes a discovered peer once its address is validated', () => {
 });
 
 describe('history in the course mode only', () => {
+  test("the vector for a joiner includes the joiner's own recent messages, whose IDs it must not reuse", () => {
+    const network = new Network(COURSE);
+    const bob = network.start(b, { peers: [a, c] });
+    const ann = network.start(a, { name: 'Ann', peers: [b] });
+    const cy = network.start(c, { name: 'Cy', peers: [b] });
+    for (const ms of [5_000, LATENCY_MS]) {
+      for (const node of [ann, cy]) node.publish('message');
+      network.run(ms);
+    }
+    bob.clear().receive(a, historyPacket('list', [], DEFAULT_CAPABILITIES, '', 1_000));
+    expect(bob.takeStatuses()[0]?.status.want).toEqual(courseVector('Ann', 3, 'Cy', 2).want);
+  });
+
   const range = rangeIn.bind(undefined, COURSE);
   const runOffers = runOffersIn.bind(undefined, COURSE);
   const extended = (options: NodeHarnessOptions = {}) =>

@@ -190,6 +190,8 @@ export class History implements Timer {
       const { kind, origin, id } = summarize(entry);
       if (kind === 'rumor') earlierIds.set(origin, id);
     }
+    // In the course mode, the peer's name is an origin, and the peer would reuse the IDs that the page omits.
+    earlierIds.delete(peers.find(from)?.name ?? '');
     const page = vector.part(after, undefined, settings.maxStatusPartBytes);
     const entries = page.want.map(({ identifier, nextId }) => want(identifier, earlierIds.get(identifier) ?? nextId));
     context.outbox.send({ ...page, want: entries.filter(({ nextId }) => nextId > 1) }, from);
