@@ -45,6 +45,7 @@ const SMALL_TOPOLOGIES = ['line', 'ring', 'star', 'complete'];
 const LARGE_TOPOLOGIES = ['ring', 'tree', 'small-world:4', 'preferential:2'];
 /** Number of messages after which a run publishes no more bursts. It bounds the run's CPU time. */
 const MAX_BURST_MESSAGES = 300;
+const MIN_BURST_SIZE = 40;
 /** Number of concurrent calls with which a burst is published. */
 const MAX_CLIENTS = 16;
 const WEEK_MS = 7 * 86_400_000;
@@ -326,7 +327,12 @@ class Swarm {
   }
 
   private publishBurst(node: number): void {
-    this.publish(node, this.publishedCount < MAX_BURST_MESSAGES ? 40 + this.random.below(160) : 1);
+    const { features } = this;
+    const count = this.publishedCount < MAX_BURST_MESSAGES ? MIN_BURST_SIZE + this.random.below(160) : 1;
+    // A tiny log lets a node publish only about one message per round trip, and healing would not last long enough.
+    const hasLongDelays = features.has('jitter') || features.has('delay steps');
+    const isSlow = hasLongDelays && this.network.node(node).settings.maxLogEntries < 8;
+    this.publish(node, isSlow ? Math.min(count, MIN_BURST_SIZE) : count);
   }
 
   /** In half of the cases, lets a node publish just before a fault, so that it has messages in flight. */
