@@ -289,7 +289,9 @@ export class Oracle {
               at < since - MAX_TRANSIT_MS - this.delays.maxAddedMs,
           ),
         );
-    const mayBeLate = !hasResponse && this.mayRespondAfter(this.features.settings.idRecoveryTimeout);
+    // A full queue can deliver an outdated response that was meant for the previous run.
+    const hasQueues = this.features.has('bandwidth limit') || this.features.has('slow processors');
+    const mayBeLate = hasQueues || (!hasResponse && this.mayRespondAfter(this.features.settings.idRecoveryTimeout));
     const isKnownToAll = listWitnesses(startedAt).length >= Math.max(1, [...network.neighbors(node)].length);
     if (isKnownToAll && !report.exempts('late response about used IDs', mayBeLate))
       report.fail('ID recovery', `n${node} reused its ID ${id}, which all of its neighbors had received`);
