@@ -257,6 +257,11 @@ export class Features {
     return modeOf({ ...EMPTY_SCENARIO, ...resolveClusterConfig({ cluster, course: this.has('course mode') }) });
   }
 
+  /** Whether each chunk overflows a small queue, and jitter delays its retransmissions by seconds. */
+  get isPathSlow(): boolean {
+    return this.has('small queues') && this.has('jitter');
+  }
+
   has(feature: Feature): boolean {
     return this.drawn.has(feature);
   }
@@ -311,9 +316,9 @@ export class Features {
   }
 
   private drawAgeLimit(): number | undefined {
-    return this.has('age limits') && this.random.chance(0.6)
-      ? drawFrom(this.random, [3_000, 10_000, 40_000])
-      : undefined;
+    if (!this.has('age limits') || !this.random.chance(0.6)) return undefined;
+    // On a slow path, a message could expire before its replicas have been confirmed.
+    return drawFrom(this.random, this.isPathSlow ? [40_000] : [3_000, 10_000, 40_000]);
   }
 
   /** Returns the size of the next message, in bytes. */

@@ -55,7 +55,7 @@ export class Workloads {
 
   /** Cancels the running downloads if the path does not support concurrent downloads. Returns whether there were any. */
   cancelCompetingDownloads(): boolean {
-    const running = this.isPathSlow ? this.downloads.filter(({ state }) => state === 'running') : [];
+    const running = this.features.isPathSlow ? this.downloads.filter(({ state }) => state === 'running') : [];
     for (const node of this.reachability.active)
       for (const { spec } of running) this.network.act(node, ({ files }) => files.cancel(spec.metahash));
     return running.length > 0;
@@ -238,15 +238,10 @@ export class Workloads {
     return [...this.pending].filter((each) => this.reachability.isFaultlessSince(each.startedAt) && !each.isExempt?.());
   }
 
-  /** Whether each chunk overflows a small queue, and jitter delays its retransmissions by seconds. */
-  private get isPathSlow(): boolean {
-    return this.features.has('small queues') && this.features.has('jitter');
-  }
-
   /** Returns whether a download waits or has timed out behind other downloads on a path that is not supported. */
   private isStarved(download: Download): boolean {
     const isWaiting = download.state === 'running' || download.error?.code === 'SOURCES_UNRESPONSIVE';
-    return this.isPathSlow && isWaiting && this.contended.has(download);
+    return this.features.isPathSlow && isWaiting && this.contended.has(download);
   }
 
   private add(property: Property, checks: Pick<Operation, 'poll' | 'isExempt' | 'describe'>): void {
