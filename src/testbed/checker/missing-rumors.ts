@@ -133,8 +133,9 @@ export type DeliveryObstacle =
    * is disabled, and undefined if the time is unknown.
    */
   | { readonly kind: 'waiting'; readonly from: number; readonly to: number; readonly dueInMs: number | undefined }
-  /** A packet with the rumor is on the link to the node, or else the rumor is several hops away. */
+  /** A packet with the rumor is on its way from a neighbor to the node. */
   | { readonly kind: 'in-flight'; readonly from: number; readonly to: number }
+  /** The rumor is still spreading, and the nearest node that has it is `hops` links away. */
   | { readonly kind: 'in-flight'; readonly hops: number };
 
 /** Maximum number of obstacles reported for a missing rumor. */

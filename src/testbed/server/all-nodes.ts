@@ -478,7 +478,7 @@ function makeUnreadCheck(hosted: WatchedNetwork, poll: api.ListMessagesRequest, 
         from = position + 1;
       }
     });
-  // The logs of stopped nodes cannot be scanned, but the stream may have sent their messages.
+  // The log of a stopped node cannot be scanned, but the client may still have unread messages from that node.
   let hasMessage = streamedPositions.hasUnread(pageToken, call);
   // Remember a positive result, because later evaluations skip the entries that were already scanned.
   return () => (hasMessage ||= BestEffortCounter.hasUnread(watch) || hasMore());

@@ -31,7 +31,7 @@ export class StreamedPositions {
 
   constructor(private readonly engine: Engine) {}
 
-  /** Returns a route that records the positions of its watches in virtual time. */
+  /** Wraps a route, so that each watch in virtual time records how far its stream has sent the log. */
   record(node: number | undefined, route: Route): Route {
     return {
       call: (path, bytes, call) => {
