@@ -115,6 +115,11 @@ describe('a peer that has stopped answering', () => {
     expect(node.wait(HOUR_MS).node.listPeers()).toHaveLength(100);
   });
 
+  test('is forgotten if it has never proved its address', () => {
+    const node = new NodeHarness({ settings: EVERY_SECOND, arePeersUnknown: true }).receive(a, vector());
+    expect([isListed(node.wait(10_000), a), isListed(node.wait(10_000), a)]).toEqual([true, false]);
+  });
+
   test('gets one probe per message if anti-entropy is disabled, and none from an idle node', () => {
     const node = new NodeHarness().meet(a, b).publish('first').wait(MINUTE_MS);
     expect(recipientsOf(node.clear().wait(HOUR_MS))).toEqual([]);

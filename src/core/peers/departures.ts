@@ -11,7 +11,8 @@
 // Silence alone only raises a suspicion, because an idle peer may have nothing to send for hours.
 //
 // Invariants:
-// 1. A peer is forgotten only if it has departed and has announced its stop. A silent peer may be behind a partition.
+// 1. A validated peer is forgotten only if it has departed and has announced its stop. A silent peer may be behind a
+//    partition.
 // 2. The timer is armed while a peer is due for a poll, for a Status or for being forgotten.
 
 import type { Context, Peer } from '../protocol/context.js';
@@ -34,6 +35,7 @@ export interface DepartureHost {
 /** The parts of `Peers` that `Departures` uses. */
 interface DepartureTable {
   isDeparted(peer: Peer): boolean;
+  isUnvalidated(peer: Peer): boolean;
   setDeparted(peer: Peer, isDeparted: boolean): void;
   remove(peer: Peer): boolean;
 }
@@ -197,6 +199,9 @@ export class Departures implements Timer {
   /** Returns whether a poll was sent. Polls are counted instead of time, because this node may have been paused. */
   private pollOrDepart(watch: Watch): boolean {
     if (watch.pollCount >= MAX_POLLS) {
+      // The address may be spoofed, or belong to a member that was linked to this node's previous run. Waits for replicas
+      // and for history would count on that peer forever.
+      if (this.table.isUnvalidated(watch.neighbor.peer)) watch.forgetAt = this.context.now;
       this.depart(watch);
       return false;
     }
