@@ -364,6 +364,21 @@ test.each([
   expect(Math.floor(node.now / 5_000) * 5).toBe(seconds);
 });
 
+test('a node does not skip a rumor that a neighbor has received since its first answer', () => {
+  const node = new NodeHarness({ peers: [a, b] });
+  const report = (from: Peer, kind: 'offer' | 'start', firstId: number, nextId: number): NodeHarness => {
+    const range = { origin: originOf('Ann'), firstId, nextId, publishedAt: VIRTUAL_EPOCH_MS };
+    return node.receive(from, historyPacket(kind, [range], DEFAULT_CAPABILITIES));
+  };
+  report(a, 'offer', 5, 9).wait(3_000);
+  report(b, 'offer', 1, 1);
+  report(a, 'offer', 5, 9).wait(2_000);
+  // The reply to the fetch arrives before the second answer of the other neighbor.
+  report(a, 'start', 5, 9).wait(100);
+  report(b, 'offer', 1, 2).wait(1_000);
+  expect(node.nextId('Ann')).toBe(1);
+});
+
 test('a node skips a discarded epoch although all of its waits belong to rumors that are on offer', {
   tags: ['slow'],
 }, () => {

@@ -423,6 +423,8 @@ export class History implements Timer {
       else wait.fetchingSince = undefined;
     } else if (this.haveAllDenied(answers, sources) || now - wait.openedAt >= historyTimeout) {
       if (!this.searchMembers(wait, sources)) return;
+      // A neighbor that was behind must answer again, because it may have received the rumor in the meantime.
+      wait.answers.clear();
       for (const source of sources) wait.answers.set(source.peer, { ...source, isFetched: false });
       wait.fetchingSince = wait.dueAt = now;
       context.timers.armBy(this, now);
