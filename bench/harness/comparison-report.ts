@@ -36,7 +36,7 @@ export function formatReadmeResults(results: Results): string {
 
 All servers share one machine and use default settings, and Peerster runs on Node.js ${IMAGE_NODE_MAJOR}. Serf's calls only queue a message. See [all benchmarks](docs/studies/benchmarks.md).
 
-Peerster has no leader to elect. With three replicas on disk (\`--sync=interval\`), deliveries pause for ${median('failures.relay.pause.peerster')} ms if the node that relays them is killed, and for
+Peerster has no leader to elect. When calls wait until three of the five servers have written the message (\`--sync=interval\`), deliveries pause for ${median('failures.relay.pause.peerster')} ms if the node that relays them is killed, and for
 ${median('failures.relay.pause.jetstream')} ms if JetStream's leader is killed. JetStream recovers sooner if another server is killed.`;
 }
 
