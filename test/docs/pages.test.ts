@@ -3,6 +3,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { formatReadmeResults } from '../../bench/harness/comparison-report.js';
 import { listPages } from '../../docs/.vitepress/sidebar.mjs';
 import { formatCommandHints } from '../../src/cli/network/up.js';
 import { escapeMarkup } from '../../src/testbed/report/format.js';
@@ -84,6 +85,10 @@ test('ARCHITECTURE.md states the purpose of exactly the dependencies in package.
   const listed = section.match(/(?<=`)[@\w/-]+(?=`(?:, `[^|\n]*)? \|$)/gm) ?? [];
   expect(listed.toSorted()).toEqual(Object.keys(dependencies).toSorted());
   expect(section).toContain(`lists ${listed.length} dependencies`);
+});
+
+test('README.md shows the recorded benchmark results as `make bench` writes them', () => {
+  expect(read('README.md')).toContain(formatReadmeResults(JSON.parse(read('bench/results.json'))));
 });
 
 describe('documentation images', () => {

@@ -107,6 +107,11 @@ def test_the_readme_example_finds_its_bug_and_shrinks_to_the_report_and_diagram_
     shown = ROOT / "docs/media/lamport.svg"
     assert Path(drawn).read_bytes() == shown.read_bytes(), f"check the README's text, and copy {drawn} to {shown}"
 
+    [replay] = re.findall(r"^replay +(.*)", report, re.M)
+    replayed = subprocess.run(["sh", "-c", replay], capture_output=True, text=True, check=False).stdout
+    assert "AssertionError: the replicas disagree" in replayed
+    assert replayed.count(" s  fault ") == 1
+
 
 def test_the_asyncio_example_finds_its_bug_and_passes_after_the_fix(project: pytest.Pytester) -> None:
     project.makepyfile(test_bank=BANK)

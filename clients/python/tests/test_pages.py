@@ -18,13 +18,16 @@ import pytest
 pytestmark = pytest.mark.slow
 
 ROOT = Path(__file__).parents[3]
-PAGES = [ROOT / "README.md", *sorted(ROOT.glob("docs/*/*.md")), *sorted(ROOT.glob("clients/*/README.md"))]
+HOME_BANNER = ROOT / "docs/.vitepress/home.mjs"
+PAGES = [ROOT / "README.md", *sorted(ROOT.glob("docs/*/*.md")), *sorted(ROOT.glob("clients/*/README.md")), HOME_BANNER]
 CODE_BLOCK = re.compile(r"(?<! -->\n)^```python\n(.*?)^```", re.M | re.S)
 
 
 def code_blocks(page: Path) -> list[str]:
     """Returns a page's code blocks, padded with blank lines so that tracebacks show line numbers in the page."""
     text = page.read_text(encoding="utf-8")
+    if page == HOME_BANNER:  # The Markdown is in a JavaScript template literal.
+        text = text.replace("\\`", "`")
     if page.name == "test-an-application.md":  # test_counter_tutorial.py follows this tutorial.
         return []
     if page.name == "harness-python.md":  # The tutorial's blocks are parts of one file.
