@@ -150,6 +150,19 @@ describe.concurrent('README.md', { timeout: TIMEOUT_MS }, () => {
     expect(output).toMatch(/^PASS$/m);
     expect(output).not.toContain('no tests to run');
   });
+
+  test('the sweep prints the documented table, with figures within 10%', async ({ expect }) => {
+    const [command = '', ...table] = joinBlocks(readSection('Compare protocols'), 'console').trim().split('\n');
+    const sweep = `${command.replace('$ ', '')} --output-dir '${join(directory.path, 'sweep')}'`;
+    const { status, stdout, output } = await runShell(ROOT, sweep);
+    expect(status, output).toBe(0);
+    // The runs are deterministic, but most changes to the protocol move the figures slightly.
+    const split = (rows: readonly string[]) => rows.join(' ').split(/[\s()]+/);
+    const printed = split(stdout.split('\n').slice(0, table.length));
+    const documented = split(table);
+    const isClose = (word: string, index: number) => Math.abs(Number(word) / Number(documented[index]) - 1) <= 0.1;
+    expect(printed.map((word, index) => (isClose(word, index) ? documented[index] : word))).toEqual(documented);
+  });
 });
 
 function readPage(name: string): string {
