@@ -159,6 +159,18 @@ describe.each([
     network.run(10);
     expect(textsOf(third, 'Bob')).toEqual(['3 text 3', '4 text 4']);
   });
+
+  test('a node restores a damaged message from a peer that has received it after its first answer', () => {
+    const network = new Network(mode, settings);
+    const storage = new FakeDurableLog({ entries });
+    const damaged = damage(network.start(ann, storage), storage, origin, 6);
+    // The request stays open, because the third node never answers.
+    const behind = network.start(bob, new FakeDurableLog({ entries: entries.slice(0, 5) }));
+    network.run(2);
+    behind.receive(ann, rumor(origin, 6, 'text 6'));
+    network.run(2);
+    expect([...damaged]).toEqual([]);
+  });
 });
 
 test.each([{ extensions: 1 }, { extensions: 0 }])(

@@ -122,7 +122,8 @@ export class HoleRepair implements Timer {
       if (this.repairs.has(name)) wakeAt = Math.min(wakeAt, request?.askAt ?? repair.passAt);
     }
     for (const peer of neighbors) {
-      const open = due.filter(([, { id, starts }]) => (starts.get(peer) ?? id) === id);
+      // A neighbor that had nothing from the ID on may only be behind, so it is asked again.
+      const open = due.filter(([, { id, starts }]) => [id, NO_ID].includes(starts.get(peer) ?? id));
       if (this.parts.peers.hasCapability(peer, Capability.history))
         sendHistory(
           this.parts,
