@@ -480,7 +480,9 @@ class Swarm {
     if (this.features.has('changing limits') && this.random.chance(0.5)) this.changeLimits(node);
     // In the course mode, the progress marker lists the used IDs. It survives only if just the log was replaced.
     const mayKeepMarker = isReplaced && this.features.has('course mode');
-    if (disk !== undefined && mayKeepMarker && !this.random.chance(0.5)) disk.progress = marker;
+    const keepsMarker = disk !== undefined && mayKeepMarker && !this.random.chance(0.5);
+    // A node that has given up waiting for those IDs reports no gap for them, so its neighbors must still have them.
+    if (keepsMarker && !this.features.has('age limits')) disk.progress = marker;
     await this.network.restart(node, 'lost');
     const entries = kind === 'damaged last write' ? this.oracle.copyEntries(node) : (backup?.entries ?? []);
     this.onStarted(node, kind === 'restart' && disk !== undefined ? undefined : entries);
