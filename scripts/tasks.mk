@@ -52,14 +52,14 @@ verify-node-versions:
 	done; [ -z "$$failed" ] || { echo "FAIL  Node.js$$failed"; exit 1; }
 
 ## Installs from a clone with pip and npm for Windows under Wine, and runs the README's tests and two tutorial chapters.
-## Duration: minutes
+## Duration: 10 minutes
 ## Requires: Linux on x86-64, Wine, binutils, Go and micromamba; installs Node.js and Python for Windows from conda-forge
 verify-wine:
 	$(call reject-args)
 	@node scripts/verify/wine/main.mjs
 
 ## Applies each mutant of a safety property in test/mutants, and checks that a test fails.
-## Duration: minutes
+## Duration: 15 minutes
 ## ARGS: [MUTANT]...
 verify-mutants:
 	@node scripts/verify/mutants.mjs $(ARGS)
@@ -85,13 +85,13 @@ verify-real-clusters:
 	@node scripts/verify/real-clusters/main.mjs $(ARGS)
 
 ## Checks that 200 random sequences of API calls have the same outcomes on three engines, or replays one.
-## Duration: minutes
+## Duration: 15 minutes
 ## ARGS: [--seeds=200 | --seed=N]
 verify-engines:
 	@node scripts/verify/engines.mjs $(ARGS)
 
 ## Checks that 100 seeds of the swarm produce the same digests on each supported version of Node.js and in Chromium.
-## Duration: minutes
+## Duration: 8 minutes
 ## Requires: Chromium (optional); installs the other Node.js versions from npm
 ## ARGS: [SEEDS]
 verify-determinism:
@@ -105,7 +105,7 @@ verify-fuzz:
 	@node bench/run.mjs fuzz $(ARGS)
 
 ## Kills real nodes and simulates power failures, and checks that no acknowledged message is lost.
-## Duration: minutes
+## Duration: 30 minutes
 ## ARGS: [--kills=100]
 verify-crash-recovery:
 	@node scripts/verify/crash-recovery.mjs $(ARGS)
