@@ -16,6 +16,9 @@ import type { Oracle } from './oracle.js';
 import type { Reachability } from './reachability.js';
 import type { Property, Report } from './report.js';
 
+/** Number of times that a client in the course mode repeats a private message that has failed with NO_ROUTE. */
+const MAX_COURSE_RETRIES = 3;
+
 /** An operation of a client that has not succeeded yet. */
 interface Operation {
   readonly property: Property;
@@ -69,12 +72,10 @@ export class Workloads {
     const text = `<private ${++this.count}>`;
     let problem = 'it has not arrived';
     const core = network.node(node);
-    let isWaiting = true;
     let isDiskFull = false;
+    // In the course mode, a discovery has only two floods, so packet loss or a long path can defeat it.
+    let retriesLeft = this.isStrict && this.features.has('course mode') ? MAX_COURSE_RETRIES : 0;
     const send = (): void => {
-      if (!isWaiting) return;
-      isWaiting = false;
-      cancel?.();
       if (network.state(node) !== 'up' || network.node(node) !== core) return;
       try {
         network.act(node, ({ services }) => services.sendPrivate(text, `n${to}`));
@@ -82,18 +83,32 @@ export class Workloads {
         if (!(error instanceof PeersterError)) throw error;
         problem = error.message;
         isDiskFull = error.code === 'DISK_FAILED';
+        if (error.code === 'NO_ROUTE' && retriesLeft-- > 0) this.awaitRoute(node, to, send);
       }
     };
-    const sendAfterStep = (): void => void network.time.at(network.now, send);
     this.report.note('private messages', `n${node} sends a private message to n${to}`);
-    const cancel = network.act(node, ({ services }) => services.findRoute(`n${to}`, sendAfterStep));
-    if (cancel === undefined) send();
-    else network.time.at(network.now + DEFAULT_ROUTE_TIMEOUT_MS, send);
+    this.awaitRoute(node, to, send);
     this.add('private messages', {
       poll: () => oracle.privateRecipients.has(text),
       isExempt: () => this.report.exempts('private message on a full disk', isDiskFull),
       describe: () => `the private message from n${node} to n${to} failed: ${problem}`,
     });
+  }
+
+  /** Calls `onEnded` once, when the node has a route or its discovery has failed or timed out. */
+  private awaitRoute(node: number, to: number, onEnded: () => void): void {
+    const { network } = this;
+    let isWaiting = true;
+    const end = (): void => {
+      if (!isWaiting) return;
+      isWaiting = false;
+      cancel?.();
+      onEnded();
+    };
+    const endAfterStep = (): void => void network.time.at(network.now, end);
+    const cancel = network.act(node, ({ services }) => services.findRoute(`n${to}`, endAfterStep));
+    if (cancel === undefined) end();
+    else network.time.at(network.now + DEFAULT_ROUTE_TIMEOUT_MS, end);
   }
 
   /** Sends private messages to one node at once, until the sender refuses a message. */
