@@ -45,6 +45,8 @@ const SMALL_TOPOLOGIES = ['line', 'ring', 'star', 'complete'];
 const LARGE_TOPOLOGIES = ['ring', 'tree', 'small-world:4', 'preferential:2'];
 /** Number of messages after which a run publishes no more bursts. It bounds the run's CPU time. */
 const MAX_BURST_MESSAGES = 300;
+/** Number of messages at which the burst of a node with a tiny backlog and long delays ends. */
+const MAX_SLOW_BURST_MESSAGES = 100;
 const MIN_BURST_SIZE = 40;
 /** Number of concurrent calls with which a burst is published. */
 const MAX_CLIENTS = 16;
@@ -329,10 +331,13 @@ class Swarm {
   private publishBurst(node: number): void {
     const { features } = this;
     const count = this.publishedCount < MAX_BURST_MESSAGES ? MIN_BURST_SIZE + this.random.below(160) : 1;
-    // A tiny log lets a node publish only about one message per round trip, and healing would not last long enough.
+    // The backlog is a quarter of the log. A tiny backlog lets a node publish only one or two messages per round trip,
+    // and healing would not last long enough.
+    const { maxLogEntries, maxLogBytes } = this.network.node(node).settings;
     const hasLongDelays = features.has('jitter') || features.has('delay steps');
-    const isSlow = hasLongDelays && this.network.node(node).settings.maxLogEntries < 8;
-    this.publish(node, isSlow ? Math.min(count, MIN_BURST_SIZE) : count);
+    const isSlow = hasLongDelays && (maxLogEntries < 16 || maxLogBytes < 20_000);
+    const maxCount = isSlow ? Math.max(1, MAX_SLOW_BURST_MESSAGES - this.publishedCount) : count;
+    this.publish(node, Math.min(count, maxCount));
   }
 
   /** In half of the cases, lets a node publish just before a fault, so that it has messages in flight. */
