@@ -130,7 +130,8 @@ class NodeRunner {
       let shouldExit = false;
       while (!shouldExit) shouldExit = await this.runNextInstance();
     } finally {
-      await Promise.all([this.attachable?.close(), this.server?.close(), this.web?.close()]);
+      this.attachable?.close();
+      await Promise.all([this.server?.close(), this.web?.close()]);
     }
   }
 

@@ -1,6 +1,8 @@
 // Unit tests for the parts of the attached engine: outbound links, clock offset estimation, update coalescing and
 // attachment order.
 
+import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { formatAddress } from '../../../../src/core/protocol/address.js';
 import type { Peer } from '../../../../src/core/protocol/context.js';
@@ -14,7 +16,7 @@ import {
   AttachedLinks,
   AttachmentQueue,
 } from '../../../../src/testbed/engines/attached/attached-engine.js';
-import { RunAttachment } from '../../../../src/testbed/engines/attached/node/attachable-node.js';
+import { AttachableNode, RunAttachment } from '../../../../src/testbed/engines/attached/node/attachable-node.js';
 import {
   encodeProbe,
   OutboundLinks,
@@ -221,6 +223,29 @@ test("awaitNeighbors fails immediately if the wrong node responds at a neighbor'
   expect(refreshCount).toBe(1);
 });
 
+const RUN_OPTIONS = {
+  run: 'run',
+  holder: 'me',
+  leaseMs: 60_000,
+  settings: settings({}),
+  strategy: 'tree',
+  hasStorage: false,
+  seed: 1,
+};
+
+test.each(['restarts', 'exits'])('AttachableNode keeps the log of a finished run until the node %s', (next) => {
+  const node = { closing: new AbortController().signal, info: { name: 'ann' }, storage: {}, query: () => [] };
+  const attachable = new AttachableNode('tree');
+  void attachable.begin(node as unknown as UdpNode);
+  attachable.attach({ ...RUN_OPTIONS, hasStorage: true });
+  const directory = dirname(attachable.takeOptions({ peers: [], directories: {} }).directories.data as string);
+  attachable.detach('run');
+  expect(existsSync(directory)).toBe(true);
+  if (next === 'restarts') attachable.takeOptions({ peers: [], directories: {} });
+  else attachable.close();
+  expect(existsSync(directory)).toBe(false);
+});
+
 test('RunAttachment adds new neighbors as peers and removes former neighbors', async () => {
   const changes: string[] = [];
   const note = (change: string) => (peer: Peer) => void changes.push(`${change} ${formatAddress(peer)}`);
@@ -228,17 +253,8 @@ test('RunAttachment adds new neighbors as peers and removes former neighbors', a
   const act = (command: (at: typeof core) => unknown) => command(core);
   const resolve = async (address: string) => [BOB, EVE].find((peer) => formatAddress(peer) === address);
   const node = { closing: new AbortController().signal, query: act, command: act, resolve } as unknown as UdpNode;
-  const options = {
-    run: 'run',
-    holder: 'me',
-    leaseMs: 60_000,
-    settings: settings({}),
-    strategy: 'tree',
-    hasStorage: false,
-    seed: 1,
-  };
   const attachment = new RunAttachment(
-    options,
+    RUN_OPTIONS,
     'ann',
     () => {},
     () => {},
@@ -246,7 +262,7 @@ test('RunAttachment adds new neighbors as peers and removes former neighbors', a
   for (const [name, peer] of Object.entries({ bob: BOB, eve: EVE }))
     await attachment.update(node, { names: ['ann', 'bob', 'eve'], neighbors: [{ name, peer }], faults: [] });
   expect(changes).toEqual(['add 10.0.0.2:5000', 'remove 10.0.0.2:5000', 'add 10.0.0.3:5000']);
-  await attachment.end();
+  attachment.end();
 });
 
 test("NodeAttachment prefixes an error with the node's name even if the name is a single letter", () => {

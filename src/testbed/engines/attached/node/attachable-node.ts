@@ -4,7 +4,7 @@
 // replaced when a run attaches, when the run requests a restart that loses state, and when the run detaches or its
 // lease expires. `RunAttachment` holds the state of one run. At most one run is attached at a time.
 
-import { rm } from 'node:fs/promises';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { isStrategyName } from '../../../../core/dissemination/built-in-strategies.js';
 import { formatAddress } from '../../../../core/protocol/address.js';
@@ -148,12 +148,15 @@ export class RunAttachment {
     this.peers = neighbors;
   }
 
-  async end(): Promise<void> {
+  end(): void {
     clearTimeout(this.lease);
     this.links.close();
     this.ending.abort();
-    // Retry the removal, because the log may still be writing to the directory.
-    if (this.directory !== undefined) await rm(this.directory, { recursive: true, force: true, maxRetries: 5 });
+  }
+
+  /** Removes the run's log. The node's last instance in this run must have closed, or it could write files again. */
+  removeFiles(): void {
+    if (this.directory !== undefined) rmSync(this.directory, { recursive: true, force: true, maxRetries: 5 });
   }
 
   private inDirectory(entry: string): string {
@@ -195,6 +198,8 @@ function nodeError(
  */
 export class AttachableNode {
   private attachment: RunAttachment | undefined;
+  /** The runs that have ended since the current `UdpNode` was opened, and whose files that node may still use. */
+  private readonly endedRuns: RunAttachment[] = [];
   private node: UdpNode | undefined;
   private socket: UdpSocket | undefined;
   /** Whether the current `UdpNode` must be closed and replaced with a new instance. */
@@ -219,9 +224,10 @@ export class AttachableNode {
 
   /**
    * Returns the options for the next `UdpNode` instance: the startup options, with the overrides of the attached run if
-   * there is one. Call this method immediately before opening the node.
+   * there is one. Call this method immediately before opening the node, after the previous instance has closed.
    */
   takeOptions<Own extends StartupOptions>(own: Own) {
+    this.removeEndedRuns();
     this.isOutdated = false;
     const changes = this.attachment?.getOverrides(own) ?? { peers: [...own.peers, ...this.originalPeers] };
     return { ...own, ...changes, wrapSocket: this.wrapSocket };
@@ -314,7 +320,7 @@ export class AttachableNode {
 
   /** Detaches the node from the given run. Does nothing if the node is not attached to that run. */
   detach(run: string): void {
-    if (this.attachment?.options.run === run) void this.leave();
+    if (this.attachment?.options.run === run) this.leave();
   }
 
   /**
@@ -324,14 +330,13 @@ export class AttachableNode {
   fail(error: Error): void {
     if (this.attachment === undefined) return;
     this.failure = { run: this.attachment.options.run, reason: error.message };
-    void this.leave();
+    this.leave();
   }
 
-  /** Ends the attachment, if any, without restarting the node. */
-  async close(): Promise<void> {
-    const { attachment } = this;
-    this.attachment = undefined;
-    await attachment?.end();
+  /** Ends the attachment, if any, and removes its files. Call this method after the last instance has closed. */
+  close(): void {
+    this.leave();
+    this.removeEndedRuns();
   }
 
   private notAttachedError(run: string): PeersterError {
@@ -339,10 +344,16 @@ export class AttachableNode {
     return nodeError('INVALID_STATE', this.current.info.name, `is no longer attached to this run: ${reason}`);
   }
 
-  private async leave(): Promise<void> {
-    const ended = this.close();
+  private leave(): void {
+    if (this.attachment === undefined) return;
+    this.attachment.end();
+    this.endedRuns.push(this.attachment);
+    this.attachment = undefined;
     this.requestRestart();
-    await ended;
+  }
+
+  private removeEndedRuns(): void {
+    for (const run of this.endedRuns.splice(0)) run.removeFiles();
   }
 
   private requestRestart(): void {
