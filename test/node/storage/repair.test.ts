@@ -113,6 +113,27 @@ const FAULTS: Record<string, (disk: TestLogDisk) => unknown> = {
 };
 
 describe('a node with a damaged log', () => {
+  test.each(MODES)(
+    'a node without indexes does not mistake a damaged record for its route rumor ($name mode)',
+    (mode) => {
+      const disk = new TestLogDisk();
+      const ann = new StorageHarness(disk, { seed: 1, mode: mode.mode });
+      const { rumors } = ann.node.node['parts'];
+      rumors.issue([undefined, undefined]);
+      for (const each of rumorsOfBob(mode)) rumors.receive([each], peer(2));
+      ann.save();
+      ann.close();
+      // Only the next segment's snapshot can identify the last record of a segment.
+      const lastId = IDS.findLast((id) => Buffer.from(fileOf(disk, 1).bytes).includes(`<${id}> `)) as number;
+      const damaged = flip(disk.afterKill(), lastId);
+      damaged.indexes.files.clear();
+      const star = new Star(damaged, mode);
+      star.add(3);
+      star.run(3);
+      expect(read(star.ann.node)).toEqual(TEXTS);
+    },
+  );
+
   test.each(Object.keys(FAULTS))(
     'a node with %s restores its messages in place and keeps the copies',
     { tags: ['slow'] },

@@ -385,8 +385,25 @@ class LogRecovery {
     const { link, summary, firstIds } = scan;
     const count = link.next?.head && link.next.head.start.position - summary.position;
     const rows = readNow(completeRows(this.disk, summary, this.storedIndexOf(scan), count));
-    identifyRows(rows, firstIds, this.readSnapshot(link.next)?.nextIds ?? new Map());
+    identifyRows(rows, firstIds, this.findEndIds(scan));
     return rows;
+  }
+
+  /**
+   * Returns the ID after each origin's last entry up to the end of a sealed segment. The next snapshot also counts the
+   * route rumors that the node has sent since, and a damaged record must not get one of their IDs.
+   */
+  private findEndIds({ link, summary: { number, salt } }: SegmentScan): ReadonlyMap<string, number> {
+    const endIds = new Map(this.readSnapshot(link.next)?.nextIds);
+    if (endIds.size === 0) return endIds;
+    const routes: { origin: string; id: number }[] = [];
+    readNow(
+      scanRecords(this.disk, { name: segmentName(number), salt, from: 0 }, (_offset, _size, _message, route) => {
+        if (route !== undefined) routes.push({ origin: route.origin, id: route.id });
+      }),
+    );
+    for (const { origin, id } of routes.reverse()) if (endIds.get(origin) === id + 1) endIds.set(origin, id);
+    return endIds;
   }
 
   private storedIndexOf(scan: SegmentScan): SegmentIndex {

@@ -66,11 +66,14 @@ function* fill(file: ReadableFile, at: number, target: Uint8Array, onError: (() 
   }
 }
 
-/** Calls `visit` for each intact record from an offset on. `message` is set for a log entry, and is reused. */
+/**
+ * Calls `visit` for each intact record from an offset on. `message` is set for a log entry, and `route` for a route rumor.
+ * The next call reuses both.
+ */
 export function* scanRecords(
   disk: LogDisk,
   { name, salt, from }: { readonly name: string; readonly salt: number; readonly from: number },
-  visit: (offset: number, size: number, message: MessageRecord | undefined) => void,
+  visit: (offset: number, size: number, message?: MessageRecord, route?: MessageRecord) => void,
 ): Reading<void> {
   const record = new MessageRecord();
   for (let offset = from; ; ) {
@@ -79,11 +82,12 @@ export function* scanRecords(
     let at = 0;
     while (at < Math.min(SCAN_BYTES, bytes.length)) {
       const end = findRecordEnd(bytes, at, salt + offset + at);
-      const isEntry =
-        end >= 0 &&
-        recordKindAt(bytes, at) === RecordKind.message &&
-        record.seek(bytes, at + RECORD_FRAME_BYTES).kind !== 'route';
-      if (end >= 0) visit(offset + at, end - at, isEntry ? record : undefined);
+      if (end >= 0) {
+        const isMessage = recordKindAt(bytes, at) === RecordKind.message;
+        const decoded = isMessage ? record.seek(bytes, at + RECORD_FRAME_BYTES) : undefined;
+        if (decoded?.kind === 'route') visit(offset + at, end - at, undefined, decoded);
+        else visit(offset + at, end - at, decoded);
+      }
       at = Math.max(end, at + 1);
     }
     if (bytes.length <= SCAN_BYTES) return;
