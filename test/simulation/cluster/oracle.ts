@@ -54,7 +54,6 @@ interface Message extends CheckedMessage {
   /** The time at which each node first received the message. */
   readonly receivedAt: Map<number, number>;
   isAcknowledged: boolean;
-  hasDamagedCopy?: boolean;
   /** The message with the same text that the node has published after an ID conflict. */
   republished?: Message;
   /** The node whose graceful stop discarded the last copy without reporting it. */
@@ -290,15 +289,20 @@ export class Oracle {
           ),
         );
     // A full queue can deliver an outdated response that was meant for the previous run.
-    const hasQueues = this.features.has('bandwidth limit') || this.features.has('slow processors');
+    const { hasQueues } = this;
     const mayBeLate = hasQueues || (!hasResponse && this.mayRespondAfter(this.features.settings.idRecoveryTimeout));
     const isKnownToAll = listWitnesses(startedAt).length >= Math.max(1, [...network.neighbors(node)].length);
     if (isKnownToAll && !report.exempts('late response about used IDs', mayBeLate))
       report.fail('ID recovery', `n${node} reused its ID ${id}, which all of its neighbors had received`);
-    // On a slow link, fetching the earlier messages can take any amount of time.
+    // Through a full queue, fetching the earlier messages can take any amount of time.
     const isOverdue = listWitnesses(network.now - MAX_RECOVERY_MS).length > 0;
-    if (isOverdue && !report.exempts('slow recovery of used IDs', this.features.has('bandwidth limit')))
+    if (isOverdue && !report.exempts('slow recovery of used IDs', hasQueues))
       report.fail('ID recovery', `n${node} still reuses its ID ${id}, which a reachable neighbor has long had`);
+  }
+
+  /** Whether packets can wait for seconds in the queue of a link or of a processor. */
+  private get hasQueues(): boolean {
+    return this.features.has('bandwidth limit') || this.features.has('slow processors');
   }
 
   /** Replaces the client of a node with one that starts at the beginning of the log. */
@@ -367,8 +371,6 @@ export class Oracle {
   }
 
   onDamaged(node: number, label: string): void {
-    const message = this.messages.get(label);
-    if (message !== undefined) message.hasDamagedCopy = true;
     for (const entry of this.logOf(node).entries)
       if (labelOf(entry.message?.text ?? entry.privateText ?? '') === label) entry.isDamaged = true;
   }
@@ -541,7 +543,6 @@ export class Oracle {
     for (const { message, publisher, at } of this.evictions) {
       if (!covers(gap, message) || message.receivedAt.size > 1) continue;
       if (!this.reachability.listNeighbors(publisher, at).includes(node)) continue;
-      if (this.report.exempts('damaged only copy', message.hasDamagedCopy === true)) continue;
       if (this.report.exempts('only copy with a reused ID', this.idReuse.isReused(message))) continue;
       const problem = `n${node} skipped ${describe(message)}, which its neighbor n${publisher} evicted at ${formatTime(at)}`;
       return this.report.fail('only copy', problem);
@@ -551,10 +552,14 @@ export class Oracle {
   private checkGap(node: number, gap: IdRange): void {
     const { now } = this.network;
     for (const source of this.reachability.listSources(node)) {
-      const retained = this.listRetained(source).findLast(
+      const retained = this.listRetained(source).find(
         ({ message, at }) => covers(gap, message) && at <= now - MIN_REACHABLE_MS,
       );
       if (retained === undefined) continue;
+      // The guarantee covers only what the source has retained since the wait began. A response from the first of the
+      // wait's two phases can sit in a queue until the second phase, while the source receives the message.
+      const mayBeLate = this.hasQueues && retained.at > now - 2 * this.network.node(node).settings.historyTimeout;
+      if (this.report.exempts('late response about history', mayBeLate)) continue;
       const problem = `n${node} skipped ${describe(retained.message)}, although n${source} retained it at ${formatTime(now)}`;
       return this.report.fail('needless gap', problem);
     }

@@ -73,7 +73,7 @@ export const EXEMPTIONS = [
   'late response about earlier runs',
   'late response about used IDs',
   'slow recovery of used IDs',
-  'damaged only copy',
+  'late response about history',
   'only copy with a reused ID',
   'missing message with a reused ID',
   'missing message whose ID will be reused',

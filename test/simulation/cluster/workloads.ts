@@ -73,7 +73,7 @@ export class Workloads {
     let problem = 'it has not arrived';
     const core = network.node(node);
     let isDiskFull = false;
-    // In the course mode, a discovery has only two floods, so packet loss or a long path can defeat it.
+    // In the course mode, a discovery has only two network-wide floods, so packet loss or a long path can defeat it.
     let retriesLeft = this.isStrict && this.features.has('course mode') ? MAX_COURSE_RETRIES : 0;
     const send = (): void => {
       if (network.state(node) !== 'up' || network.node(node) !== core) return;
