@@ -73,11 +73,11 @@ function printSummary() {
   }
 }
 
-/** Prints the number of runs that have needed each exemption of the swarm's checks. */
+/** Prints the number of runs that have used each exemption of the swarm's checks. */
 function printExemptions() {
   const runs = outcomes.map(({ exemptions }) => exemptions).filter((exemptions) => exemptions !== undefined);
   if (runs[0] === undefined) return;
-  console.log('Runs of the swarm that needed an exemption:');
+  console.log('Runs of the swarm that used an exemption:');
   for (const name of Object.keys(runs[0])) {
     const count = runs.filter((run) => run[name]).length;
     if (count > 0 || !isReplay) console.log(`${String(count).padStart(7)}  ${name}`);

@@ -192,6 +192,8 @@ export interface Machine {
 
 /** The features that a seed has drawn, and the source of the parameters that depend on them. */
 export class Features {
+  /** Longest time for which the queues of a link and of a processor can delay a packet, in milliseconds. */
+  maxQueueDelayMs = 0;
   readonly drawn = new Set<Feature>();
   readonly settings: Settings;
   /** The values of the capacities that the run shrinks (see capacities.mjs). */
@@ -337,10 +339,13 @@ export class Features {
       const bytesPerSecond = drawFrom(random, [16_000, 32_000, 125_000]);
       const queueBytes = this.has('small queues') ? 4_500 : 65_536;
       faults.push({ kind: 'bandwidth', bytesPerSecond, queueBytes });
+      this.maxQueueDelayMs += (1_000 * queueBytes) / bytesPerSecond;
     }
     if (this.has('slow processors')) {
       const packetsPerSecond = drawFrom(random.fork('processors'), [100, 200, 500]);
-      faults.push({ kind: 'slow', delay: 0, packetsPerSecond, queuePackets: 1_000 });
+      const queuePackets = 1_000;
+      faults.push({ kind: 'slow', delay: 0, packetsPerSecond, queuePackets });
+      this.maxQueueDelayMs += (1_000 * queuePackets) / packetsPerSecond;
     }
     return faults;
   }

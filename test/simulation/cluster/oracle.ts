@@ -285,24 +285,17 @@ export class Oracle {
             ({ message, gap, at }) =>
               (message ?? gap)?.origin === `n${node}` &&
               (message?.id ?? gap?.lastId ?? 0) >= id &&
-              at < since - MAX_TRANSIT_MS - this.delays.maxAddedMs,
+              at < since - MAX_TRANSIT_MS - this.delays.maxAddedMs - this.features.maxQueueDelayMs,
           ),
         );
-    // A full queue can deliver an outdated response that was meant for the previous run.
-    const { hasQueues } = this;
-    const mayBeLate = hasQueues || (!hasResponse && this.mayRespondAfter(this.features.settings.idRecoveryTimeout));
+    const mayBeLate = !hasResponse && this.mayRespondAfter(this.features.settings.idRecoveryTimeout);
     const isKnownToAll = listWitnesses(startedAt).length >= Math.max(1, [...network.neighbors(node)].length);
     if (isKnownToAll && !report.exempts('late response about used IDs', mayBeLate))
       report.fail('ID recovery', `n${node} reused its ID ${id}, which all of its neighbors had received`);
     // Through a full queue, fetching the earlier messages can take any amount of time.
     const isOverdue = listWitnesses(network.now - MAX_RECOVERY_MS).length > 0;
-    if (isOverdue && !report.exempts('slow recovery of used IDs', hasQueues))
+    if (isOverdue && !report.exempts('slow recovery of used IDs', this.features.maxQueueDelayMs > 0))
       report.fail('ID recovery', `n${node} still reuses its ID ${id}, which a reachable neighbor has long had`);
-  }
-
-  /** Whether packets can wait for seconds in the queue of a link or of a processor. */
-  private get hasQueues(): boolean {
-    return this.features.has('bandwidth limit') || this.features.has('slow processors');
   }
 
   /** Replaces the client of a node with one that starts at the beginning of the log. */
@@ -556,9 +549,11 @@ export class Oracle {
         ({ message, at }) => covers(gap, message) && at <= now - MIN_REACHABLE_MS,
       );
       if (retained === undefined) continue;
-      // The guarantee covers only what the source has retained since the wait began. A response from the first of the
-      // wait's two phases can sit in a queue until the second phase, while the source receives the message.
-      const mayBeLate = this.hasQueues && retained.at > now - 2 * this.network.node(node).settings.historyTimeout;
+      // The guarantee covers only what the source has retained since the wait began. A response from the start of the
+      // wait can sit in a queue while the source receives the message.
+      const { maxQueueDelayMs } = this.features;
+      const waitMs = this.network.node(node).settings.historyTimeout + maxQueueDelayMs;
+      const mayBeLate = maxQueueDelayMs > 0 && retained.at > now - waitMs;
       if (this.report.exempts('late response about history', mayBeLate)) continue;
       const problem = `n${node} skipped ${describe(retained.message)}, although n${source} retained it at ${formatTime(now)}`;
       return this.report.fail('needless gap', problem);

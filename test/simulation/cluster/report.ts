@@ -97,7 +97,7 @@ export type Exemption = (typeof EXEMPTIONS)[number];
 export class Report {
   /** The kinds of events that have occurred, so that a test can check that its seeds exercise all of them. */
   readonly kinds = new Set<EventKind>();
-  /** The exemptions that the run has needed. An exemption that a long check never needs should be deleted. */
+  /** The exemptions that the run has used. An exemption that a long check never uses should be deleted. */
   readonly exemptions = new Set<Exemption>();
   /** The first violation of each property. Later violations are usually consequences of the first. */
   readonly violations = new Map<Property, string>();
@@ -113,7 +113,10 @@ export class Report {
     this.addLine(description);
   }
 
-  /** Returns `applies`, and records the exemption if it does. Call this method only if the check would fail otherwise. */
+  /**
+   * Returns `applies`, and records the exemption if it does. Call this method as late as possible, because the count is an
+   * upper bound on the runs that would otherwise fail.
+   */
   exempts(exemption: Exemption, applies: boolean): boolean {
     if (applies) this.exemptions.add(exemption);
     return applies;

@@ -45,9 +45,8 @@ const SMALL_TOPOLOGIES = ['line', 'ring', 'star', 'complete'];
 const LARGE_TOPOLOGIES = ['ring', 'tree', 'small-world:4', 'preferential:2'];
 /** Number of messages after which a run publishes no more bursts. It bounds the run's CPU time. */
 const MAX_BURST_MESSAGES = 300;
-/** Number of messages at which the burst of a node with a tiny backlog and long delays ends. */
-const MAX_SLOW_BURST_MESSAGES = 100;
-const MIN_BURST_SIZE = 40;
+/** Maximum total size of a run's bursts at nodes with a tiny backlog and long delays, in messages. */
+const MAX_SLOW_BURST_MESSAGES = 40;
 /** Number of concurrent calls with which a burst is published. */
 const MAX_CLIENTS = 16;
 const WEEK_MS = 7 * 86_400_000;
@@ -93,6 +92,7 @@ class Swarm {
   /** The nodes whose wall clock was set back. The messages of their earlier runs can look newer than their start. */
   private readonly rewoundNodes = new Set<number>();
   private publishedCount = 0;
+  private slowBurstCount = 0;
   /** Time by which all wall clocks have been moved forward, in milliseconds. */
   private agedMs = 0;
   /** Number of clients and stops that have not returned yet. */
@@ -330,14 +330,16 @@ class Swarm {
 
   private publishBurst(node: number): void {
     const { features } = this;
-    const count = this.publishedCount < MAX_BURST_MESSAGES ? MIN_BURST_SIZE + this.random.below(160) : 1;
+    const count = this.publishedCount < MAX_BURST_MESSAGES ? 40 + this.random.below(160) : 1;
     // The backlog is a quarter of the log. A tiny backlog lets a node publish only one or two messages per round trip,
     // and healing would not last long enough.
     const { maxLogEntries, maxLogBytes } = this.network.node(node).settings;
     const hasLongDelays = features.has('jitter') || features.has('delay steps');
     const isSlow = hasLongDelays && (maxLogEntries < 16 || maxLogBytes < 20_000);
-    const maxCount = isSlow ? Math.max(1, MAX_SLOW_BURST_MESSAGES - this.publishedCount) : count;
-    this.publish(node, Math.min(count, maxCount));
+    if (!isSlow) return this.publish(node, count);
+    const limitedCount = Math.min(count, Math.max(1, MAX_SLOW_BURST_MESSAGES - this.slowBurstCount));
+    this.slowBurstCount += limitedCount;
+    this.publish(node, limitedCount);
   }
 
   /** In half of the cases, lets a node publish just before a fault, so that it has messages in flight. */
@@ -486,7 +488,7 @@ class Swarm {
     // In the course mode, the progress marker lists the used IDs. It survives only if just the log was replaced.
     const mayKeepMarker = isReplaced && this.features.has('course mode');
     const keepsMarker = disk !== undefined && mayKeepMarker && !this.random.chance(0.5);
-    // A node that has given up waiting for those IDs reports no gap for them, so its neighbors must still have them.
+    // Age limits can delete the lost messages everywhere. The node then reports no gap for them, but the oracle requires one.
     if (keepsMarker && !this.features.has('age limits')) disk.progress = marker;
     await this.network.restart(node, 'lost');
     const entries = kind === 'damaged last write' ? this.oracle.copyEntries(node) : (backup?.entries ?? []);

@@ -20,7 +20,7 @@ export interface RunResult {
   readonly violations: readonly Violation[];
   /** The features and capacities that a run of the swarm has drawn, and the kinds of events that have occurred in it. */
   readonly exercised?: readonly string[];
-  /** For each exemption of the swarm's checks, whether the run has needed it. */
+  /** For each exemption of the swarm's checks, whether the run has used it. */
   readonly exemptions?: Readonly<Record<string, boolean>>;
   /** A hash that identifies a run of the swarm, if the job has requested it. */
   readonly digest?: string | undefined;
