@@ -385,7 +385,7 @@ class LogRecovery {
     const { link, summary, firstIds } = scan;
     const count = link.next?.head && link.next.head.start.position - summary.position;
     const rows = readNow(completeRows(this.disk, summary, this.storedIndexOf(scan), count));
-    identifyRows(rows, firstIds, this.findEndIds(scan));
+    if (rows.some(({ origin }) => origin === '')) identifyRows(rows, firstIds, this.findEndIds(scan));
     return rows;
   }
 
