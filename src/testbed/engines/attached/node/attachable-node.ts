@@ -156,7 +156,12 @@ export class RunAttachment {
 
   /** Removes the run's log. The node's last instance in this run must have closed, or it could write files again. */
   removeFiles(): void {
-    if (this.directory !== undefined) rmSync(this.directory, { recursive: true, force: true, maxRetries: 5 });
+    if (this.directory === undefined) return;
+    try {
+      rmSync(this.directory, { recursive: true, force: true, maxRetries: 5 });
+    } catch {
+      // The node must keep running. A later process removes the directory (see `makeTemporaryDirectory`).
+    }
   }
 
   private inDirectory(entry: string): string {
