@@ -37,7 +37,7 @@ export function formatReadmeResults(results: Results): string {
 All servers share one machine and use default settings, and Peerster runs on Node.js ${IMAGE_NODE_MAJOR}. Serf's calls only queue a message. See [all benchmarks](docs/studies/benchmarks.md).
 
 Peerster has no leader to elect. When calls wait until three of the five servers have written the message (\`--sync=interval\`), deliveries pause for ${median('failures.relay.pause.peerster')} ms if the node that relays them is killed, and for
-${median('failures.relay.pause.jetstream')} ms if JetStream's leader is killed. JetStream recovers sooner if another server is killed.`;
+${median('failures.relay.pause.jetstream')} ms if JetStream's leader is killed. If another server is killed, JetStream pauses for less time than Peerster.`;
 }
 
 /** Returns the range of the factors by which the current Node.js version makes more calls per second than Node.js 20. */

@@ -122,7 +122,7 @@ export class HoleRepair implements Timer {
       if (this.repairs.has(name)) wakeAt = Math.min(wakeAt, request?.askAt ?? repair.passAt);
     }
     for (const peer of neighbors) {
-      // A neighbor that had nothing from the ID on may only be behind, so it is asked again.
+      // A neighbor that had no rumor at or after the ID may have received the rumor since, so it is queried again.
       const open = due.filter(([, { id, starts }]) => [id, NO_ID].includes(starts.get(peer) ?? id));
       if (this.parts.peers.hasCapability(peer, Capability.history))
         sendHistory(

@@ -88,8 +88,9 @@ export class EpochOrder implements Timer {
   }
 
   /**
-   * Discards a held message if the table is full, and returns whether there is room. A message that is waiting for a
-   * missing epoch keeps its place. Otherwise, retransmissions would displace each other, and no wait would ever end.
+   * Returns whether there is room for the first message of `origin`. If the table is full, discards a message that waits
+   * for `origin` or for another held message, or that came from an unvalidated peer. All other messages stay, because
+   * retransmissions would otherwise displace each other and restart every wait.
    */
   private makeRoomFor(origin: string): boolean {
     if (this.held.size < LIMITS.heldEpochs) return true;

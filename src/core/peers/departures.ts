@@ -51,7 +51,7 @@ interface Watch {
   idleFactor: number;
   /** Time at which to call `onPeerReturned`. */
   syncAt: number;
-  /** Time from which the peer may be forgotten. It is finite while the peer's last Status has announced a stop. */
+  /** Time from which the peer may be forgotten. Finite if its last Status announced a stop, or if it departed unvalidated. */
   forgetAt: number;
 }
 
