@@ -328,6 +328,11 @@ describe('a link', () => {
 });
 
 describe('a former neighbor', () => {
+  test('a restarted member does not discover a former neighbor whose keepalive arrives before its gossip', () => {
+    const node = member().receive(a, keepalive(7, 9, 0), vector());
+    expect(node.node.listPeers()).toEqual([]);
+  });
+
   test('does not become a peer again through gossip, unless it no longer runs membership', () => {
     const node = linked()
       .wait(4_000)

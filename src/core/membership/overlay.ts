@@ -281,12 +281,12 @@ export class Overlay implements LinkStateListener, Timer {
   }
 
   /**
-   * Removes a member that has become a peer without a link. After a restart, this node discovers its previous neighbors
-   * from their gossip, but they ignore its gossip once their old links have ended.
+   * Keeps a member without a link from being a peer. After a restart, this node would discover its previous neighbors from
+   * their gossip, but they ignore its gossip once their old links have ended.
    */
   private removeUnlinked(member: Peer): void {
     const { peers } = this.host;
-    if (!peers.has(member) || peers.isConfigured(member) || this.links.find(member) !== undefined) return;
+    if (peers.isConfigured(member) || this.links.find(member) !== undefined) return;
     peers.remove(member);
     this.markFormerNeighbor(member);
   }
