@@ -20,6 +20,7 @@ import { readEntry } from '../../src/node/log-reader.js';
 import { decode, encode, encodedSize } from '../../src/wire/codec.js';
 import { TestLogDisk } from '../node/storage/log/test-log-disk.js';
 import { StorageHarness } from '../node/storage/storage-harness.js';
+import { MemoryNetwork } from '../support/memory-network.js';
 import { entryAt, rumorOrRoute, textOf } from '../support/messages.js';
 import {
   CourseHarness,
@@ -80,15 +81,34 @@ describe('the order of epochs', () => {
     expect(entries.filter(({ identifier }) => identifier === ann(2))).toEqual([want(ann(2), 1)]);
   });
 
-  test('a node pauses the stream of a held message instead of reporting the message as lost', () => {
+  test('a node does not report a held message as lost', () => {
     const node = createNode().receive(a, message(2, 1, after(1, 1)));
     const entries = [{ origin: ann(2), nextId: 3, ranges: [{ from: 1, to: 3 }], isRefused: false }];
     const ask = () =>
       node.clear().receive(a, { kind: 'checkpoint', number: 1, entries }).takePackets('checkpointReport');
     const ranges = [{ from: 2, to: 3 }];
-    expect(ask()).toMatchObject([{ packet: { entries: [{ nextId: 1, ranges, isRefused: true }] } }]);
+    expect(ask()).toMatchObject([{ packet: { entries: [{ nextId: 1, ranges, isRefused: false }] } }]);
     node.receive(a, message(1, 1));
     expect(ask()).toMatchObject([{ packet: { entries: [{ nextId: 2, ranges, isRefused: false }] } }]);
+  });
+
+  test('packet loss does not make a joiner fetch the epochs of a publisher one at a time', { tags: ['slow'] }, () => {
+    const [runCount, runLength] = [40, 50];
+    const network = new MemoryNetwork(1);
+    const hub = network.spawn({ name: 'hub', index: 0 });
+    for (let start = 0; start < runCount; start++) {
+      const publisher = network.spawn({ name: 'Ann', index: 1, peers: [0], start });
+      network.runUntil(() => publisher.node.log.end === start * runLength, 60_000);
+      network.run(50);
+      for (let at = 0; at < runLength; at++) publisher.publish('x'.repeat(100));
+      network.runUntil(() => hub.node.log.end === (start + 1) * runLength, 60_000);
+      publisher.stop();
+    }
+    network.run(15_000);
+    network.conditions = { loss: 0.05, duplication: 0, delay: { min: 20, max: 20 } };
+    const joiners = [2, 3, 4].map((index) => network.spawn({ name: `n${index}`, index, peers: [0] }));
+    network.run(2_500);
+    expect(joiners.map(({ node }) => node.log.end)).toEqual(joiners.map(() => runCount * runLength));
   });
 
   test('a node reports a gap if no neighbor has the previous epoch, and still delivers messages beyond its last ID', () => {

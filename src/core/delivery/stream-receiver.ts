@@ -84,8 +84,7 @@ export class StreamReceiver {
     const answers = entries.map(({ origin, nextId: end, ranges, isOnDisk = false }): CheckpointEntry => {
       const nextId = rumors.nextIdOf(origin);
       // A rumor that waits for its previous epoch is not lost. Its retransmissions would only delay that epoch.
-      const isHeld = mode.isHoldingNext?.(origin) === true;
-      const firstId = isHeld ? nextId + 1 : nextId;
+      const firstId = mode.isHoldingNext?.(origin) ? nextId + 1 : nextId;
       const missing = limitRanges(
         ranges.flatMap((range) => rumors.listMissing(origin, { from: Math.max(range.from, firstId), to: range.to })),
         Math.max(1, room),
@@ -93,7 +92,7 @@ export class StreamReceiver {
       room -= missing.length;
       const isWanted = rumors.find(origin) !== undefined || rumors.wantsOrigin(origin, end, from);
       const isRefused = !isReady(origin) || (end > 0 && !(isWanted && this.grant(origin, end, from, isOnDisk)));
-      return { origin, nextId, ranges: missing, isRefused: isRefused || isHeld };
+      return { origin, nextId, ranges: missing, isRefused };
     });
     const received = packets?.[0] && neighbor?.received?.list(packets[0]);
     context.outbox.send(
