@@ -549,11 +549,12 @@ export class Oracle {
         ({ message, at }) => covers(gap, message) && at <= now - MIN_REACHABLE_MS,
       );
       if (retained === undefined) continue;
-      // The guarantee covers only what the source has retained since the wait began. A response from the start of the
-      // wait can sit in a queue while the source receives the message.
+      // The guarantee covers only a source that responds in time. A response can sit in a queue while the source receives
+      // the message. With small queues, the sender's congestion window can also stay closed for seconds.
       const { maxQueueDelayMs } = this.features;
-      const waitMs = this.network.node(node).settings.historyTimeout + maxQueueDelayMs;
-      const mayBeLate = maxQueueDelayMs > 0 && retained.at > now - waitMs;
+      const { historyTimeout } = this.network.node(node).settings;
+      const delayMs = maxQueueDelayMs + (this.features.has('small queues') ? historyTimeout : 0);
+      const mayBeLate = maxQueueDelayMs > 0 && retained.at > now - historyTimeout - delayMs;
       if (this.report.exempts('late response about history', mayBeLate)) continue;
       const problem = `n${node} skipped ${describe(retained.message)}, although n${source} retained it at ${formatTime(now)}`;
       return this.report.fail('needless gap', problem);
