@@ -29,6 +29,7 @@ import {
   NodeHarness,
   type NodeHarnessOptions,
   peer,
+  vector,
 } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -90,6 +91,22 @@ describe('the order of epochs', () => {
     expect(ask()).toMatchObject([{ packet: { entries: [{ nextId: 1, ranges, isRefused: false }] } }]);
     node.receive(a, message(1, 1));
     expect(ask()).toMatchObject([{ packet: { entries: [{ nextId: 2, ranges, isRefused: false }] } }]);
+  });
+
+  test('a node backs off from a neighbor that keeps holding a message', () => {
+    const messages = [1, 2, 3].map((id) => message(2, id, {}, 'x'.repeat(5_000)));
+    const node = createNode().receive(b, ...messages);
+    node.receive(a, vector()).clear();
+    let checkpointCount = 0;
+    for (let step = 0; step < 1_000; step++)
+      for (const { packet, to } of node.wait(5).takePackets('checkpoint')) {
+        if (to !== a) continue;
+        checkpointCount++;
+        const entries = packet.entries.map((entry) => ({ ...entry, nextId: 1, ranges: [] }));
+        node.receive(a, { kind: 'checkpointReport', number: packet.number, entries });
+      }
+    expect(checkpointCount).toBeGreaterThan(5);
+    expect(checkpointCount).toBeLessThan(50);
   });
 
   test('packet loss does not make a joiner fetch the epochs of a publisher one at a time', { tags: ['slow'] }, () => {

@@ -18,8 +18,8 @@ export class Cursor {
   askAt: number;
   /** Number of pauses since the last grant that was followed by progress. */
   pauses = 0;
-  /** Number of times that the rumor `peerNextId` has been lost. */
-  losses = 0;
+  /** Number of times that the rumor `peerNextId` has been reported as lost or as held. */
+  failures = 0;
   hasSent = false;
   /**
    * Whether rumors were queued. If not, the cursor only repairs rumors that were sent at once, and asks for no grant.

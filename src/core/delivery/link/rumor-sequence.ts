@@ -30,7 +30,7 @@ const MAX_SPAN_IDS = MAX_CHECKPOINT_IDS / 4;
 const MAX_UNGRANTED_IDS = 4;
 /** Number of entries at the end of the log that are assumed to be in memory. */
 const RECENT_LOG_ENTRIES = 4_096;
-/** Number of times in a row that the neighbor's first missing rumor may be lost before the cursor pauses. */
+/** Number of times in a row that the neighbor's first missing rumor may be lost or held before the cursor pauses. */
 const MAX_QUICK_RETRIES = 3;
 /** First pause of a cursor that was refused or makes no progress, in milliseconds. It doubles up to `ackTimeout`. */
 const MIN_PAUSE_MS = 25;
@@ -292,11 +292,13 @@ export class RumorSequence {
     const missingBytes = missing.reduce((sum, range) => sum + sizeOf(range), 0);
     cursor.spans.delete(span);
     if (bytes > missingBytes) congestion.onAcknowledged(bytes - missingBytes, sentAt);
+    // A neighbor that has received its next rumor is holding that rumor for an earlier epoch.
+    if (span.from === nextId && missing[0]?.from !== nextId) cursor.failures++;
     if (missing.length === 0) rtt.hasSeenReordering ||= span.wasMissing === true;
     else if (this.window.confirmLoss(sentAt, askedAt)) {
       cursor.lost = mergeRanges([...cursor.lost, ...missing]);
       if (bytes > 0) congestion.onLost(missingBytes, sentAt, now);
-      if (bytes > 0 && missing[0]?.from === nextId) cursor.losses++;
+      if (bytes > 0 && missing[0]?.from === nextId) cursor.failures++;
     } else for (const range of missing) this.addSpan({ ...span, ...range, bytes: sizeOf(range), wasMissing: true });
   }
 
@@ -307,7 +309,7 @@ export class RumorSequence {
     if (nextId !== peerNextId || this.queue.isAhead(cursor)) cursor.progressAt = now;
     // The neighbor is missing more than the rumors that this link has just sent.
     if (nextId < peerNextId - (cursor.isStream ? 0 : MAX_UNGRANTED_IDS)) cursor.isHistory = cursor.isStream = true;
-    if (nextId > peerNextId) cursor.losses = 0;
+    if (nextId > peerNextId) cursor.failures = 0;
     if (nextId > peerNextId && !isRefused) cursor.pauses = 0;
     cursor.peerNextId = nextId;
     cursor.askAt = now + CHECKPOINT_DELAY_MS;
@@ -322,7 +324,7 @@ export class RumorSequence {
       return this.removeCursor(origin);
     // A cursor that has only asked about rumors in flight needed no grant, so a refusal must not delay the next burst.
     const neededGrant = cursor.isHistory || cursor.hasSent || !cursor.isDone;
-    if ((isRefused && neededGrant) || cursor.losses >= MAX_QUICK_RETRIES) this.pause(cursor);
+    if ((isRefused && neededGrant) || cursor.failures >= MAX_QUICK_RETRIES) this.pause(cursor);
     else if (!isRefused) {
       cursor.grantedUntil = now + this.link.ackTimeout + this.parts.peers.lagOf(this.link.peer);
       if (nextId < cursor.next) this.askAboutMissing(cursor);
@@ -351,7 +353,7 @@ export class RumorSequence {
   private pause(cursor: Cursor): void {
     const { context, settings } = this.parts;
     cursor.grantedUntil = Number.NEGATIVE_INFINITY;
-    cursor.losses = 0;
+    cursor.failures = 0;
     cursor.askAt = context.now + Math.min(settings.ackTimeout, MIN_PAUSE_MS * 2 ** cursor.pauses++);
   }
 
