@@ -322,6 +322,8 @@ export class Oracle {
     if (isSameOrigin && id === (message?.id ?? entry.gap?.lastId)) {
       if (content === undefined ? gap?.firstId === entry.gap?.firstId : textOf({ content }) === message?.text) return;
       if (entry.isDamaged && gap?.firstId === id) return this.onUnrepaired(node, entry);
+      // The origin may have reused the ID since the damage, and the repair may have returned the other message.
+      if (entry.isDamaged && message !== undefined && this.idReuse.isReused(message)) return;
     }
     const expected = message === undefined ? 'a gap' : describe(message);
     const found = `${gap === undefined ? 'message' : 'gap'} ${formatRange(toEpochName(origin), id)}`;
