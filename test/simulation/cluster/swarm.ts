@@ -43,6 +43,7 @@ const MAX_TRANSFER_PAUSE_MS = 30_000;
 const MAX_NODES = 7;
 const SMALL_TOPOLOGIES = ['line', 'ring', 'star', 'complete'];
 const LARGE_TOPOLOGIES = ['ring', 'tree', 'small-world:4', 'preferential:2'];
+const RETENTION_FEATURES = ['unequal retention', 'age limits', 'changing limits'] as const;
 /** Number of messages after which a run publishes no more bursts. It bounds the run's CPU time. */
 const MAX_BURST_MESSAGES = 300;
 /** Maximum total size of a run's bursts at nodes with a tiny backlog and long delays, in messages. */
@@ -488,8 +489,9 @@ class Swarm {
     // In the course mode, the progress marker lists the used IDs. It survives only if just the log was replaced.
     const mayKeepMarker = isReplaced && this.features.has('course mode');
     const keepsMarker = disk !== undefined && mayKeepMarker && !this.random.chance(0.5);
-    // Age limits can delete the lost messages everywhere. The node then reports no gap for them, but the oracle requires one.
-    if (keepsMarker && !this.features.has('age limits')) disk.progress = marker;
+    // Retention can delete the lost messages everywhere. The node then reports no gap for them, but the oracle requires one.
+    const hasRetention = RETENTION_FEATURES.some((feature) => this.features.has(feature));
+    if (keepsMarker && !hasRetention) disk.progress = marker;
     await this.network.restart(node, 'lost');
     const entries = kind === 'damaged last write' ? this.oracle.copyEntries(node) : (backup?.entries ?? []);
     this.onStarted(node, kind === 'restart' && disk !== undefined ? undefined : entries);
