@@ -328,6 +328,12 @@ describe('a link', () => {
 });
 
 describe('a former neighbor', () => {
+  test('a restarted member removes a discovered peer that replies to its gossip with a hello', () => {
+    const node = member().meet(a);
+    expect(node.node.listPeers()).toHaveLength(1);
+    expect(node.receive(a, HELLO).node.listPeers()).toEqual([]);
+  });
+
   test('a restarted member does not discover a former neighbor whose keepalive arrives before its gossip', () => {
     const node = member().receive(a, keepalive(7, 9, 0), vector());
     expect(node.node.listPeers()).toEqual([]);

@@ -299,6 +299,9 @@ export class Overlay implements LinkStateListener, Timer {
       if (type === HandshakeType.request && this.stamps.ageOf(echo, offset) <= MAX_HANDSHAKE_AGE_MS)
         return this.onRequest(packet, from, offset);
       this.context.outbox.send(handshake(HandshakeType.challenge, offset + this.stamps.tick, stamp), from);
+      // A member that ignores this node's gossip replies with hellos (see `isStray`). An unvalidated peer stays, because
+      // it is usually just dialing, and is otherwise forgotten anyway (P13).
+      if (this.host.peers.isValidated(from)) this.removeUnlinked(from);
       return true;
     }
     if (this.probes.onReply(packet, from)) this.wake();
