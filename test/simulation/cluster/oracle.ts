@@ -288,7 +288,9 @@ export class Oracle {
               at < since - MAX_TRANSIT_MS - this.delays.maxAddedMs - this.features.maxQueueDelayMs,
           ),
         );
-    const mayBeLate = !hasResponse && this.mayRespondAfter(this.features.settings.idRecoveryTimeout);
+    // Without extensions, a neighbor may spend several round trips on other origins before it returns the node's rumors.
+    const isSlow = this.features.has('no extensions') || this.mayRespondAfter(this.features.settings.idRecoveryTimeout);
+    const mayBeLate = !hasResponse && isSlow;
     const isKnownToAll = listWitnesses(startedAt).length >= Math.max(1, [...network.neighbors(node)].length);
     if (isKnownToAll && !report.exempts('late response about used IDs', mayBeLate))
       report.fail('ID recovery', `n${node} reused its ID ${id}, which all of its neighbors had received`);
