@@ -337,7 +337,10 @@ export class Oracle {
     if (entry.isUnrepaired) return;
     entry.isUnrepaired = true;
     this.report.note('gap', `n${node} shows a gap for its damaged copy of ${labelOf(message.text)}`);
-    this.checkGap(node, { ...message, firstId: message.id, lastId: message.id });
+    // Without membership, the repair does not wait for a first link, and can time out just after a partition has healed.
+    const { features, network, reachability } = this;
+    const sources = features.has('membership') ? undefined : reachability.listNeighbors(node, network.now);
+    this.checkGap(node, { ...message, firstId: message.id, lastId: message.id }, sources);
   }
 
   /**
@@ -546,9 +549,9 @@ export class Oracle {
     }
   }
 
-  private checkGap(node: number, gap: IdRange): void {
+  private checkGap(node: number, gap: IdRange, sources = this.reachability.listSources(node)): void {
     const { now } = this.network;
-    for (const source of this.reachability.listSources(node)) {
+    for (const source of sources) {
       const retained = this.listRetained(source).find(
         ({ message, at }) => covers(gap, message) && at <= now - MIN_REACHABLE_MS,
       );
