@@ -288,9 +288,13 @@ export class Oracle {
               at < since - MAX_TRANSIT_MS - this.delays.maxAddedMs - this.features.maxQueueDelayMs,
           ),
         );
-    // Without extensions, a neighbor may spend several round trips on other origins before it returns the node's rumors.
-    const isSlow = this.features.has('no extensions') || this.mayRespondAfter(this.features.settings.idRecoveryTimeout);
-    const mayBeLate = !hasResponse && isSlow;
+    // Without extensions, a neighbor sends no offers, and the rumors of other origins can delay the node's own. Through a
+    // queue, the delay can also outlast the longer wait that follows the first response.
+    const { features } = this;
+    const isUnordered = features.has('no extensions');
+    const mayBeLate = hasResponse
+      ? isUnordered && features.maxQueueDelayMs > 0
+      : isUnordered || this.mayRespondAfter(features.settings.idRecoveryTimeout);
     const isKnownToAll = listWitnesses(startedAt).length >= Math.max(1, [...network.neighbors(node)].length);
     if (isKnownToAll && !report.exempts('late response about used IDs', mayBeLate))
       report.fail('ID recovery', `n${node} reused its ID ${id}, which all of its neighbors had received`);
