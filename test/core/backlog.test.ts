@@ -132,6 +132,12 @@ describe('a neighbor that has skipped rumors', () => {
     expect(harness.node.backlogCount).toBe(0);
   });
 
+  test('does not count for the messages that it is still missing while it drains', () => {
+    const harness = new NodeHarness({ peers: [b] }).publish(...texts(10));
+    harness.receive(b, report(9, WITH_GAPS | Capability.draining), offer(7, 9));
+    expect(harness.node.backlogCount).toBe(2);
+  });
+
   test('does not block publishers if no other neighbor can accept the skipped messages', () => {
     const harness = openWithGaps().receive(b, offer(9, 11));
     expect(harness.node.hasFullBacklog).toBe(true);

@@ -167,13 +167,19 @@ export class ProgressTracker implements Timer {
     return ranges.sort((a, b) => a.from - b.from);
   }
 
-  /** Returns the lowest retained ID of an origin that a neighbor may still accept. Ignores draining neighbors. */
+  /**
+   * Returns the lowest retained ID of an origin that a neighbor may still accept. Draining neighbors count only if there
+   * is no other recipient, because the messages that they are missing would otherwise count as replicated.
+   */
   private firstAcceptableId(origin: Origin): number {
-    let firstId = origin.nextId;
-    for (const neighbor of this.parts.peers.neighbors)
-      if (this.canReceive(neighbor, origin) && !neighbor.supports(Capability.draining))
-        firstId = Math.min(firstId, this.receivedBy(neighbor, origin).to);
-    return Math.max(firstId, origin.firstRetainedId);
+    let [stayingId, anyId] = [Number.POSITIVE_INFINITY, origin.nextId];
+    for (const neighbor of this.parts.peers.neighbors) {
+      if (!this.canReceive(neighbor, origin)) continue;
+      const id = Math.min(this.receivedBy(neighbor, origin).to, origin.nextId);
+      anyId = Math.min(anyId, id);
+      if (!neighbor.supports(Capability.draining)) stayingId = Math.min(stayingId, id);
+    }
+    return Math.max(Number.isFinite(stayingId) ? stayingId : anyId, origin.firstRetainedId);
   }
 
   private receivedBy(neighbor: Neighbor, origin: Origin): ReceivedRange {
