@@ -393,6 +393,11 @@ export class Oracle {
     return this.listRetained(node).map(({ message }) => labelOf(message.text));
   }
 
+  /** Returns whether the origin of a message has reused its ID, so that no guarantee covers the message. */
+  hasReusedId(label: string): boolean {
+    return this.idReuse.isReused(this.messages.get(label) as Message);
+  }
+
   /** Describes the survivors whose clients have not received everything that is in the log or on the disk. */
   listUnread(): readonly string[] {
     return this.reachability.active.flatMap((node) => {

@@ -707,7 +707,7 @@ class Swarm {
     const owed = [...(intact[0] ?? [])].filter((label) => intact.every((labels) => labels.has(label)));
     for (const node of members) {
       const readable = oracle.listReadable(node);
-      const lost = owed.filter((label) => !readable.has(label));
+      const lost = owed.filter((label) => !readable.has(label) && !oracle.hasReusedId(label));
       if (lost.length > 0)
         report.fail('replacement', `n${node} has lost ${lost.length} messages, including ${lost[0]}`);
     }
