@@ -699,8 +699,8 @@ class Swarm {
         () => core.nextId(core.name) - 1,
       );
       if (findProblem() !== undefined) report.fail('replacement', `n${node} is not ready: ${findProblem()}`);
-      // The only seed and a node without membership are ready without the history.
-      if (!this.features.has('membership') || this.mustReturn(node)) await this.checkConvergence();
+      // The only seed and a node without seeds can be ready without the history.
+      if (!this.features.has('self-organization') || this.mustReturn(node)) await this.checkConvergence();
     }
     await this.checkConvergence();
     if (members.length < 2 || !members.every((node) => this.machineOf(node).keepsAll)) return;
