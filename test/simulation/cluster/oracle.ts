@@ -614,11 +614,14 @@ export class Oracle {
     };
     const retained = this.listRetained(node).map(({ message }) => message);
     // A drain covers the messages that the node had when it began to stop, and those that stopping neighbors send later.
-    // The sender of any other message must report that message in its own stop.
-    const isReportedBySender = ({ message, at, isHandover }: Copy): boolean =>
-      report.exempts('loss reported by the sender', startedAt < at && !isHandover && message.isReported === true);
+    // The sender of any other message must report that message in its own stop, unless it has evicted the message before
+    // any other node had it.
+    const isGivenUp = (message: Message): boolean =>
+      message.isReported === true || this.evictions.some((eviction) => eviction.message === message);
+    const isLostBySender = ({ message, at, isHandover }: Copy): boolean =>
+      report.exempts('message given up by its sender', startedAt < at && !isHandover && isGivenUp(message));
     const stranded = this.listRetained(node)
-      .filter((copy) => isStranded(copy.message) && !isReportedBySender(copy))
+      .filter((copy) => isStranded(copy.message) && !isLostBySender(copy))
       .map(({ message }) => message);
     const hasPeer = this.listPeers(node).some((peer) => stop.peers.includes(peer) && !this.announcers.has(peer));
     if (outcome?.isFailure === false) this.checkHandover(stop, stranded, hasPeer);

@@ -82,7 +82,7 @@ export const EXEMPTIONS = [
   'unidentified damaged record',
   'neighbor crashed during a stop',
   'neighbor stopped later',
-  'loss reported by the sender',
+  'message given up by its sender',
   'all peers have stopped',
   'conflict after a clock was set back',
   'slow transfer through small queues',
