@@ -238,10 +238,11 @@ test.each(['restarts', 'exits'])('AttachableNode keeps the log of a finished run
   const attachable = new AttachableNode('tree');
   void attachable.begin(node as unknown as UdpNode);
   attachable.attach({ ...RUN_OPTIONS, hasStorage: true });
-  const directory = dirname(attachable.takeOptions({ peers: [], directories: {} }).directories.data as string);
+  const options = { peers: [], directories: { data: 'data' } };
+  const directory = dirname(attachable.takeOptions(options).directories.data as string);
   attachable.detach('run');
   expect(existsSync(directory)).toBe(true);
-  if (next === 'restarts') attachable.takeOptions({ peers: [], directories: {} });
+  if (next === 'restarts') attachable.takeOptions(options);
   else attachable.close();
   expect(existsSync(directory)).toBe(false);
 });
