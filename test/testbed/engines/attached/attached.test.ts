@@ -239,7 +239,7 @@ test.each(['restarts', 'exits'])('AttachableNode keeps the log of a finished run
   void attachable.begin(node as unknown as UdpNode);
   attachable.attach({ ...RUN_OPTIONS, hasStorage: true });
   const options = { peers: [], directories: { data: 'data' } };
-  const directory = dirname(attachable.takeOptions(options).directories.data as string);
+  const directory = dirname(attachable.takeOptions(options).directories.data);
   attachable.detach('run');
   expect(existsSync(directory)).toBe(true);
   if (next === 'restarts') attachable.takeOptions(options);
