@@ -151,6 +151,18 @@ describe('expiring origins', () => {
     expect(statuses).toBeLessThan(45);
   });
 
+  test('a node reports a gap for the last messages of an origin that its neighbor removed during a partition', () => {
+    const neighbor = createNode('Neighbor', b, { maxLogEntries: 2 });
+    const node = createNode('Me', a);
+    // The neighbor removes another origin first, so the node has already read its tombstones when the partition begins.
+    neighbor.receive(b, { ...message(1, -2 * AGE_MS), origin: 'ended' }).publish('v', 'w');
+    connect(neighbor.receive(b, message(1, 0)), node, AGE_MS / 2);
+    neighbor.receive(b, message(2, 0), message(3, 0)).publish('x', 'y');
+    connect(neighbor.wait(2 * AGE_MS).clear(), node.wait(2 * AGE_MS).clear(), 20_000);
+    expect(node.node.nextId(ANN)).toBe(4);
+    expect(connect(neighbor, node, 20_000).statuses).toBeLessThan(45);
+  });
+
   /** Gives a node one message from each of `count` origins that ended long ago. */
   function addEnded(node: NodeHarness, count: number): void {
     for (let at = 0; at < count; at++)

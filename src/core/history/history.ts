@@ -237,13 +237,22 @@ export class History implements Timer {
     if (origin !== undefined) this.node.delivery.onDeclined(origin, from, nextId);
   }
 
-  /** Declines the entries of a peer's version vector whose rumors this node has removed or refused. */
+  /**
+   * Declines the entries of a peer's version vector whose rumors this node has removed or refused. A peer that is behind
+   * on an ended origin gets the tombstone instead, because its scan may have ended before the removal.
+   */
   declineRemoved(entries: readonly Want[], to: Peer): void {
     const { rumors } = this.parts;
-    const ranges = entries
-      .filter(({ identifier, nextId }) => nextId > 1 && !rumors.find(identifier) && rumors.declines(identifier, nextId))
-      .map(({ identifier, nextId }) => this.requestFor({ origin: identifier, wantedId: nextId }));
-    sendHistory(this.parts, 'decline', ranges, to);
+    const offers: HistoryRange[] = [];
+    const declines: HistoryRange[] = [];
+    for (const { identifier: name, nextId } of entries) {
+      if (nextId <= 1 || rumors.find(name) || !rumors.declines(name, nextId)) continue;
+      const tombstone = rumors.describeTombstone(name);
+      if (tombstone !== undefined && nextId < tombstone.nextId) offers.push(tombstone);
+      else declines.push(historyRequest(name, nextId));
+    }
+    sendHistory(this.parts, 'offer', offers, to);
+    sendHistory(this.parts, 'decline', declines, to);
   }
 
   /** Requests or declines each offered origin that is absent from this node's version vector. */
