@@ -18,7 +18,7 @@
 
 import type { DrainReport } from '../../../src/core/broadcast/drain.js';
 import type { Node } from '../../../src/core/node.js';
-import { epochOf, nodeNameOf } from '../../../src/core/protocol/epoch.js';
+import { epochOf, joinOrigin, nodeNameOf } from '../../../src/core/protocol/epoch.js';
 import type { Member } from '../../../src/core/protocol/member.js';
 import { Capability, type PrivateMessage } from '../../../src/core/protocol/packet.js';
 import type { MessageLog } from '../../../src/core/rumors/log.js';
@@ -298,7 +298,7 @@ export class Oracle {
     const isKnownToAll = listWitnesses(startedAt).length >= Math.max(1, [...network.neighbors(node)].length);
     if (isKnownToAll && !report.exempts('late response about used IDs', mayBeLate))
       report.fail('ID recovery', `n${node} reused its ID ${id}, which all of its neighbors had received`);
-    // Through a full queue, fetching the earlier messages can take any amount of time.
+    // If the link's queue is full, the fetch of the earlier messages can take any amount of time.
     const isOverdue = listWitnesses(network.now - MAX_RECOVERY_MS).length > 0;
     if (isOverdue && !report.exempts('slow recovery of used IDs', this.features.maxQueueDelayMs > 0))
       report.fail('ID recovery', `n${node} still reuses its ID ${id}, which a reachable neighbor has long had`);
@@ -686,7 +686,7 @@ export class Oracle {
       if (this.isAwaitingReuse(message)) return 'missing message whose ID will be reused';
       if (!retained.has(message) && !current.has(message.epoch) && this.mayExpire(message, healedAt))
         return 'missing message of an expired origin';
-      return this.isHiddenFrom(node, message) ? 'origin hidden from a node with joinHistory' : undefined;
+      return this.isHiddenFrom(node, message) ? 'origin removed by all neighbors' : undefined;
     };
     const logged = new Set(
       survivors.flatMap((node) => this.logOf(node).entries.flatMap(({ message }) => message ?? [])),
@@ -724,12 +724,17 @@ export class Oracle {
     return nextId <= message.id && !active.some((node) => this.listRetained(node).some(isNext));
   }
 
-  /** A node with `joinHistory` does not look for a silent origin that all of its neighbors have removed (T18). */
+  /**
+   * Returns whether a node no longer looks for a silent origin that all of its neighbors have removed. That is the case
+   * if the node has set `joinHistory` (T18) or has removed the origin itself.
+   */
   private isHiddenFrom(node: number, message: Message): boolean {
-    if (!this.logOf(node).mayDecline || !this.mayExpire(message)) return false;
+    if (!this.mayExpire(message)) return false;
+    const origin = joinOrigin(message.origin, message.epoch);
     const hasOrigin = (other: number): boolean =>
-      this.network.vector(other).some(({ identifier }) => toEpochName(identifier).epoch === message.epoch);
-    return ![...this.network.neighbors(node)].some(hasOrigin);
+      this.network.vector(other).some(({ identifier }) => identifier === origin);
+    const hasRemoved = !hasOrigin(node) && this.network.node(node).nextId(origin) > 1;
+    return (this.logOf(node).mayDecline || hasRemoved) && ![...this.network.neighbors(node)].some(hasOrigin);
   }
 
   /** Runs the checks that need the whole run. */

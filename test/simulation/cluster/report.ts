@@ -78,7 +78,7 @@ export const EXEMPTIONS = [
   'missing message with a reused ID',
   'missing message whose ID will be reused',
   'missing message of an expired origin',
-  'origin hidden from a node with joinHistory',
+  'origin removed by all neighbors',
   'unidentified damaged record',
   'neighbor crashed during a stop',
   'neighbor stopped later',

@@ -222,7 +222,7 @@ export class Workloads {
       if (count > 0 && count > oracle.countSavedCopies(text, node))
         report.fail('replicas', `n${node} counts ${count} more replicas of its message ${id}, but fewer were saved`);
       if (count >= (mustSucceed ? Math.max(1, wanted) : Math.min(wanted, core.neighbors.length))) return true;
-      // Even after healing, a tiny size limit can delete the message before its node has confirmed it.
+      // Even after healing, a neighbor with a tiny size limit can delete the message before confirming it.
       if (!request.isFutile(wanted)) return false;
       if (!oracle.isDiscardedAnywhere(text, node))
         report.fail('replicas', `n${node} gives up on replicas of its message ${id}, which no node has discarded`);
