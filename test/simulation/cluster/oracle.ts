@@ -627,13 +627,13 @@ export class Oracle {
     if (outcome?.isFailure === false) this.checkHandover(stop, stranded, hasPeer);
     const remaining = [...running, ...crashed].filter((other) => !this.reachability.stopping.has(other.node));
     const unconfirmed = retained.filter((message) => !remaining.some((other) => hasPassed(other, message)));
-    if (reportedCount >= unconfirmed.length) {
-      log.reportingStopAt = startedAt;
-      for (const message of unconfirmed) message.isReported = true;
-    }
     // A node whose peers have all announced their stop reports only the messages that no other node has had.
-    const onlyCopies = unconfirmed.filter(({ receivedAt }) => receivedAt.size === 1);
-    if (!hasPeer && reportedCount >= onlyCopies.length) for (const message of onlyCopies) message.isReported = true;
+    const isFullReport = hasPeer || reportedCount >= unconfirmed.length;
+    const owed = isFullReport ? unconfirmed : unconfirmed.filter(({ receivedAt }) => receivedAt.size === 1);
+    if (reportedCount >= owed.length) {
+      log.reportingStopAt = startedAt;
+      for (const message of owed) message.isReported = true;
+    }
     // Without a report or a gap, a message that the node evicted while it was cut off would vanish silently. Retention
     // on a disk has already logged a warning about it.
     const unseen = (this.features.has('disks') ? [] : log.entries)
