@@ -342,7 +342,9 @@ export class Features {
       this.maxQueueDelayMs += (1_000 * queueBytes) / bytesPerSecond;
     }
     if (this.has('slow processors')) {
-      const packetsPerSecond = drawFrom(random.fork('processors'), [100, 200, 500]);
+      // Route discovery between all pairs of many nodes would overload slower processors until members look failed.
+      const rates = this.has('many nodes') && this.has('best-effort messages') ? [500] : [100, 200, 500];
+      const packetsPerSecond = drawFrom(random.fork('processors'), rates);
       const queuePackets = 1_000;
       faults.push({ kind: 'slow', delay: 0, packetsPerSecond, queuePackets });
       this.maxQueueDelayMs += (1_000 * queuePackets) / packetsPerSecond;
