@@ -233,9 +233,7 @@ export class Features {
     // The members of a self-organizing cluster choose their own links.
     if (this.has('self-organization')) this.drawn.delete('link moves');
     if (this.has('no extensions')) for (const name of EXTENSION_FEATURES) this.drawn.delete(name);
-    this.capacities = this.has('small capacities')
-      ? drawCapacities(random.fork('capacities'), this.has('bandwidth limit'))
-      : {};
+    this.capacities = this.has('small capacities') ? drawCapacities(random.fork('capacities'), this.drawn) : {};
     this.settings = settings(
       {
         ...(this.has('small logs') && { maxLogEntries: drawFrom(random.fork('log size'), [4, 16, 32, 64]) }),
@@ -354,7 +352,7 @@ export class Features {
 }
 
 /** Shrinks a fraction of the capacities. Each has its own random stream, so a new one leaves the others as they are. */
-function drawCapacities(random: Random, hasSlowLinks: boolean): Record<string, number> {
+function drawCapacities(random: Random, features: ReadonlySet<Feature>): Record<string, number> {
   const fraction = drawFrom(random.fork('fraction'), [0.1, 0.25, 0.5]);
   const drawn: Record<string, number> = {};
   for (const [name, values] of CAPACITY_VALUES) {
@@ -367,7 +365,9 @@ function drawCapacities(random: Random, hasSlowLinks: boolean): Record<string, n
   if ('MAX_CHECKPOINT_RANGES' in drawn) drawn['MAX_REPEATED_RANGES'] = 4;
   // A link resends each epoch that its neighbor cannot hold. With room for only one, the retransmissions take up most of
   // a slow link, and a transfer can exceed the time for healing.
-  if (hasSlowLinks) delete drawn['LIMITS.heldEpochs'];
+  if (features.has('bandwidth limit')) delete drawn['LIMITS.heldEpochs'];
+  // A crash loop leaves dozens of epochs to skip. With two waits at a time, a node cannot skip them before it publishes.
+  if (features.has('crash loops')) delete drawn['LIMITS.historyWaits'];
   return drawn;
 }
 
