@@ -221,6 +221,18 @@ describe('downloads', () => {
     expectExactlyOnce(network, 3, 1, 600);
   });
 
+  test('a download does not starve rumors on a link whose queue is smaller than a block', () => {
+    const network = new Network(['01']);
+    network.throttleInto(1, 32_000, 4_500);
+    const metahash = network.at(0).share('file', FILE);
+    network.at(1).command(({ files }) => files.download(metahash, 'file', ['n0']));
+    network.run(1_000);
+    for (let count = 1; count <= 3; count++) {
+      network.at(0).publish(`${count}`.padEnd(1_200, 'x'));
+      expectExactlyOnce(network, 1, count, 15_000);
+    }
+  });
+
   test('a download survives the restart of a relay with a full queue', { tags: ['slow'] }, () => {
     const network = new Network(LINE);
     network.throttleInto(3, 125_000);

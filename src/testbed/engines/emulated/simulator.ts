@@ -386,9 +386,10 @@ export abstract class Simulator implements Outbox {
 
   /**
    * Sends a packet from the current node. Data requests and replies leave immediately, and other packets at the end of
-   * the step.
+   * the step or before the next data reply, as in `Endpoint.send`.
    */
   send(packet: Packet, to: Peer): void {
+    if (packet.kind === 'dataReply') this.outgoing.flush(this.node(this.current), this.transmitPacket);
     if (isDataPacket(packet)) this.transmitPacket(packet, to);
     else this.outgoing.add(packet, to);
   }
