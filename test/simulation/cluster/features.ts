@@ -257,9 +257,9 @@ export class Features {
     return modeOf({ ...EMPTY_SCENARIO, ...resolveClusterConfig({ cluster, course: this.has('course mode') }) });
   }
 
-  /** Whether each chunk overflows a small queue, and jitter delays its retransmissions by seconds. */
+  /** Whether each chunk overflows a small queue, and an added delay spreads its retransmissions over seconds. */
   get isPathSlow(): boolean {
-    return this.has('small queues') && this.has('jitter');
+    return this.has('small queues') && (this.has('jitter') || this.has('delay steps'));
   }
 
   has(feature: Feature): boolean {

@@ -162,12 +162,12 @@ export class Workloads {
 
   /** Shares a file at another node and downloads it. */
   download(node: number): void {
-    const { network, report } = this;
+    const { features, network, report } = this;
     const source = this.drawOther(node);
     if (source === undefined) return;
     const name = `file ${++this.count}`;
     // Each chunk overflows a small queue, so the largest file can need more time than a run allows after healing.
-    const maxBytes = this.isStrict && this.features.has('small queues') ? 20_000 : 150_000;
+    const maxBytes = features.isPathSlow || (this.isStrict && features.has('small queues')) ? 20_000 : 150_000;
     const bytes = createFile(drawFrom(this.random, [100, 20_000, maxBytes]), this.count);
     const { metahash } = network.act(source, ({ files }) =>
       files.share((network.fileDisk(source) as MemoryDisk).index(name, bytes)),
