@@ -7,13 +7,13 @@ import type { Peer } from '../../src/core/protocol/context.js';
 import type { DropReason } from '../../src/core/protocol/events.js';
 import { LIMITS, type LimitName } from '../../src/core/protocol/limits.js';
 import { clusterMode, type NodeMode } from '../../src/core/protocol/node-mode.js';
-import { rumor, status } from '../../src/core/protocol/packet.js';
+import { privateMessage, rumor, status } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { Timers } from '../../src/core/protocol/timers.js';
 import { NODE_CIPHER_SUITE } from '../../src/node/cipher-suite.js';
 import { datagramKind } from '../../src/testbed/scenario/external/courses/peerster.js';
 import { encryptedKindOf } from '../../src/wire/cluster-header.js';
-import { decode, encode } from '../../src/wire/codec.js';
+import { decode, encode, type WirePacket } from '../../src/wire/codec.js';
 import { EncryptionLayer } from '../../src/wire/encryption/encryption-layer.js';
 import type { EncryptedKind } from '../../src/wire/encryption/format.js';
 import { HelloLimiter } from '../../src/wire/encryption/hello-limiter.js';
@@ -222,6 +222,19 @@ describe('EncryptionLayer', () => {
     // The last datagram from the peer is already 1 s old.
     network.run(750);
     expect([restarted.received, restarted.drops]).toEqual([['keepalive'], ['no-session']]);
+  });
+
+  test.each<WirePacket>([
+    { ...privateMessage('A', 1, 'once', 'B', 9), bestEffort: true },
+    { kind: 'fragment', id: 1, index: 0, count: 1, data: new Uint8Array(1) },
+  ])('does not repeat a best-effort message to a peer that restarts after receiving it (packet: $kind)', (packet) => {
+    const { network, a, b } = connected();
+    a.layer.send(packet, Buffer.from('once'), network.peer(1));
+    network.run(50);
+    const restarted = new Station(network, 1);
+    a.send('keepalive', 1);
+    network.run(2_000);
+    expect([b.received, restarted.received]).toEqual([['once'], ['keepalive']]);
   });
 
   test('reaches a restarted peer under 30% packet loss', { tags: ['slow'] }, () => {

@@ -29,6 +29,7 @@ import type { DropReason, NodeEvent } from '../../core/protocol/events.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import { HandshakeType } from '../../core/protocol/link-packet.js';
 import type { NodeMode } from '../../core/protocol/node-mode.js';
+import { isBestEffort } from '../../core/protocol/packet.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import type { Timer } from '../../core/protocol/timers.js';
 import { checkClusterHeader, encryptedKindOf, readClusterHeader } from '../cluster-header.js';
@@ -333,6 +334,9 @@ export class EncryptionLayer implements Timer {
       if (channel.answerBy === NEVER && !channel.isSilent)
         channel.answerBy =
           Math.max(this.context.now + ACK_DELAY_MS, channel.heardAt + this.ackInterval) + ROUND_TRIP_MS;
+      // The peer may receive the packet before it restarts. A best-effort message, or a fragment of one, must not be
+      // repeated to the next run, because no node deduplicates it (M9).
+      if (packet.kind === 'fragment' || isBestEffort(packet)) return;
     }
     // A packet that was sent is kept too, in case the peer turns out to have restarted.
     this.addPending(channel, { packet, bytes, at, sentTo: current?.parameters.peerProcess });
