@@ -6,6 +6,7 @@ import { clusterMode, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
+import { DROP, PASS } from '../../src/testbed/scenario/links/link-rule.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 
 const WEEK_MS = 7 * 86_400_000;
@@ -126,4 +127,27 @@ describe.each([true, false])('old history (membership: %s)', (hasMembership) => 
         .sort(),
     ).toEqual(['0.2', '1.2', '2.2']);
   });
+});
+
+test("a joiner learns of a live member's silent origin that its only neighbor removed during an outage", () => {
+  const network = new MemoryNetwork(1, { delay: { min: 2, max: 5 } }, clusterMode('test'));
+  const start = (index: number, peers: number[], settings: Partial<Settings> = {}): MemoryNode =>
+    network.spawn({
+      name: `n${index}`,
+      index,
+      peers,
+      settings: { originExpiry: 8_000, ...settings },
+      membership: { seeds: [], tags: {}, isSeed: false },
+    });
+  const [publisher, relay] = [start(0, [1]), start(1, [0], { maxLogEntries: 2 })];
+  publisher.publish('old');
+  network.run(2_000);
+  for (const text of ['x', 'y']) relay.publish(text);
+  const outageEnd = network.now + 20_000;
+  network.rules.add((_from, _to, _bytes, now) => (now < outageEnd ? DROP : PASS));
+  network.run(30_000);
+  expect(relay.node.vector()).toHaveLength(1);
+  const joiner = start(2, [1]);
+  network.run(30_000);
+  expect(joiner.node.nextId(publisher.node.origin)).toBe(2);
 });

@@ -239,7 +239,7 @@ export class History implements Timer {
 
   /**
    * Declines the entries of a peer's version vector whose rumors this node has removed or refused. A peer that is behind
-   * on an ended origin gets the tombstone instead, because its scan may have ended before the removal.
+   * on a silent origin gets the tombstone instead, because its scan may have ended before the removal.
    */
   declineRemoved(entries: readonly Want[], to: Peer): void {
     const { rumors } = this.parts;

@@ -227,8 +227,12 @@ export class DefaultMode implements Mode {
     return this.expiry?.publishedAt(origin);
   }
 
+  isOld(publishedAt: number): boolean {
+    return this.expiry?.isOld(publishedAt) === true;
+  }
+
   hasEnded(origin: string, publishedAt: number): boolean {
-    return this.expiry?.isOld(publishedAt) === true && !this.isRunning(origin);
+    return this.isOld(publishedAt) && !this.isRunning(origin);
   }
 
   private isRunning(origin: string): boolean {

@@ -245,10 +245,10 @@ export class RumorStore {
     return nextId <= (this.tombstones?.declinedEnd(name) ?? 1);
   }
 
-  /** Returns the empty history of a removed origin that has ended, or undefined for any other origin. */
+  /** Returns the empty history of a removed origin that is silent, or undefined for any other origin. */
   describeTombstone(name: string): HistoryRange | undefined {
     const { nextId = 1, publishedAt } = this.tombstones?.find(name) ?? {};
-    if (nextId === 1 || publishedAt === undefined || !this.policy.hasEnded?.(name, publishedAt)) return undefined;
+    if (nextId === 1 || publishedAt === undefined || !this.policy.isOld?.(publishedAt)) return undefined;
     return { origin: name, firstId: nextId, nextId, publishedAt };
   }
 
@@ -655,6 +655,8 @@ export interface OriginPolicy {
   recordPublication?(origin: Origin, publishedAt: number | undefined): void;
   /** Returns the time from which an origin ages. */
   publishedAtOf?(origin: Origin): number | undefined;
+  /** Returns whether an origin that last published at this time is silent. */
+  isOld?(publishedAt: number): boolean;
   /** Returns whether an origin that last published at this time is silent and is not known to be running. */
   hasEnded?(name: string, publishedAt: number): boolean;
 }
