@@ -725,16 +725,20 @@ export class Oracle {
   }
 
   /**
-   * Returns whether a node no longer looks for a silent origin that all of its neighbors have removed. That is the case
-   * if the node has set `joinHistory` (T18) or has removed the origin itself.
+   * Returns whether a node cannot learn of a silent origin's message. A node ignores its neighbors' tombstones if it has
+   * set `joinHistory` (T18) or has removed the origin itself. The nodes behind it then miss the message too.
    */
   private isHiddenFrom(node: number, message: Message): boolean {
     if (!this.mayExpire(message)) return false;
+    const { network } = this;
     const origin = joinOrigin(message.origin, message.epoch);
-    const hasOrigin = (other: number): boolean =>
-      this.network.vector(other).some(({ identifier }) => identifier === origin);
-    const hasRemoved = !hasOrigin(node) && this.network.node(node).nextId(origin) > 1;
-    return (this.logOf(node).mayDecline || hasRemoved) && ![...this.network.neighbors(node)].some(hasOrigin);
+    const hasOrigin = (other: number): boolean => network.vector(other).some(({ identifier }) => identifier === origin);
+    const hasRemoved = !hasOrigin(node) && network.node(node).nextId(origin) > 1;
+    const ignoresTombstones = this.logOf(node).mayDecline || hasRemoved;
+    // A neighbor that is missing the message too is checked on its own.
+    return [...network.neighbors(node)].every(
+      (other) => network.node(other).nextId(origin) <= message.id || (ignoresTombstones && !hasOrigin(other)),
+    );
   }
 
   /** Runs the checks that need the whole run. */
