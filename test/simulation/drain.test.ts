@@ -376,6 +376,19 @@ describe('a member that is still joining', () => {
   });
 });
 
+test('the stop of a member fails if its only peer has responded, but has crashed without ever opening a link', () => {
+  const { network, nodes } = start('cluster', 2);
+  nodes[1].stop();
+  const membership = { seeds: [], tags: {}, isSeed: true };
+  const member = network.spawn({ name: 'n1', index: 1, start: 1, peers: [0], membership });
+  publish(nodes[0], 1);
+  network.run(5_000);
+  expect(member.texts()).toEqual(['n0 1']);
+  nodes[0].stop();
+  publish(member, 1);
+  expect(stop(network, member).reports).toMatchObject([{ isFailure: true }]);
+});
+
 test('a graceful stop counts the messages beyond the log limit if the last neighbor becomes unreachable', () => {
   const { network, nodes } = start('membership', 2, { settings: { maxLogEntries: 8 } });
   nodes[0].stop();

@@ -314,10 +314,10 @@ export class Drain implements Timer {
   private hasStayingPeer(): boolean {
     const { peers } = this.parts;
     const { membership } = this.host;
-    if (membership === undefined) return Array.from(peers.known).some((peer) => !this.isDraining(peer));
-    if (membership.isJoining || membership.listStayingMembers().length > 0) return true;
-    // The member list covers every peer that has responded.
-    return Array.from(peers.known).some((peer) => peers.lastHeard(peer) === undefined);
+    if (membership !== undefined && (membership.isJoining || membership.listStayingMembers().length > 0)) return true;
+    // A peer can respond without ever completing a link, so the member list does not cover all peers.
+    const isMember = (name: string | undefined): boolean => name !== undefined && membership?.find(name) !== undefined;
+    return Array.from(peers.known).some((peer) => !this.isDraining(peer) && !isMember(peers.find(peer)?.name));
   }
 
   private isRemaining(peer: Peer): boolean {
