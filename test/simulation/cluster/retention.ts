@@ -32,7 +32,7 @@ export class RetentionChecker {
   private readonly fullAt: number[] = [];
   /** The forward steps that are not in `missedSteps`. */
   private recentSteps: ClockStep[] = [];
-  /** The steps that their nodes cannot tell from downtime. */
+  /** The steps that their nodes cannot tell from downtime. Each has the time of the restart that followed it. */
   private readonly missedSteps: ClockStep[] = [];
 
   constructor(
@@ -62,7 +62,7 @@ export class RetentionChecker {
     const ranUntil = isDiskIntact ? (this.crashedAt[node] ?? 0) : 0;
     this.startedAt[node] = this.network.now;
     const missed = this.recentSteps.filter((step) => step.node === node && step.at >= ranUntil - STEP_SAVE_MS);
-    this.missedSteps.push(...missed);
+    this.missedSteps.push(...missed.map((step) => ({ ...step, at: this.network.now })));
     this.recentSteps = this.recentSteps.filter((step) => !missed.includes(step));
   }
 
