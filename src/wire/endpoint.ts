@@ -156,7 +156,8 @@ export class Endpoint implements Outbox {
   /** Queues a packet from the node until the next `flush`. Data requests and replies are sent immediately. */
   send(packet: Packet, to: Peer): void {
     if (packet.kind === 'rumor') cacheEncoding(packet);
-    // A block that overtook the queued packets could fill a small queue on the path each time they are retransmitted.
+    // Send the queued packets first. Otherwise, the file block could fill a small router queue, and the packets behind
+    // the block would be dropped in every retransmission.
     else if (packet.kind === 'dataReply') this.sendQueue.flush(this.node);
     this.sendQueue.add(packet, to);
   }

@@ -315,7 +315,7 @@ export class Drain implements Timer {
     const { peers } = this.parts;
     const { membership } = this.host;
     if (membership !== undefined && (membership.isJoining || membership.listStayingMembers().length > 0)) return true;
-    // A peer can respond without ever completing a link, so the member list does not cover all peers.
+    // A peer that has never completed the link handshake can be missing from the member list, even if it has responded.
     const isMember = (name: string | undefined): boolean => name !== undefined && membership?.find(name) !== undefined;
     return Array.from(peers.known).some((peer) => !this.isDraining(peer) && !isMember(peers.find(peer)?.name));
   }

@@ -257,7 +257,7 @@ export class Features {
     return modeOf({ ...EMPTY_SCENARIO, ...resolveClusterConfig({ cluster, course: this.has('course mode') }) });
   }
 
-  /** Whether each chunk overflows a small queue, and an added delay spreads its retransmissions over seconds. */
+  /** Whether a file chunk takes seconds to cross a link, because the queue is too small for it and the delay is long. */
   get isPathSlow(): boolean {
     return this.has('small queues') && (this.has('jitter') || this.has('delay steps'));
   }
@@ -340,7 +340,8 @@ export class Features {
       this.maxQueueDelayMs += (1_000 * queueBytes) / bytesPerSecond;
     }
     if (this.has('slow processors')) {
-      // Route discovery between all pairs of many nodes would overload slower processors until members look failed.
+      // Best-effort messages cause a route discovery for every pair of nodes. With many nodes, that traffic would
+      // overload the slower processors and cause false failure reports.
       const rates = this.has('many nodes') && this.has('best-effort messages') ? [500] : [100, 200, 500];
       const packetsPerSecond = drawFrom(random.fork('processors'), rates);
       const queuePackets = 1_000;

@@ -32,7 +32,7 @@ export class RetentionChecker {
   private readonly fullAt: number[] = [];
   /** The forward steps that are not in `missedSteps`. */
   private recentSteps: ClockStep[] = [];
-  /** The steps that their nodes cannot tell from downtime. Each has the time of the restart that followed it. */
+  /** The clock steps that a node may count as downtime. `at` is the time of the node's next restart after the step. */
   private readonly missedSteps: ClockStep[] = [];
 
   constructor(
