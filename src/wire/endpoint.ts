@@ -60,6 +60,7 @@ export class Endpoint implements Outbox {
     this.overheadBytes = datagramOverheadBytes(mode, encryption !== undefined);
     this.sendQueue = new SendQueue(
       (packet, bytes, to) => this.sendWhole(packet, bytes, to),
+      () => this.node,
       () => this.paths,
       options.host.allowsLoopbackBundles,
     );
@@ -149,16 +150,13 @@ export class Endpoint implements Outbox {
    */
   flush(): void {
     this.node.endIteration();
-    this.sendQueue.flush(this.node);
+    this.sendQueue.flush();
     this.options.host.wakeAt(this.node.nextDeadline);
   }
 
   /** Queues a packet from the node until the next `flush`. Data requests and replies are sent immediately. */
   send(packet: Packet, to: Peer): void {
     if (packet.kind === 'rumor') cacheEncoding(packet);
-    // Send the queued packets first. Otherwise, the file block could fill a small router queue, and the packets behind
-    // the block would be dropped in every retransmission.
-    else if (packet.kind === 'dataReply') this.sendQueue.flush(this.node);
     this.sendQueue.add(packet, to);
   }
 
@@ -253,20 +251,35 @@ interface EndpointOptions extends Omit<NodeOptions, 'outbox'> {
 export class BundlingQueue {
   private queued: { readonly packet: Packet; readonly to: Peer }[] = [];
 
-  /** @param paths Returns the path layer of the node whose packets are being flushed. */
+  /**
+   * @param send Sends a packet or a bundle to a peer.
+   * @param node Returns the node whose packets are queued.
+   * @param paths Returns the path layer of that node.
+   */
   constructor(
+    private readonly send: (datagram: Packet | Bundle, to: Peer) => void,
+    private readonly node: () => Node,
     private readonly paths: () => PathLayer,
     private readonly allowsLoopbackBundles?: EndpointHost['allowsLoopbackBundles'],
   ) {}
 
+  /**
+   * Queues a packet. Data requests and replies are sent immediately, because they are never bundled and the receiver
+   * can process one block while the next block is being prepared.
+   */
   add(packet: Packet, to: Peer): void {
-    this.queued.push({ packet, to });
+    // Send the queued packets first. Otherwise, the file block could fill a small router queue, and the packets behind
+    // the block would be dropped in every retransmission.
+    if (packet.kind === 'dataReply') this.flush();
+    if (isDataPacket(packet)) this.send(packet, to);
+    else this.queued.push({ packet, to });
   }
 
-  flush(node: Node, send: (datagram: Packet | Bundle, to: Peer) => void): void {
-    const { queued } = this;
+  flush(): void {
+    const { queued, send } = this;
     if (queued.length === 0) return;
     this.queued = [];
+    const node = this.node();
     let batches: Map<Peer, PeerBatch[]> | undefined;
     for (const { packet, to } of queued) {
       if (
@@ -344,19 +357,15 @@ export class SendQueue {
   /** @param transmit Sends an encoded packet in one datagram. */
   constructor(
     private readonly transmit: (packet: WirePacket, bytes: Uint8Array, to: Peer) => void,
+    private readonly node: () => Node,
     private readonly paths: () => PathLayer,
     allowsLoopbackBundles?: EndpointHost['allowsLoopbackBundles'],
   ) {
-    this.queue = new BundlingQueue(paths, allowsLoopbackBundles);
+    this.queue = new BundlingQueue((datagram, to) => this.send(datagram, to), node, paths, allowsLoopbackBundles);
   }
 
-  /**
-   * Queues a packet. Data requests and replies are sent immediately, because they are never bundled and the receiver
-   * can process one block while the next block is being prepared.
-   */
   add(packet: Packet, to: Peer): void {
-    if (isDataPacket(packet)) this.send(packet, encode(packet, 'course'), to);
-    else this.queue.add(packet, to);
+    this.queue.add(packet, to);
   }
 
   /**
@@ -370,20 +379,21 @@ export class SendQueue {
   }
 
   /** Encodes and sends all queued packets. */
-  flush(node: Node): void {
-    this.queue.flush(node, (datagram, to) => this.send(datagram, this.bytesOf(datagram, to, node), to));
+  flush(): void {
+    this.queue.flush();
   }
 
-  private send(packet: Packet | Bundle, bytes: Uint8Array, to: Peer): void {
+  private send(packet: Packet | Bundle, to: Peer): void {
+    const bytes = this.bytesOf(packet, to);
     const { length } = bytes;
     if (length <= SAFE_PACKET_BYTES || length <= this.paths().maxPacketBytes(to, length))
       this.transmit(packet, bytes, to);
     else this.paths().sendFragments(bytes, to);
   }
 
-  private bytesOf(packet: Packet | Bundle, to: Peer, node: Node): Uint8Array {
-    if (packet.kind === 'bundle') return encode(packet, 'course');
-    if (packet.kind === 'private') return encode(packet, node.peers.dialect(to));
+  private bytesOf(packet: Packet | Bundle, to: Peer): Uint8Array {
+    if (packet.kind === 'bundle' || isDataPacket(packet)) return encode(packet, 'course');
+    if (packet.kind === 'private') return encode(packet, this.node().peers.dialect(to));
     if (packet.kind === 'status') {
       if (packet !== this.lastStatus) this.lastStatusBytes = encode(packet, 'course');
       this.lastStatus = packet;
@@ -396,7 +406,7 @@ export class SendQueue {
 }
 
 /** Returns whether a packet is a data request or reply. These packets bypass the send queue. */
-export function isDataPacket({ kind }: Packet): boolean {
+function isDataPacket({ kind }: Packet): boolean {
   return kind === 'dataRequest' || kind === 'dataReply';
 }
 

@@ -93,6 +93,8 @@ test.each([
   expect(unbundle(first as Packet)).toMatchObject(ids.map((id) => ({ kind: 'rumor', id })));
 });
 
+const NODE_WITHOUT_BUNDLES = { peers: { hasCapability: () => false } } as unknown as Node;
+
 // The unknown field's value, 10, could be mistaken for the length of the rumor.
 const [RUMOR, UNKNOWN_FIELD] = ['12080a015310011a0178', 'f8070a'];
 
@@ -105,11 +107,15 @@ test.each([
   'SendQueue forwards just the rumor, in canonical encoding, from a datagram with %s, and re-encodes it only if necessary',
   (_, hex) => {
     const [received, sent] = [fromHex(hex), [] as Uint8Array[]];
-    const queue = new SendQueue((_packet, bytes) => sent.push(bytes), expect.unreachable);
+    const queue = new SendQueue(
+      (_packet, bytes) => sent.push(bytes),
+      () => NODE_WITHOUT_BUNDLES,
+      expect.unreachable,
+    );
     const packet = decode(received, 'course') as Rumor;
     queue.cacheReceived(packet, received);
     queue.add(packet, { host: '', port: 1 });
-    queue.flush({ peers: { hasCapability: () => false } } as unknown as Node);
+    queue.flush();
     expect([sent.map(toHex), sent[0] === received]).toEqual([[RUMOR], hex === RUMOR]);
   },
 );
@@ -156,14 +162,19 @@ test('a node replies to a search with its matching files and one-based chunk num
   expect(peer.received).toContainEqual(expect.objectContaining(searchReply('A', 'S', 254, [found])));
 });
 
-test('SendQueue sends file blocks immediately, and sends other packets in order when it is flushed', () => {
+test('SendQueue sends a file block immediately, behind the packets that were queued before it', () => {
   const sent: unknown[] = [];
-  const queue = new SendQueue((_packet, bytes) => sent.push(decode(bytes, 'course')), expect.unreachable);
+  const queue = new SendQueue(
+    (_packet, bytes) => sent.push(decode(bytes, 'course')),
+    () => NODE_WITHOUT_BUNDLES,
+    expect.unreachable,
+  );
   const block = dataReply('A', 'B', 9, new Uint8Array(32), new Uint8Array(5));
   const others = [status([want('A', 2)]), rumor('A', 1, 'x'), status([want('A', 3)]), rumor('A', 2, 'y')];
-  for (const packet of [...others, block]) queue.add(packet, { host: '', port: 1 });
-  queue.flush({ peers: { hasCapability: () => false } } as unknown as Node);
-  expect(sent).toEqual([block, ...others]);
+  for (const packet of [...others, block, ...others]) queue.add(packet, { host: '', port: 1 });
+  expect(sent).toEqual([...others, block]);
+  queue.flush();
+  expect(sent).toEqual([...others, block, ...others]);
 });
 
 test.each([0, 1_300, 1_360, 1_390, 3_000])(
@@ -201,10 +212,14 @@ test.each([
     rtt.addSample(roundTripMs);
     new CongestionController(rtt).onLost(0, 0, node.context.now - lossAgeMs);
     const paths: Pick<PathLayer, 'maxPacketBytes'> = { maxPacketBytes: () => 9_000 };
-    const queue = new BundlingQueue(() => paths as PathLayer);
-    for (let id = 1; id <= 64; id++) queue.add(rumor('Ann', id, 'x'.repeat(100)), member);
     const sent: (Packet | Bundle)[] = [];
-    queue.flush(node, (datagram) => sent.push(datagram));
+    const queue = new BundlingQueue(
+      (datagram) => sent.push(datagram),
+      () => node,
+      () => paths as PathLayer,
+    );
+    for (let id = 1; id <= 64; id++) queue.add(rumor('Ann', id, 'x'.repeat(100)), member);
+    queue.flush();
     expect(sent).toHaveLength(datagrams);
   },
 );
@@ -221,12 +236,14 @@ test.each([
   rtt.addSample(1);
   rtt.lostAt = node.context.now - path.lossAgeMs;
   const paths: Pick<PathLayer, 'maxPacketBytes'> = { maxPacketBytes: () => 65_000 };
+  const sent: (Packet | Bundle)[] = [];
   const queue = new BundlingQueue(
+    (datagram) => sent.push(datagram),
+    () => node,
     () => paths as PathLayer,
     () => path.isLoopback,
   );
   for (let id = 1; id <= 30; id++) queue.add(rumor('Ann', id, 'x'.repeat(4_096)), member);
-  const sent: (Packet | Bundle)[] = [];
-  queue.flush(node, (datagram) => sent.push(datagram));
+  queue.flush();
   expect(sent).toHaveLength(path.datagrams);
 });

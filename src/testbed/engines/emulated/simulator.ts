@@ -28,13 +28,7 @@ import { checkClusterHeader } from '../../../wire/cluster-header.js';
 import { type Bundle, countRumors, encode, encodedSize, isPathPacket, type WirePacket } from '../../../wire/codec.js';
 import { DecodeCache } from '../../../wire/decode-cache.js';
 import { EncryptionLayer } from '../../../wire/encryption/encryption-layer.js';
-import {
-  BundlingQueue,
-  datagramOverheadBytes,
-  isDataPacket,
-  receiveDatagram,
-  receivePathPacket,
-} from '../../../wire/endpoint.js';
+import { BundlingQueue, datagramOverheadBytes, receiveDatagram, receivePathPacket } from '../../../wire/endpoint.js';
 import { sizeWithEnvelope, withEnvelope } from '../../../wire/envelope.js';
 import { counterLabelOf, type PacketCounters } from '../../../wire/packet-counters.js';
 import { PathLayer } from '../../../wire/path-layer.js';
@@ -116,7 +110,11 @@ export abstract class Simulator implements Outbox {
   /** Index of the node that is executing the current step. */
   protected current = 0;
   /** The packets that the current node has sent during the current step. */
-  private readonly outgoing = new BundlingQueue(() => this.paths);
+  private readonly outgoing = new BundlingQueue(
+    (packet, to) => this.transmitPacket(packet, to),
+    () => this.node(this.current),
+    () => this.paths,
+  );
   /** The path layers of the few nodes that have sent or received a large packet. */
   private readonly pathLayers = new WeakMap<Node, PathLayer>();
   private readonly encryptionLayers = new WeakMap<Node, EncryptionLayer>();
@@ -347,7 +345,7 @@ export abstract class Simulator implements Outbox {
   protected flush(node: EmulatedNodeSlot): void {
     const { core } = node;
     core.endIteration();
-    this.outgoing.flush(core, this.transmitPacket);
+    this.outgoing.flush();
     this.wakeAt(node, core.nextDeadline);
   }
 
@@ -384,25 +382,20 @@ export abstract class Simulator implements Outbox {
     });
   }
 
-  /**
-   * Sends a packet from the current node. Data requests and replies leave immediately, and other packets at the end of
-   * the step or before the next data reply, as in `Endpoint.send`.
-   */
+  /** Queues a packet from the current node until the end of the step. Data requests and replies leave immediately. */
   send(packet: Packet, to: Peer): void {
-    if (packet.kind === 'dataReply') this.outgoing.flush(this.node(this.current), this.transmitPacket);
-    if (isDataPacket(packet)) this.transmitPacket(packet, to);
-    else this.outgoing.add(packet, to);
+    this.outgoing.add(packet, to);
   }
 
   sizeOf(packet: WirePacket): number {
     return this.overheadBytes + encodedSize(packet);
   }
 
-  private readonly transmitPacket = (packet: Packet | Bundle, to: Peer): void => {
+  private transmitPacket(packet: Packet | Bundle, to: Peer): void {
     const size = encodedSize(packet);
     if (size <= SAFE_PACKET_BYTES || size <= this.paths.maxPacketBytes(to, size)) this.transmitWhole(packet, to, size);
     else this.paths.sendFragments(encode(packet, 'course'), to);
-  };
+  }
 
   /** Sends a packet in one datagram. `size` is the size of the packet without the envelope. */
   private transmitWhole(packet: WirePacket, to: Peer, size: number): void {
