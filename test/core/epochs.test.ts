@@ -205,6 +205,11 @@ describe('the order of epochs', () => {
       expect(delivered(node)).toContain('n7');
     });
 
+    test('a long chain of runs does not keep the message of another node out', () => {
+      const node = createNode().receive(a, ...names.map((_, at) => successorOf('chain', at + 1)));
+      expect(delivered(node.receive(a, message(2, 1, after(1, 1)), message(1, 1)))).toEqual(['1.1', '2.1']);
+    });
+
     test('a message from a validated peer replaces a message from an unvalidated address', () => {
       const node = createNode().receive(peer(9), ...names.map((name) => successorOf(name)));
       expect(delivered(node.receive(a, message(2, 1, after(1, 1)), message(1, 1)))).toEqual(['1.1', '2.1']);

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { joinOrigin } from '../../src/core/protocol/epoch.js';
+import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { clusterMode, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
@@ -129,7 +130,7 @@ describe.each([true, false])('old history (membership: %s)', (hasMembership) => 
   });
 });
 
-test("a joiner learns of a live member's silent origin that its only neighbor removed during an outage", () => {
+test("a joiner reports a gap for a live member's silent origin that its only neighbor removed during an outage", () => {
   const network = new MemoryNetwork(1, { delay: { min: 2, max: 5 } }, clusterMode('test'));
   const start = (index: number, peers: number[], settings: Partial<Settings> = {}): MemoryNode =>
     network.spawn({
@@ -148,6 +149,8 @@ test("a joiner learns of a live member's silent origin that its only neighbor re
   network.run(30_000);
   expect(relay.node.vector()).toHaveLength(1);
   const joiner = start(2, [1]);
+  const gaps: NodeEvent[] = [];
+  joiner.onEvent = (event) => void (event.kind === 'gap' && gaps.push(event));
   network.run(30_000);
-  expect(joiner.node.nextId(publisher.node.origin)).toBe(2);
+  expect(gaps).toMatchObject([{ origin: publisher.node.origin, firstId: 1, lastId: 1 }]);
 });
