@@ -16,7 +16,13 @@ CONFIG = {
 }
 MODULES = ["peerster.faults", "peerster.models", "peerster.enums", "peerster.testing"]
 
-loader = griffe.GriffeLoader(search_paths=["clients/python/src"], docstring_parser="google", allow_inspection=False)
+loader = griffe.GriffeLoader(
+    search_paths=["clients/python/src"],
+    docstring_parser="google",
+    # The types of "Keyword Args" are declared in a TypedDict, where Griffe does not look for them.
+    docstring_options={"warn_missing_types": False},
+    allow_inspection=False,
+)
 package = loader.load("peerster")
 plugin = loader.load("pytest_peerster")
 loader.resolve_aliases(external=False)
