@@ -342,7 +342,10 @@ export class Features {
     if (this.has('slow processors')) {
       // Best-effort messages cause a route discovery for every pair of nodes. With many nodes, that traffic would
       // overload the slower processors and cause false failure reports.
-      const rates = this.has('many nodes') && this.has('best-effort messages') ? [500] : [100, 200, 500];
+      const hasManyDiscoveries = this.has('many nodes') && this.has('best-effort messages');
+      // Without extensions, a replacement on a slower processor catches up at only a few rumors per second.
+      const hasSlowCatchUp = this.has('no extensions') && this.has('replacement of every member');
+      const rates = hasManyDiscoveries || hasSlowCatchUp ? [500] : [100, 200, 500];
       const packetsPerSecond = drawFrom(random.fork('processors'), rates);
       const queuePackets = 1_000;
       faults.push({ kind: 'slow', delay: 0, packetsPerSecond, queuePackets });
