@@ -552,7 +552,6 @@ export class Oracle {
     for (const { message, publisher, at } of this.evictions) {
       if (!covers(gap, message) || message.receivedAt.size > 1) continue;
       if (!this.reachability.listNeighbors(publisher, at).includes(node)) continue;
-      if (this.report.exempts('only copy with a reused ID', this.idReuse.isReused(message))) continue;
       const problem = `n${node} skipped ${describe(message)}, which its neighbor n${publisher} evicted at ${formatTime(at)}`;
       return this.report.fail('only copy', problem);
     }

@@ -74,7 +74,6 @@ export const EXEMPTIONS = [
   'late response about used IDs',
   'slow recovery of used IDs',
   'late response about history',
-  'only copy with a reused ID',
   'missing message with a reused ID',
   'missing message whose ID will be reused',
   'missing message of an expired origin',
