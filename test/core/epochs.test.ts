@@ -205,7 +205,7 @@ describe('the order of epochs', () => {
       expect(delivered(node)).toContain('n7');
     });
 
-    test('a long chain of runs does not keep the message of another node out', () => {
+    test('a message replaces a held message that waits for another held message', () => {
       const node = createNode().receive(a, ...names.map((_, at) => successorOf('chain', at + 1)));
       expect(delivered(node.receive(a, message(2, 1, after(1, 1)), message(1, 1)))).toEqual(['1.1', '2.1']);
     });

@@ -159,6 +159,7 @@ describe('expiring origins', () => {
     connect(neighbor.receive(b, message(1, 0)), node, AGE_MS / 2);
     neighbor.receive(b, message(2, 0), message(3, 0)).publish('x', 'y');
     connect(neighbor.wait(2 * AGE_MS).clear(), node.wait(2 * AGE_MS).clear(), 20_000);
+    expect(node.node.nextId(ANN)).toBe(4);
     expect(node.takeEvents('gap')).toMatchObject([{ origin: ANN, firstId: 2, lastId: 3 }]);
     expect(connect(neighbor, node, 20_000).statuses).toBeLessThan(45);
   });

@@ -152,5 +152,6 @@ test("a joiner reports a gap for a live member's silent origin that its only nei
   const gaps: NodeEvent[] = [];
   joiner.onEvent = (event) => void (event.kind === 'gap' && gaps.push(event));
   network.run(30_000);
+  expect(joiner.node.nextId(publisher.node.origin)).toBe(2);
   expect(gaps).toMatchObject([{ origin: publisher.node.origin, firstId: 1, lastId: 1 }]);
 });
