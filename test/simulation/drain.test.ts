@@ -3,8 +3,9 @@
 import { describe, expect, test } from 'vitest';
 import type { DrainReport } from '../../src/core/broadcast/drain.js';
 import { COURSE_MODE, clusterMode, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
-import { status } from '../../src/core/protocol/packet.js';
+import { ALL_ORIGINS, Capability, status } from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
+import { DROP, PASS } from '../../src/testbed/scenario/links/link-rule.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { replayHint, seeds } from '../support/seeds.js';
 import { EmulatedCluster } from './membership/emulated-cluster.js';
@@ -376,17 +377,61 @@ describe('a member that is still joining', () => {
   });
 });
 
-test('the stop of a member fails if its only peer has responded, but has crashed without ever opening a link', () => {
-  const { network, nodes } = start('cluster', 2);
-  nodes[1].stop();
+describe('a member with one configured peer', () => {
   const membership = { seeds: [], tags: {}, isSeed: true };
-  const member = network.spawn({ name: 'n1', index: 1, start: 1, peers: [0], membership });
-  publish(nodes[0], 1);
-  network.run(5_000);
-  expect(member.texts()).toEqual(['n0 1']);
-  nodes[0].stop();
-  publish(member, 1);
-  expect(stop(network, member).reports).toMatchObject([{ isFailure: true }]);
+  const settings = { memberExpiry: 60_000 };
+
+  function startMember() {
+    const network = new MemoryNetwork(1, { delay: { min: 20, max: 30 } }, MODES.membership);
+    return { network, member: network.spawn({ name: 'n1', index: 1, peers: [0], membership, settings }) };
+  }
+
+  test.each([
+    ['first run', false],
+    ['run after a graceful stop', true],
+  ])("fails to stop if the peer's %s has responded, but has crashed without opening a link", (_, hasLeftBefore) => {
+    const { network, member } = startMember();
+    if (hasLeftBefore) {
+      const earlierRun = network.spawn({ name: 'n0', index: 0, peers: [1], membership });
+      network.run(10_000);
+      stop(network, earlierRun);
+    }
+    const peer = network.spawn({ name: 'n0', index: 0, start: 1, peers: [1] });
+    publish(peer, 1);
+    network.run(5_000);
+    expect(member.texts()).toEqual(['n0 1']);
+    peer.stop();
+    publish(member, 1);
+    expect(stop(network, member).reports).toMatchObject([{ isFailure: true }]);
+  });
+
+  test("stops successfully after the peer has left and expired, although the peer's last Status was lost", () => {
+    const { network, member } = startMember();
+    const peer = network.spawn({ name: 'n0', index: 0, peers: [1], membership });
+    network.run(10_000);
+    const stoppedAt = network.now;
+    network.rules.add((from, _to, _bytes, now) => (from === 0 && now <= stoppedAt ? DROP : PASS));
+    stop(network, peer);
+    network.run(2 * settings.memberExpiry);
+    expect(member.node.membership?.find('n0')).toBeUndefined();
+    publish(member, 1);
+    expect(stop(network, member).reports).toMatchObject([{ isFailure: false }]);
+  });
+
+  test('stops successfully if an earlier Status of the peer arrives after the peer has left', () => {
+    const { network, member } = startMember();
+    const peer = network.spawn({ name: 'n0', index: 0, peers: [1], membership });
+    network.run(10_000);
+    peer.command((node) => node.drain());
+    network.runUntil(() => peer.node.membership?.hasLeft === true, 10_000);
+    peer.stop();
+    network.run(200);
+    const { capabilities: announced = 0 } = member.node.peers.find(peer.address) ?? {};
+    const capabilities = announced & ~(Capability.draining | Capability.stopped);
+    member.command((node) => node.receive(status([], ALL_ORIGINS, capabilities), peer.address));
+    publish(member, 1);
+    expect(stop(network, member).reports).toMatchObject([{ isFailure: false }]);
+  });
 });
 
 test('a graceful stop counts the messages beyond the log limit if the last neighbor becomes unreachable', () => {

@@ -315,9 +315,15 @@ export class Drain implements Timer {
     const { peers } = this.parts;
     const { membership } = this.host;
     if (membership !== undefined && (membership.isJoining || membership.listStayingMembers().length > 0)) return true;
-    // A peer that has never completed the link handshake can be missing from the member list, even if it has responded.
-    const isMember = (name: string | undefined): boolean => name !== undefined && membership?.find(name) !== undefined;
-    return Array.from(peers.known).some((peer) => !this.isDraining(peer) && !isMember(peers.find(peer)?.name));
+    return Array.from(peers.known).some((peer) => !this.isDraining(peer) && !this.hasStoppedAsMember(peer));
+  }
+
+  /** Returns whether a peer has announced its stop in its member record. Its last Status may have been lost. */
+  private hasStoppedAsMember(peer: Peer): boolean {
+    const { membership } = this.host;
+    const neighbor = this.parts.peers.find(peer);
+    if (membership === undefined || neighbor?.name === undefined) return false;
+    return membership.overlay.hasPeerLeft(neighbor) || membership.isDraining(neighbor.name);
   }
 
   private isRemaining(peer: Peer): boolean {

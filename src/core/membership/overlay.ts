@@ -14,6 +14,7 @@
 //   state, and at most one small reply per packet.
 
 import { setBounded } from '../collections.js';
+import type { Neighbor } from '../peers/neighbor.js';
 import type { Peers } from '../peers/peers.js';
 import type { Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
@@ -64,6 +65,8 @@ export class Overlay implements LinkStateListener, Timer {
    * still runs membership, in milliseconds.
    */
   private readonly formerNeighbors = new Map<string, number>();
+  /** Time at which each peer's member left, in milliseconds. A configured peer outlives its entry in the member list. */
+  private leftAt: WeakMap<Neighbor, number> | undefined;
   private isJoined = false;
   hasHadLink = false;
   /** Whether a previous run of this node was a member. Any link then counts as reaching a seed. */
@@ -158,6 +161,12 @@ export class Overlay implements LinkStateListener, Timer {
     return this.links.findByEpoch(epoch)?.peer;
   }
 
+  /** Returns whether a peer's member has left and the peer has not restarted. Its last packets may arrive late. */
+  hasPeerLeft(neighbor: Neighbor): boolean {
+    const leftAt = this.leftAt?.get(neighbor);
+    return leftAt !== undefined && (neighbor.heardAt ?? leftAt) <= leftAt + this.context.settings.linkTimeout;
+  }
+
   /** Whether the node has a link, and no reachable member lists a neighbor that is not reachable yet. */
   get knowsAllMembers(): boolean {
     const records = [this.table.self, ...this.table.reachable];
@@ -175,6 +184,9 @@ export class Overlay implements LinkStateListener, Timer {
   onMemberChanged(record: MemberRecord, state: MemberState): void {
     this.selection.onMemberChanged(record, state);
     if (state === 'alive') this.isJoined = this.hasJoined;
+    if (state !== 'left') return;
+    for (const neighbor of this.host.peers.neighbors)
+      if (neighbor.name === record.name) (this.leftAt ??= new WeakMap()).set(neighbor, this.context.now);
   }
 
   onDeparture(epoch: string): void {
