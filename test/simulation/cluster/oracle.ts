@@ -626,8 +626,9 @@ export class Oracle {
     if (outcome?.isFailure === false) this.checkHandover(stop, stranded, hasPeer);
     const remaining = [...running, ...crashed].filter((other) => !this.reachability.stopping.has(other.node));
     const unconfirmed = retained.filter((message) => !remaining.some((other) => hasPassed(other, message)));
-    // A node whose peers have all announced their stop reports only the messages that no other node has had.
-    const isFullReport = hasPeer || reportedCount >= unconfirmed.length;
+    // In the default mode, a node whose peers have all announced their stop reports only the messages that no other
+    // node has had.
+    const isFullReport = hasPeer || this.features.has('course mode') || reportedCount >= unconfirmed.length;
     const owed = isFullReport ? unconfirmed : unconfirmed.filter(({ receivedAt }) => receivedAt.size === 1);
     if (reportedCount >= owed.length) {
       log.reportingStopAt = startedAt;
@@ -724,19 +725,19 @@ export class Oracle {
   }
 
   /**
-   * Returns whether a node cannot learn of a silent origin's message. A node ignores its neighbors' tombstones if it has
-   * set `joinHistory` (T18) or has removed the origin itself. The nodes behind it then miss the message too.
+   * Returns whether a node cannot learn of a silent origin's message. A node whose version vector omits the origin gets
+   * no offer of a tombstone. It does not scan for tombstones if it has set `joinHistory` (T18), and does not scan again
+   * after it has removed the origin itself. The nodes behind it then miss the message too.
    */
   private isHiddenFrom(node: number, message: Message): boolean {
     if (!this.mayExpire(message)) return false;
     const { network } = this;
     const origin = joinOrigin(message.origin, message.epoch);
     const hasOrigin = (other: number): boolean => network.vector(other).some(({ identifier }) => identifier === origin);
-    const hasRemoved = !hasOrigin(node) && network.node(node).nextId(origin) > 1;
-    const ignoresTombstones = this.logOf(node).mayDecline || hasRemoved;
+    const missesTombstones = !hasOrigin(node) && (this.logOf(node).mayDecline || network.node(node).nextId(origin) > 1);
     // A neighbor that is missing the message too is checked on its own.
     return [...network.neighbors(node)].every(
-      (other) => network.node(other).nextId(origin) <= message.id || (ignoresTombstones && !hasOrigin(other)),
+      (other) => network.node(other).nextId(origin) <= message.id || (missesTombstones && !hasOrigin(other)),
     );
   }
 
