@@ -2,9 +2,9 @@
 //
 // In each event-loop iteration, the host calls `onDatagram`, `execute` and `wake` any number of times, and then calls
 // `flush`. Outgoing packets are queued until the flush, so that one Status can acknowledge many datagrams and rumors
-// for the same peer can share a bundle. Data requests and replies bypass the queue. Packets that are too large for
-// the path to a peer are split and reassembled by path-layer.ts. With a cluster key, every datagram then passes through
-// encryption/encryption-layer.ts.
+// for the same peer can share a bundle. Data requests and replies are sent immediately, and a reply flushes the queue
+// first. Packets that are too large for the path to a peer are split and reassembled by path-layer.ts. With a cluster
+// key, every datagram then passes through encryption/encryption-layer.ts.
 
 import { Node, type NodeOptions } from '../core/node.js';
 import { PACKET_TYPE, typeOfFormat } from '../core/protocol/cluster.js';
@@ -154,7 +154,7 @@ export class Endpoint implements Outbox {
     this.options.host.wakeAt(this.node.nextDeadline);
   }
 
-  /** Queues a packet from the node until the next `flush`. Data requests and replies are sent immediately. */
+  /** Queues a packet from the node until the next `flush`. See `BundlingQueue.add` for the exceptions. */
   send(packet: Packet, to: Peer): void {
     if (packet.kind === 'rumor') cacheEncoding(packet);
     this.sendQueue.add(packet, to);

@@ -382,7 +382,7 @@ export abstract class Simulator implements Outbox {
     });
   }
 
-  /** Queues a packet from the current node until the end of the step. Data requests and replies leave immediately. */
+  /** Queues a packet from the current node until the end of the step. See `BundlingQueue.add` for the exceptions. */
   send(packet: Packet, to: Peer): void {
     this.outgoing.add(packet, to);
   }
