@@ -405,6 +405,23 @@ describe('a member with one configured peer', () => {
     expect(stop(network, member).reports).toMatchObject([{ isFailure: true }]);
   });
 
+  test('fails to stop if the peer has rejoined right after its stop, and has then crashed and expired', () => {
+    const { network, member } = startMember();
+    const earlierRun = network.spawn({ name: 'n0', index: 0, peers: [1], membership });
+    network.run(10_000);
+    earlierRun.command((node) => node.drain());
+    network.runUntil(() => earlierRun.node.membership?.hasLeft === true, 10_000);
+    earlierRun.stop();
+    network.run(200);
+    const peer = network.spawn({ name: 'n0', index: 0, start: 1, peers: [1], membership });
+    network.run(1_000);
+    expect(member.node.membership?.find('n0')?.state).toBe('alive');
+    peer.stop();
+    network.run(2 * settings.memberExpiry);
+    publish(member, 1);
+    expect(stop(network, member).reports).toMatchObject([{ isFailure: true }]);
+  });
+
   test("stops successfully after the peer has left and expired, although the peer's last Status was lost", () => {
     const { network, member } = startMember();
     const peer = network.spawn({ name: 'n0', index: 0, peers: [1], membership });

@@ -161,7 +161,10 @@ export class Overlay implements LinkStateListener, Timer {
     return this.links.findByEpoch(epoch)?.peer;
   }
 
-  /** Returns whether a peer's member has left and the peer has not restarted. Its last packets may arrive late. */
+  /**
+   * Returns whether a peer's member has left and has not rejoined. The member's last packets may arrive late, so only a
+   * packet that arrives more than `linkTimeout` after the departure counts as a restart.
+   */
   hasPeerLeft(neighbor: Neighbor): boolean {
     const leftAt = this.leftAt?.get(neighbor);
     return leftAt !== undefined && (neighbor.heardAt ?? leftAt) <= leftAt + this.context.settings.linkTimeout;
@@ -184,9 +187,11 @@ export class Overlay implements LinkStateListener, Timer {
   onMemberChanged(record: MemberRecord, state: MemberState): void {
     this.selection.onMemberChanged(record, state);
     if (state === 'alive') this.isJoined = this.hasJoined;
-    if (state !== 'left') return;
-    for (const neighbor of this.host.peers.neighbors)
-      if (neighbor.name === record.name) (this.leftAt ??= new WeakMap()).set(neighbor, this.context.now);
+    for (const neighbor of this.host.peers.neighbors) {
+      if (neighbor.name !== record.name) continue;
+      if (state === 'left') (this.leftAt ??= new WeakMap()).set(neighbor, this.context.now);
+      else this.leftAt?.delete(neighbor);
+    }
   }
 
   onDeparture(epoch: string): void {
