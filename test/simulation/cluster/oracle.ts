@@ -212,6 +212,8 @@ export class Oracle {
     const { network, report } = this;
     const [first, ...others] = this.reachability.listNeighborsSince(node, startedAt);
     if (first === undefined || 1 + others.length < [...network.neighbors(node)].length) return;
+    // The node may have spent its wait on a former neighbor that was unreachable.
+    if (this.reachability.hasLostNeighborSince(node, startedAt)) return;
     const listEarlier = (neighbor: number): readonly Message[] =>
       this.listRetained(neighbor)
         .filter(({ message, at }) => message.origin === `n${node}` && at < startedAt && !this.mayExpire(message))

@@ -47,6 +47,8 @@ export class Reachability {
   private readonly activeSince = new Map<number, number>();
   /** Time at which each node first had a working link in its current run. */
   private readonly firstLinkAt = new Map<number, number>();
+  /** Time at which a link move last took a neighbor from each node. */
+  private readonly unlinkedAt = new Map<number, number>();
   private lastFaultAt = Number.NEGATIVE_INFINITY;
   /** The latest time at which there was a partition or the links were degraded. */
   private linkFaultAt = Number.NEGATIVE_INFINITY;
@@ -58,6 +60,15 @@ export class Reachability {
 
   onStarted(node: number): void {
     this.firstLinkAt.delete(node);
+  }
+
+  onUnlinked(a: number, b: number): void {
+    for (const node of [a, b]) this.unlinkedAt.set(node, this.network.now);
+  }
+
+  /** Returns whether a link move has taken a neighbor from a node since the time `at`. */
+  hasLostNeighborSince(node: number, at: number): boolean {
+    return (this.unlinkedAt.get(node) ?? Number.NEGATIVE_INFINITY) >= at;
   }
 
   /** Records that a fault, such as a crash, a stop, a pause or a partition, has just begun or ended. */
