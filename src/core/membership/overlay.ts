@@ -65,7 +65,10 @@ export class Overlay implements LinkStateListener, Timer {
    * still runs membership, in milliseconds.
    */
   private readonly formerNeighbors = new Map<string, number>();
-  /** Time at which each peer's member left, in milliseconds. A configured peer outlives its entry in the member list. */
+  /**
+   * For each peer that has left the cluster, the time of its departure, in milliseconds. The member list cannot supply
+   * this time, because its entries expire while a configured peer stays in the peer list.
+   */
   private leftAt: WeakMap<Neighbor, number> | undefined;
   private isJoined = false;
   hasHadLink = false;
@@ -162,7 +165,7 @@ export class Overlay implements LinkStateListener, Timer {
   }
 
   /**
-   * Returns whether a peer's member has left and has not rejoined. The member's last packets may arrive late, so only a
+   * Returns whether a peer has left the cluster and has not rejoined. Its last packets may arrive late, so only a
    * packet that arrives more than `linkTimeout` after the departure counts as a restart.
    */
   hasPeerLeft(neighbor: Neighbor): boolean {

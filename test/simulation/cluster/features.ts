@@ -343,7 +343,8 @@ export class Features {
       // Best-effort messages cause a route discovery for every pair of nodes. With many nodes, that traffic would
       // overload the slower processors and cause false failure reports.
       const hasManyDiscoveries = this.has('many nodes') && this.has('best-effort messages');
-      // Without extensions, a node that has lost its disk catches up on only a few rumors per second at the lower rates.
+      // Without extensions, a node that has lost its disk fetches only a few rumors per second on the slower processors,
+      // so it would not catch up before the checks time out.
       const hasSlowCatchUp = this.has('no extensions') && this.has('replacement of every member');
       const rates = hasManyDiscoveries || hasSlowCatchUp ? [500] : [100, 200, 500];
       const packetsPerSecond = drawFrom(random.fork('processors'), rates);

@@ -212,7 +212,7 @@ export class Oracle {
     const { network, report } = this;
     const [first, ...others] = this.reachability.listNeighborsSince(node, startedAt);
     if (first === undefined || 1 + others.length < [...network.neighbors(node)].length) return;
-    // The node may have spent its wait on a former neighbor that was unreachable.
+    // A neighbor whose link has since been removed may have been unreachable, and may have delayed the fetch.
     if (this.reachability.hasLostNeighborSince(node, startedAt)) return;
     const listEarlier = (neighbor: number): readonly Message[] =>
       this.listRetained(neighbor)

@@ -47,7 +47,7 @@ export class Reachability {
   private readonly activeSince = new Map<number, number>();
   /** Time at which each node first had a working link in its current run. */
   private readonly firstLinkAt = new Map<number, number>();
-  /** Time at which a link move last took a neighbor from each node. */
+  /** Time at which the swarm last removed one of each node's links. */
   private readonly unlinkedAt = new Map<number, number>();
   private lastFaultAt = Number.NEGATIVE_INFINITY;
   /** The latest time at which there was a partition or the links were degraded. */
@@ -66,7 +66,7 @@ export class Reachability {
     for (const node of [a, b]) this.unlinkedAt.set(node, this.network.now);
   }
 
-  /** Returns whether a link move has taken a neighbor from a node since the time `at`. */
+  /** Returns whether the swarm has removed one of a node's links since the time `at`. */
   hasLostNeighborSince(node: number, at: number): boolean {
     return (this.unlinkedAt.get(node) ?? Number.NEGATIVE_INFINITY) >= at;
   }
