@@ -6,7 +6,8 @@
 
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Random } from '../../core/protocol/random.js';
-import { checkAssertion, computeResult, measureMiss, type RecordedRun } from '../checker/result.js';
+import { checkAssertion, measureMiss, type RecordedRun } from '../checker/assertions.js';
+import { computeResult } from '../checker/result.js';
 import { type IdConflict, ReusedIdDetector } from '../checker/reused-ids.js';
 import type { RunMonitor } from '../checker/run-monitor.js';
 import type { DetectedViolation } from '../checker/traffic/checker-state.js';

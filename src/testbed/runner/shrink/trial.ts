@@ -6,7 +6,12 @@
 
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
-import { checkAssertion, type ExpectedDelivery, expectedDeliveries, type RecordedRun } from '../../checker/result.js';
+import {
+  checkAssertion,
+  type ExpectedDelivery,
+  expectedDeliveries,
+  type RecordedRun,
+} from '../../checker/assertions.js';
 import { InvariantViolationError } from '../../engines/emulated/invariants.js';
 import type { ProgramStarter, StepObserver } from '../../engines/external/stdio-protocol.js';
 import type { NetworkObserver, NodeStateChange, RunObserverFactory } from '../../engines/network-observer.js';
