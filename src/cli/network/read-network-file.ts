@@ -55,7 +55,11 @@ import { formatProgramFlags, type ProgramFlags, resolveProgramAssignments } from
  *
  * @throws UsageError if the file or an option is invalid.
  */
-export async function loadScenario(source: NetworkFileText, flags: ScenarioFlags, io: Io): Promise<Scenario> {
+export async function loadScenario(
+  source: NetworkFileText,
+  flags: ScenarioFlags & { readonly engine?: EngineKind | undefined },
+  io: Io,
+): Promise<Scenario> {
   const overrides = (flags.set ?? []).map(parseOverride);
   const choosesStrategy = (flags.strategy ?? flags.compare) !== undefined;
   if (choosesStrategy && overrides.some(({ name }) => /^strategy\b/.test(name)))
@@ -65,7 +69,12 @@ export async function loadScenario(source: NetworkFileText, flags: ScenarioFlags
   // External programs also override the strategy, because built-in nodes use rumor mongering when they run with them.
   const isStrategyReplaced = choosesStrategy || flags.attach !== undefined || formatProgramFlags(flags) !== '';
   const isTopologyAdvisory = flags.interface === 'maelstrom';
-  return applyFlags(await parseScenario(source, overrides, io, { isStrategyReplaced, isTopologyAdvisory }), flags);
+  const toRun = ({ engine, programs }: Scenario) => ({
+    engine: flags.attach === undefined ? (flags.engine ?? engine) : 'attached',
+    programs: resolveProgramAssignments(flags, programs),
+  });
+  const replacements = { isStrategyReplaced, isTopologyAdvisory, toRun };
+  return applyFlags(await parseScenario(source, overrides, io, replacements), flags);
 }
 
 /**

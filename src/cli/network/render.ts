@@ -51,7 +51,7 @@ const DEFAULT_FIRST_PORT = 20_001;
 export async function renderNetworkFile(platform: Platform, file: string, flags: RenderFlags, io: Io): Promise<void> {
   checkAccess(platform, flags);
   const source = await readNetworkText(file, io);
-  const scenario = await loadScenario(source, { set: flags.set }, io);
+  const scenario = await loadScenario(source, { set: flags.set, engine: 'attached' }, io);
   const access = await preparePodAccess(flags);
   const network = withUsageErrors(() => render(platform, scenario, flags, access));
   if (isSelfOrganizing(scenario))

@@ -60,7 +60,7 @@ export async function shrinkNetworkFile(file: string, flags: ShrinkFlags, io: Io
 /** Reads the scenario to shrink. Throws UsageError if it has external nodes that run in real time. */
 async function readScenario(file: string, flags: ShrinkFlags, io: Io): Promise<Scenario> {
   const source = await readNetworkText(file, io);
-  const scenario = await loadScenario(source, flags, io);
+  const scenario = await loadScenario(source, { ...flags, engine: 'emulated' }, io);
   if (scenario.programs.some(({ program }) => program.interface !== 'stdio'))
     throw new UsageError(
       `cannot shrink ${file}: its external nodes run in real time and are not deterministic; shrinking requires "interface: stdio" (see docs/reference/stdio-protocol.md)`,

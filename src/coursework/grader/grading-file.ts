@@ -1,13 +1,17 @@
 // Parses and validates grading files, and defines the default grading configuration. The key reference in
 // docs/reference/grading-file.md is generated from the `description` strings in this file.
+
 import { posix } from 'node:path';
 import { isMap, isScalar, type Node } from 'yaml';
 import type { ScenarioProblem } from '../../testbed/scenario/checks/problem.js';
+import type { ScenarioReplacements } from '../../testbed/scenario/checks/scenario.js';
 import { COURSES_BY_YEAR, type CourseYear } from '../../testbed/scenario/external/courses/years.js';
+import { DEFAULT_PROGRAM } from '../../testbed/scenario/external/external-program.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { type Incremental, runToCompletion } from '../../testbed/scenario/topology/incremental.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../testbed/scenario/traffic-requirements.js';
-import { parseNetworkFile, readNetwork } from '../../testbed/scenario/yaml/network-file.js';
+import { readNetwork } from '../../testbed/scenario/yaml/network-file.js';
+import { parseNetworkFileWithOverrides } from '../../testbed/scenario/yaml/overrides.js';
 import { profile } from '../../testbed/scenario/yaml/parts/names.js';
 import { checked, type Field, listOf, record } from '../../testbed/scenario/yaml/shape/compounds.js';
 import { bool, integer, number, scalar, text } from '../../testbed/scenario/yaml/shape/scalars.js';
@@ -216,6 +220,11 @@ interface NetworkSource {
 
 const DEFAULT_RUNS = 1;
 
+/** Validates a network for runs in which every node is a submission. */
+const AS_SUBMISSION: ScenarioReplacements = {
+  toRun: () => ({ programs: [{ nodes: ['*'], program: { ...DEFAULT_PROGRAM, node: '' } }] }),
+};
+
 const name = scalar(
   'a valid file name of up to 60 letters, digits, spaces, dots, hyphens and underscores',
   { type: 'string', pattern: String.raw`^[\p{L}\p{N}_][\p{L}\p{N}_ .-]{0,59}$` },
@@ -242,7 +251,7 @@ function readNetworkFile(path: string, content: string, node: Node, context: Par
   };
   try {
     return {
-      scenario: parseNetworkFile(content, path, load),
+      scenario: parseNetworkFileWithOverrides(content, path, [], load, AS_SUBMISSION),
       fileName: posix.basename(path, posix.extname(path)),
       text: content,
       included,
@@ -261,7 +270,7 @@ const inlineNetwork: YamlSchema<NetworkSource> = {
   schema: { $ref: 'network.schema.json' },
   read(node, context) {
     const before = context.includedFiles.length;
-    const scenario = runToCompletion(readNetwork(node, context));
+    const scenario = runToCompletion(readNetwork(node, context, AS_SUBMISSION));
     if (scenario === undefined) return undefined;
     return { scenario, fileName: undefined, text: context.textOf(node), included: context.includedFiles.slice(before) };
   },

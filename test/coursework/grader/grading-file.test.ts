@@ -31,6 +31,14 @@ function problemsOf(text: string, files: Readonly<Record<string, string>> = {}):
 }
 
 describe('parseGradingFile', () => {
+  test('parseGradingFile refuses a restart that would keep the memory of a submission', () => {
+    const timeline = 'timeline: [{ at: 1 s, crash: n1 }, { at: 2 s, restart: n1 }]';
+    const files = { 'lost.yaml': `${LOST}${timeline}`, 'graph.txt': 'n1 n2\nn2 n3\n' };
+    expect(problemsOf('networks: { file: lost.yaml, points: 5 }', files)).toEqual([
+      expect.stringContaining('write "memory: lost"'),
+    ]);
+  });
+
   test('parseGradingFile reads inline networks and network files, and retains their source text', () => {
     const text = `networks:\n  - { name: own, points: 10, runs: 2, seed: 7, ${NETWORK} }\n  - { file: nets/lost.yaml, points: 5 }\n`;
     const graph = 'n1 n2\nn2 n3\n';

@@ -399,7 +399,9 @@ async function readScenarios(
         progress.show(
           `validated ${formatNumber(scenarios.length)} of ${formatNumber(combinations.length)} combinations`,
         );
-      const scenario = await parseScenario(source, toFileOverrides(parameters, values), io);
+      const scenario = await parseScenario(source, toFileOverrides(parameters, values), io, {
+        toRun: ({ engine }) => ({ engine: flags.engine ?? engine }),
+      });
       await checkSweepScenario(scenario, flags);
       scenarios.push(scenario);
     }

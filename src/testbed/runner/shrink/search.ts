@@ -437,7 +437,8 @@ export class ShrinkSearch {
     this.tried.add(text);
     const failure = await runTrial(scenario, this.options);
     // The result must be a valid network file. For example, every message needs a sender.
-    const isValid = (): boolean => runToCompletion(checkScenario(scenario)).length === 0;
+    const isValid = (): boolean =>
+      runToCompletion(checkScenario(scenario, undefined, { toRun: () => ({ engine: 'emulated' }) })).length === 0;
     const isAlike = failure !== undefined && isSameFailure(failure, this.original.failure) && isValid();
     const isSame = isAlike && (await this.isCausedByNodes(scenario, failure));
     if (isSame) [this.best, this.failure] = [scenario, failure];

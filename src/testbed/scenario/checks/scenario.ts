@@ -32,6 +32,7 @@ import type { Links } from '../topology/links.js';
 import { resolveLinksIncrementally } from '../topology/resolve-links.js';
 import { TRAFFIC_REQUIREMENTS } from '../traffic-requirements.js';
 import type { Workload } from '../workload.js';
+import { findImpossibleParts, listRestarts } from './impossible-runs.js';
 import { type FaultTargets, noteIneffectiveFaults } from './ineffective-faults.js';
 import { membershipProblems } from './membership.js';
 import {
@@ -57,6 +58,11 @@ export interface ScenarioReplacements {
   readonly isStrategyReplaced?: boolean;
   /** Whether options select programs that can send to any node, whatever the topology. */
   readonly isTopologyAdvisory?: boolean;
+  /**
+   * Returns the engine and the programs that replace those of the scenario. Set only if the scenario is to run from
+   * start to end, in which case the parts that cannot happen are problems too.
+   */
+  readonly toRun?: (scenario: Scenario) => Partial<Pick<Scenario, 'engine' | 'programs'>>;
 }
 
 /**
@@ -67,7 +73,7 @@ export interface ScenarioReplacements {
 export function* checkScenario(
   scenario: Scenario,
   addNote: AddNote = () => {},
-  { isStrategyReplaced = false, isTopologyAdvisory = false }: ScenarioReplacements = {},
+  { isStrategyReplaced = false, isTopologyAdvisory = false, toRun }: ScenarioReplacements = {},
 ): Incremental<ScenarioProblem[]> {
   const sizeError = nodeCountProblem(scenario.engine, scenario.nodes.length) ?? complexityProblem(scenario);
   if (sizeError !== undefined) return [{ where: scenario.nodes, message: sizeError }];
@@ -91,6 +97,10 @@ export function* checkScenario(
     ...workloadProblems(scenario),
     ...assertionProblems(scenario),
   ];
+  if (problems.length === 0 && toRun !== undefined) {
+    const planned = yield* planTimelineIncrementally(scenario.timeline, initialStateOf(scenario, links));
+    problems.push(...findImpossibleParts({ ...scenario, ...toRun(scenario) }, planned).slice(0, MAX_TIMELINE_PROBLEMS));
+  }
   if (problems.length === 0) yield* notePartsWithoutEffect(scenario, isTopologyAdvisory ? undefined : links, addNote);
   return problems;
 }
@@ -487,10 +497,13 @@ function* ineffectiveDiskFaults({ storage, timeline, churn }: Scenario): Generat
   if (storage === undefined) return;
   if (storage.bitFlips > 0 && storage.powerLoss === 0)
     yield '"bitFlips" has no effect because bits flip only in a power failure; set "powerLoss"';
-  const mayRestart =
-    storage.syncErrors > 0 || churn.length > 0 || timeline.some(({ action }) => action.do === 'restart');
-  if (storage.powerLoss > 0 && !mayRestart)
+  // A node whose disk has failed loses its memory in any restart.
+  if (storage.powerLoss === 0 || storage.syncErrors > 0) return;
+  const restarts = listRestarts({ timeline, churn });
+  if (restarts.length === 0)
     yield '"powerLoss" has no effect unless a node crashes and restarts, and the file restarts no node';
+  else if (restarts.every(({ memory }) => memory === 'kept'))
+    yield '"powerLoss" has no effect because every restart keeps the memory of its node; add "memory: lost" to a restart';
 }
 
 /**

@@ -1,0 +1,105 @@
+// Finds the parts of a valid scenario that cannot happen when the scenario runs from start to end.
+//
+// These checks depend on the engine and the programs, which a command may replace. They do not apply to a network that a
+// harness controls, because the harness decides when that network ends.
+
+import { formatMs } from '../assertion.js';
+import type { Churn } from '../churn/churn.js';
+import { DISK_FIELDS, type DiskBehavior, RELIABLE_DISK } from '../disk-behavior.js';
+import { programForNode } from '../external/external-program.js';
+import { hasPercentages, matchesPatterns, type NodePatterns } from '../node-patterns.js';
+import { addedNodes, type Scenario } from '../scenario.js';
+import type { RestartMemory } from '../scenario-node.js';
+import type { TimelineEntry } from '../timeline/timeline-entry.js';
+import type { Workload } from '../workload.js';
+import type { ScenarioProblem } from './problem.js';
+
+/**
+ * Reports schedules that outlast the timeout, restarts that keep the memory of a process, and unusable disk faults.
+ *
+ * @param planned The result of `planTimeline` for the scenario's timeline.
+ */
+export function findImpossibleParts(scenario: Scenario, planned: readonly TimelineEntry[]): ScenarioProblem[] {
+  return [...timeoutProblems(scenario, planned), ...restartProblems(scenario, planned), ...diskProblems(scenario)];
+}
+
+/** A timeline entry or a churn model that restarts nodes. */
+interface Restart {
+  readonly where: TimelineEntry | Churn;
+  readonly nodes: NodePatterns;
+  readonly memory: RestartMemory;
+}
+
+/** Lists the parts of a scenario that can restart a node. */
+export function listRestarts({ timeline, churn }: Pick<Scenario, 'timeline' | 'churn'>): Restart[] {
+  const canCrash = (model: Churn): boolean =>
+    model.kind === 'faults' ? model.kinds.length === 0 || model.kinds.includes('crash') : model.kind !== 'joins';
+  return [
+    ...timeline.flatMap((where) => (where.action.do === 'restart' ? [{ ...where.action, where }] : [])),
+    ...churn.filter(canCrash).map((where) => ({ ...where, where })),
+  ];
+}
+
+/** Parts that start only at the timeout or later, churn traces and scripted movements get a note instead. */
+function* timeoutProblems(scenario: Scenario, planned: readonly TimelineEntry[]): Generator<ScenarioProblem> {
+  const { end, workload, timeline, churn, mobility } = scenario;
+  if (end.kind !== 'converged') return;
+  const { timeout } = end;
+  function* check(where: object, name: string, from: number, until: number) {
+    if (from >= timeout || until <= timeout) return;
+    const advice = 'increase "timeout", or set "end" to stop early';
+    yield {
+      where,
+      message: `${name} lasts until ${formatMs(until)}, but the run times out at ${formatMs(timeout)}; ${advice}`,
+    };
+  }
+  for (const each of workload) yield* check(each, 'the workload', each.start, knownEndOf(each));
+  // A fault that is healed early has no planned expiry.
+  const plannedTimes = new Set(planned.map(({ at }) => at));
+  for (const entry of timeline) {
+    const until = entry.at + (entry.action.do === 'fault' ? (entry.action.duration ?? 0) : 0);
+    if (plannedTimes.has(until)) yield* check(entry, 'the fault', entry.at, until);
+  }
+  for (const each of churn) if (each.kind !== 'trace') yield* check(each, 'churn', each.from, each.until);
+  if (mobility?.movements.some(({ kind }) => kind !== 'scripted'))
+    yield* check(mobility, 'movement', 0, mobility.until);
+}
+
+/** Returns the time until which a workload lasts, in milliseconds, or its start time if that depends on the seed. */
+function knownEndOf({ process, start, end = Infinity, messages = Infinity }: Workload): number {
+  if (process.kind === 'poisson') return messages === Infinity ? end : start;
+  const bursts = Math.ceil(messages / (process.kind === 'burst' ? process.messages : 1));
+  return start + process.every * Math.min(bursts - 1, Math.floor((end - start) / process.every));
+}
+
+function* restartProblems(scenario: Scenario, planned: readonly TimelineEntry[]): Generator<ScenarioProblem> {
+  const processes = [...scenario.nodes, ...addedNodes(scenario)]
+    .filter((node) => scenario.engine === 'processes' || programForNode(node, scenario.programs) !== undefined)
+    .map(({ name }) => name);
+  const keepsMemory = ({ memory }: Restart): boolean => memory === 'kept';
+  // The nodes that a pattern or a percentage selects depend on the earlier entries of the timeline.
+  const resolved = listRestarts({ timeline: planned, churn: [] }).filter(keepsMemory);
+  const restarted = new Set(resolved.flatMap(({ nodes }) => nodes));
+  for (const { where, nodes } of listRestarts(scenario).filter(keepsMemory)) {
+    const candidates = 'action' in where ? processes.filter((name) => restarted.has(name)) : processes;
+    const name = candidates.find((each) => hasPercentages([nodes]) || matchesPatterns(nodes, each));
+    if (name !== undefined)
+      yield {
+        where,
+        message: `${name} runs as a process, so it cannot keep its memory across a restart; write "memory: lost" in this entry (the default is "kept")`,
+      };
+  }
+}
+
+function* diskProblems(scenario: Scenario): Generator<ScenarioProblem> {
+  const { storage, nodes, programs } = scenario;
+  if (storage === undefined) return;
+  if ([...nodes, ...addedNodes(scenario)].some((node) => programForNode(node, programs) === undefined)) return;
+  const keys = Object.keys(DISK_FIELDS) as (keyof DiskBehavior)[];
+  const fault = keys.find((key) => JSON.stringify(storage[key]) !== JSON.stringify(RELIABLE_DISK[key]));
+  if (fault !== undefined)
+    yield {
+      where: storage,
+      message: `"${fault}" applies only to the disks of built-in nodes, but every node runs an external program; set "storage: true" or remove "storage"`,
+    };
+}
