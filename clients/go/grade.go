@@ -115,9 +115,15 @@ func SendFromAll(ctx context.Context, network *Network) ([]string, error) {
 }
 
 // CheckDelivery checks that every running node has exactly the rumors with the given texts, in any order. It returns
-// one line for each node with missing rumors and one for each node with unexpected or duplicate rumors.
+// one line for each node with missing rumors and one for each node with unexpected or duplicate rumors. A node
+// that is down because its program exited by itself also fails the check.
 func CheckDelivery(ctx context.Context, network *Network, texts []string) (failures []string, err error) {
-	nodes, err := network.nodesWhere(ctx, isUp)
+	nodes, err := network.nodesWhere(ctx, func(node *npb.NetworkNode) bool {
+		if node.Failure != "" {
+			failures = append(failures, node.Failure)
+		}
+		return isUp(node)
+	})
 	for _, node := range nodes {
 		var delivered []string
 		for message, err := range node.Messages(ctx, &pb.MessageFilter{Kind: MessageRumor}) {

@@ -104,6 +104,19 @@ func TestGradeReturnsGraderErrors(t *testing.T) {
 	}
 }
 
+func TestCheckDeliveryReportsNodeThatExited(t *testing.T) {
+	t.Parallel()
+	program := peerster.ExternalProgram{Directory: "../../test/fixtures/stdio-node", Node: "node node.mjs", Interface: peerster.InterfaceStdio}
+	grade(t, func(ctx context.Context, network *peerster.Network) ([]string, error) {
+		_, _ = network.Node("n2").Send(ctx, "end") // The program exits on this message.
+		failures, err := peerster.CheckDelivery(ctx, network, nil)
+		if len(failures) != 1 || !strings.Contains(failures[0], "n2 exited") {
+			t.Error(failures)
+		}
+		return failures, err
+	}, peerster.WithExternal(program))
+}
+
 func TestGradeRunsStdioNodeInVirtualTime(t *testing.T) {
 	t.Parallel()
 	program := peerster.ExternalProgram{Directory: "../../test/fixtures/stdio-node", Node: "node node.mjs", Interface: peerster.InterfaceStdio}

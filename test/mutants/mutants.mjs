@@ -313,6 +313,78 @@ export const MUTANTS = [
     testFile: 'test/core/search-functions.test.ts',
   },
 
+  // No PASS without evidence.
+  {
+    name: 'restart-erases-exit',
+    file: 'src/testbed/checker/run-evidence.ts',
+    find: 'this.currentFailures.delete(node);',
+    replace: 'this.currentFailures.delete(node); this.exits.delete(node);',
+    testFile: 'test/testbed/runner/verdicts.test.ts',
+  },
+  {
+    name: 'failed-action-is-ignored',
+    file: 'src/testbed/checker/run-evidence.ts',
+    find: 'this.firstActionError ??= error;\n    this.recordError(error);',
+    replace: '',
+    testFile: 'test/testbed/runner/verdicts.test.ts',
+  },
+  {
+    name: 'unsent-message-is-not-counted',
+    file: 'src/testbed/checker/assertions.ts',
+    find: '...unsent.map(({ node, submission',
+    replace: '...unsent.slice(0, 0).map(({ node, submission',
+    testFile: 'test/testbed/runner/verdicts.test.ts',
+  },
+  {
+    name: 'crash-hides-dropped-message',
+    file: 'src/testbed/engines/external/external-node.ts',
+    find: 'waitedMs < MAX_SEND_DELAY_MS',
+    replace: 'true',
+    testFile: 'test/testbed/runner/verdicts.test.ts',
+  },
+  {
+    name: 'stop-erases-missed-deadline',
+    file: 'src/testbed/checker/assertions.ts',
+    find: 'return current.concat([...past]);',
+    replace: 'return current;',
+    testFile: 'test/testbed/runner/verdicts.test.ts',
+  },
+  {
+    name: 'restart-erases-missed-deadline',
+    file: 'src/testbed/checker/assertions.ts',
+    find: 'if (earlier !== undefined && !isInTime(deadline, earlier)) continue;',
+    replace: '',
+    testFile: 'test/testbed/runner/verdicts.test.ts',
+  },
+  {
+    name: 'unfinished-schedule-passes',
+    file: 'src/testbed/checker/run-evidence.ts',
+    find: 'this.wasCutShort = true;',
+    replace: '',
+    testFile: 'test/testbed/runner/verdicts.test.ts',
+  },
+  {
+    name: 'end-abandons-started-actions',
+    file: 'src/testbed/runner/scenario-runner.ts',
+    find: 'isDecided() || (await',
+    replace: 'true || (await',
+    testFile: 'test/testbed/runner/verdicts.test.ts',
+  },
+  {
+    name: 'origin-counts-as-recipient',
+    file: 'src/testbed/checker/assertions.ts',
+    find: 'source !== node',
+    replace: 'true',
+    testFile: 'test/testbed/runner/verdicts.test.ts',
+  },
+  {
+    name: 'missing-evidence-excuses-unsent-message',
+    file: 'src/testbed/checker/assertions.ts',
+    find: ' && run.unsent.length === 0',
+    replace: '',
+    testFile: 'test/testbed/runner/verdicts.test.ts',
+  },
+
   // Confinement of untrusted files.
   {
     name: 'file-name-allows-path-traversal',

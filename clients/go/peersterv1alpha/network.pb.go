@@ -945,7 +945,10 @@ type NetworkNode struct {
 	// The address (`ip:port`) on which the node serves its own API. Empty if the node has no UIPort.
 	UiAddress string `protobuf:"bytes,4,opt,name=ui_address,json=uiAddress,proto3" json:"ui_address,omitempty"`
 	// The number of links that connect the node to other nodes.
-	LinkCount     uint32 `protobuf:"varint,5,opt,name=link_count,json=linkCount,proto3" json:"link_count,omitempty"`
+	LinkCount uint32 `protobuf:"varint,5,opt,name=link_count,json=linkCount,proto3" json:"link_count,omitempty"`
+	// The reason why the node is down, with its last output, if its program exited by itself or could not restart. Empty
+	// otherwise, for example after CrashNodes, Shutdown or an injected disk fault.
+	Failure       string `protobuf:"bytes,6,opt,name=failure,proto3" json:"failure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1013,6 +1016,13 @@ func (x *NetworkNode) GetLinkCount() uint32 {
 		return x.LinkCount
 	}
 	return 0
+}
+
+func (x *NetworkNode) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
 }
 
 // An undirected link between two nodes.
@@ -11074,7 +11084,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\n" +
 	"membership\x18\x10 \x01(\bR\n" +
 	"membership\x12\x1c\n" +
-	"\tencrypted\x18\x11 \x01(\bR\tencrypted\"\xb9\x01\n" +
+	"\tencrypted\x18\x11 \x01(\bR\tencrypted\"\xd3\x01\n" +
 	"\vNetworkNode\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1b.peerster.v1alpha.NodeStateR\x05state\x12%\n" +
@@ -11082,7 +11092,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\n" +
 	"ui_address\x18\x04 \x01(\tR\tuiAddress\x12\x1d\n" +
 	"\n" +
-	"link_count\x18\x05 \x01(\rR\tlinkCount\")\n" +
+	"link_count\x18\x05 \x01(\rR\tlinkCount\x12\x18\n" +
+	"\afailure\x18\x06 \x01(\tR\afailure\")\n" +
 	"\vNetworkLink\x12\f\n" +
 	"\x01a\x18\x01 \x01(\tR\x01a\x12\f\n" +
 	"\x01b\x18\x02 \x01(\tR\x01b\"M\n" +

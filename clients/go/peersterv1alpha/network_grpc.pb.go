@@ -261,6 +261,7 @@ type NetworkServiceClient interface {
 	//   - At least one node is up or paused, unless the network has no nodes.
 	//   - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
 	//     continuously.
+	//   - External nodes that are up and have a neighbor have sent every message that they accepted.
 	//   - Nodes that are up have saved their messages, so their watches deliver them without further network time.
 	//   - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message. The
 	//     call does not wait for best-effort messages, or for a retransmission to a node that is down, paused or partitioned.
@@ -277,6 +278,7 @@ type NetworkServiceClient interface {
 	//     settled, and explains why missing rumors have not arrived.
 	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
 	//     because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
+	//   - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
 	AwaitConverged(ctx context.Context, in *AwaitConvergedRequest, opts ...grpc.CallOption) (*AwaitConvergedResponse, error)
 	// Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
 	//
@@ -320,6 +322,9 @@ type NetworkServiceClient interface {
 	//     `max_output_lines`.
 	ListOutputLines(ctx context.Context, in *ListOutputLinesRequest, opts ...grpc.CallOption) (*ListOutputLinesResponse, error)
 	// Returns delivery and traffic statistics for a network, and the outcome of the run so far.
+	//
+	// The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
+	// If the caller has made a scheduled action impossible, the outcome is INVALID.
 	GetReport(ctx context.Context, in *GetReportRequest, opts ...grpc.CallOption) (*GetReportResponse, error)
 	// Returns the configuration and the commands that are needed to reproduce an emulated run on any server.
 	//
@@ -834,6 +839,7 @@ type NetworkServiceServer interface {
 	//   - At least one node is up or paused, unless the network has no nodes.
 	//   - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
 	//     continuously.
+	//   - External nodes that are up and have a neighbor have sent every message that they accepted.
 	//   - Nodes that are up have saved their messages, so their watches deliver them without further network time.
 	//   - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message. The
 	//     call does not wait for best-effort messages, or for a retransmission to a node that is down, paused or partitioned.
@@ -850,6 +856,7 @@ type NetworkServiceServer interface {
 	//     settled, and explains why missing rumors have not arrived.
 	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
 	//     because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
+	//   - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
 	AwaitConverged(context.Context, *AwaitConvergedRequest) (*AwaitConvergedResponse, error)
 	// Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
 	//
@@ -893,6 +900,9 @@ type NetworkServiceServer interface {
 	//     `max_output_lines`.
 	ListOutputLines(context.Context, *ListOutputLinesRequest) (*ListOutputLinesResponse, error)
 	// Returns delivery and traffic statistics for a network, and the outcome of the run so far.
+	//
+	// The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
+	// If the caller has made a scheduled action impossible, the outcome is INVALID.
 	GetReport(context.Context, *GetReportRequest) (*GetReportResponse, error)
 	// Returns the configuration and the commands that are needed to reproduce an emulated run on any server.
 	//

@@ -125,6 +125,20 @@ def test_stdio_node_is_graded_in_virtual_time() -> None:
     assert str(peerster.grade(scenario, nodes=3, seed=3, delay=0.01, loss=0.2, external=node)) == "PASS"
 
 
+def test_node_that_exited_fails_the_checks_and_the_result_even_after_a_restart() -> None:
+    program = ExternalProgram(node="node node.mjs", directory=str(STDIO_NODE), interface="stdio")
+    with Network.start(nodes=3, external=program) as network:
+        with pytest.raises(PeersterError):
+            network["n2"].send("end")
+        with pytest.raises(PeersterError, match="n2 exited"):
+            network.await_converged()
+        [failure] = peerster.check_delivery(network, [])
+        network.restart("n2")
+        network.await_converged()
+        assert peerster.check_delivery(network, []) == []
+        assert network.result().reasons == [failure]
+
+
 def test_invalid_interface_is_rejected() -> None:
     with pytest.raises(ValueError, match="sockets, stdio, maelstrom"):
         ExternalProgram(interface="pipes")  # type: ignore[arg-type]

@@ -10,7 +10,7 @@ const OUTCOMES = {
  * The outcome of a run, as returned by `grade` and `Network.result`. docs/concepts/outcomes.md defines the outcomes.
  */
 export class RunResult {
-  /** The verdict. `INVALID` means that a check failed while the machine was too overloaded for a reliable result. */
+  /** The verdict. `INVALID` means that a check failed on an overloaded machine, or that evidence is missing. */
   readonly outcome: 'PASS' | 'FAIL' | 'INVALID';
   /** Exit code for a grader: 0 for `PASS`, 1 for `FAIL`, 3 for `INVALID`. */
   readonly exitCode: 0 | 1 | 3;

@@ -384,7 +384,7 @@ Exit status:
   1  FAIL: an assertion or requirement was violated, or a run ended with an error
   2  invalid network file or usage error
   3  INVALID: a check failed while the machine was overloaded or dropping
-     datagrams, or an assertion could not be evaluated`;
+     datagrams, an assertion examined nothing, or the schedule did not finish`;
 
 /** Creates the parser for `peerster network run`. */
 function createRunParser(io: Io): Parser {

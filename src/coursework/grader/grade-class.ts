@@ -561,6 +561,8 @@ function getNetworkReviewNote(network: GradingScenario, result: SubmissionResult
     return `network ${name} is undecided because the machine was overloaded in ${invalid} of ${all} runs; ${OVERLOAD_ADVICE}`;
   if (all === 0 && startFailure === undefined)
     return `network ${name} was not run; grade the submission again with --regrade`;
+  const [obstacle] = valid.flatMap((run) => run.result.obstacles ?? []);
+  if (obstacle !== undefined) return `network ${name} is undecided because ${obstacle}`;
   // A run that scores 0 without the inconclusive assertion cannot score less with it.
   const unknown = valid
     .filter((run) => scoreRun(run, network.scenario) > 0)

@@ -1,8 +1,12 @@
 // Checks the assertions of a scenario against the data that a run has recorded.
+//
+// The delivery assertions examine the pairs of a message and a node that `listDeliveries` returns. An assertion that has
+// examined nothing does not pass.
 
-import { formatPercent } from '../../text/format.js';
+import { formatCount, formatPercent } from '../../text/format.js';
+import type { AcceptedMessage } from '../engines/external/inferred-state.js';
 import type { NetworkReport } from '../recording/network-report.js';
-import type { OrderViolation, Recorder, RumorRecord } from '../recording/recorder.js';
+import { type OrderViolation, type Recorder, RumorRecord } from '../recording/recorder.js';
 import {
   type Assertion,
   type AssertionResult,
@@ -14,26 +18,46 @@ import {
   formatMs,
   isBounded,
 } from '../scenario/assertion.js';
-import { matchesPatterns, type NodePatterns } from '../scenario/node-patterns.js';
+import { formatNames, matchesPatterns } from '../scenario/node-patterns.js';
 import { describeConflicts, type IdConflict } from './reused-ids.js';
 import type { DetectedViolation } from './traffic/checker-state.js';
 
-/** The data of a finished run, against which assertions are checked. */
-export interface RecordedRun {
-  /** Computes the network report. This is expensive, so call it only if an assertion needs it. */
-  readonly report: () => NetworkReport;
+/** A message that an external node has accepted but has not been seen to publish. */
+export interface UnsentMessage {
+  readonly node: number;
+  readonly submission: AcceptedMessage;
+  /** The ID under which other nodes can report the message, if the testbed has assigned one. */
+  readonly id: number | undefined;
+}
+
+/** The data from which the expected deliveries of a run are derived. */
+export interface DeliveryRecords {
   readonly recorder: Recorder;
   /** Indexes of the running nodes. */
   readonly runningNodes: readonly number[];
   readonly names: readonly string[];
   /** Network time at which the warm-up ended, in milliseconds. */
   readonly warmUpEnd: number;
+  readonly unsent: readonly UnsentMessage[];
+  /** The deliveries that were due before their node stopped running, by assertion, node and `ExpectedDelivery.key`. */
+  readonly pastDeliveries: ReadonlyMap<Assertion, ReadonlyMap<number, ReadonlyMap<object, ExpectedDelivery>>>;
+  /** Returns the IDs under which nodes disagree. The affected deliveries count as missing. */
+  readonly findIdConflicts: () => readonly IdConflict[];
+}
+
+/** The data of a finished run, against which assertions are checked. */
+export interface RecordedRun extends DeliveryRecords {
+  /** Computes the network report. This is expensive, so call it only if an assertion needs it. */
+  readonly report: () => NetworkReport;
   /** Whether the nodes deliver messages in order. False if they store unordered sets, as Maelstrom nodes do. */
   readonly isOrdered: boolean;
   /** The violations that the traffic checker has detected so far, in chronological order. */
   readonly violations: readonly DetectedViolation[];
-  /** Returns the IDs under which nodes disagree. The affected deliveries count as missing. */
-  readonly findIdConflicts: () => readonly IdConflict[];
+  readonly hasCheckedTraffic: boolean;
+  /** Whether a program has exited by itself, or has failed an action. */
+  readonly hasProgramFailed: boolean;
+  /** Whether programs can publish without a workload. A run without messages is then their failure. */
+  readonly hasSelfPublishingNodes: boolean;
 }
 
 /**
@@ -42,7 +66,11 @@ export interface RecordedRun {
  * never arrived.
  */
 export interface ExpectedDelivery {
+  /** The identity of the message: its `rumor`, or its submission if the message is unsent. */
+  readonly key: object;
   readonly rumor: RumorRecord;
+  /** Index of the node that accepted the message from a user. */
+  readonly source: number;
   readonly node: number;
   readonly published: number;
   readonly age: number | undefined;
@@ -53,8 +81,15 @@ const MAX_LISTED = 3;
 
 export function checkAssertion(assertion: Assertion, run: RecordedRun): AssertionResult {
   const result = { assertion: assertionDefinition(assertion).describe(assertion), ...measure(assertion, run) };
-  const conflicts = deadlineOf(assertion) && describeConflicts(run.findIdConflicts());
-  return conflicts === undefined ? result : { ...result, measured: `${result.measured}; ${conflicts}` };
+  if (deadlineOf(assertion) === undefined) return result;
+  const details = [result.measured, describeUnsent(run) ?? [], describeConflicts(run.findIdConflicts()) ?? []];
+  return { ...result, measured: details.flat().join('; ') };
+}
+
+function describeUnsent({ unsent, names }: RecordedRun): string | undefined {
+  if (unsent.length === 0) return undefined;
+  const senders = new Set(unsent.map(({ node }) => names[node] as string));
+  return `${formatNames([...senders])} never sent ${formatCount(unsent.length, 'accepted message')}`;
 }
 
 /**
@@ -65,12 +100,12 @@ export function checkAssertion(assertion: Assertion, run: RecordedRun): Assertio
 export function measureMiss(assertion: Assertion, run: RecordedRun): number {
   const deadline = deadlineOf(assertion);
   if (deadline === undefined) return 0;
-  const { to, acceptsGaps, within = Infinity, by = Infinity } = deadline;
+  const { within = Infinity, by = Infinity } = deadline;
   const { durationMs: end } = run.report();
   // If the nodes published nothing, they missed the whole run.
   if (run.recorder.deliveryTable.published.length === 0) return end;
   let shortest = Infinity;
-  for (const { published, age } of expectedDeliveries(run, to, acceptsGaps)) {
+  for (const { published, age } of listDeliveries(assertion, run)) {
     const missed = age === undefined ? end - published : age - Math.min(within, by - published);
     if (age === undefined || missed > 0) shortest = Math.min(shortest, missed);
   }
@@ -79,19 +114,25 @@ export function measureMiss(assertion: Assertion, run: RecordedRun): number {
 
 type Measurement = Omit<AssertionResult, 'assertion'>;
 
+/** Returns the result of an assertion that has examined nothing. It is a failure if a program can be the cause. */
+function withoutEvidence(measured: string, run: RecordedRun): Measurement {
+  const isSilent = run.hasSelfPublishingNodes && run.recorder.deliveryTable.published.length === 0;
+  return { passed: false, measured, isInconclusive: !run.hasProgramFailed && run.unsent.length === 0 && !isSilent };
+}
+
 function measure(assertion: Assertion, run: RecordedRun): Measurement {
   if (assertion.kind === 'detected') return measureDetection(assertion.within, run);
   if (assertion.kind === 'falseFailures') return measureFalseFailures(assertion, run);
-  if (isBounded(assertion)) return measureNumber(assertion, run);
+  if (deadlineOf(assertion) !== undefined) return measureDeliveries(assertion, run);
+  if (isBounded(assertion)) return measureMetric(assertion, run);
   if (assertion.kind === 'conforms') {
     const violation = run.violations.find(({ requirement }) => requirement === assertion.requirement);
+    if (violation === undefined && !run.hasCheckedTraffic) return withoutEvidence('no datagram was checked', run);
     return {
       passed: violation === undefined,
       measured: violation === undefined ? 'no violations' : `${run.names[violation.node]} ${violation.description}`,
     };
   }
-  const deadline = deadlineOf(assertion);
-  if (deadline !== undefined) return measureDelivered(deadline, run);
   if (!run.isOrdered)
     return { passed: true, measured: 'not tested because these nodes do not track the order of messages' };
   const { count, examples } = run.report().outOfOrder;
@@ -123,25 +164,35 @@ function measureDetection(within: number, run: RecordedRun): Measurement {
 }
 
 function measureFalseFailures(assertion: BoundedAssertion, run: RecordedRun): Measurement {
-  const result = measureNumber(assertion, run);
+  const result = measureMetric(assertion, run);
   const first = run.report().membership?.falseFailureExamples[0];
   if (first === undefined) return result;
   const example = `${first.node} reported ${first.member} as failed at ${formatMs(first.at)}`;
   return { ...result, measured: `${result.measured} (first: ${example})` };
 }
 
-function measureDelivered({ to, fraction, within, by, acceptsGaps }: DeliveryDeadline, run: RecordedRun): Measurement {
-  const pairs = [...expectedDeliveries(run, to, acceptsGaps)];
-  const { published } = run.recorder.deliveryTable;
-  if (pairs.length === 0)
-    return {
-      passed: false,
-      measured: published.length === 0 ? 'no messages were published' : 'no matching node is running',
-    };
-  const inTime = pairs.filter(
-    ({ age, published }) => age !== undefined && age <= (within ?? age) && published + age <= (by ?? published + age),
-  );
-  const deliveredFraction = inTime.length / pairs.length;
+/** Checks an assertion about deliveries, which needs a recipient other than the origin unless there is only one node. */
+function measureDeliveries(assertion: Assertion, run: RecordedRun): Measurement {
+  if (run.recorder.deliveryTable.published.length + run.unsent.length === 0)
+    return withoutEvidence('no messages were published', run);
+  const pairs = listDeliveries(assertion, run);
+  if (pairs.length === 0) return withoutEvidence('no message was due at a matching node that is running', run);
+  const deadline = deadlineOf(assertion) as DeliveryDeadline;
+  const inTime = pairs.filter((pair) => isInTime(deadline, pair)).length;
+  const result = isBounded(assertion)
+    ? compareWithBounds(assertion, (assertion.kind === 'residue' ? pairs.length - inTime : inTime) / pairs.length)
+    : measureDelivered(deadline, pairs, inTime / pairs.length, run);
+  const hasRecipient = run.names.length === 1 || pairs.some(({ source, node }) => source !== node);
+  if (hasRecipient || !result.passed) return result;
+  return withoutEvidence('no message had a running recipient other than its origin', run);
+}
+
+function measureDelivered(
+  { fraction, within }: DeliveryDeadline,
+  pairs: readonly ExpectedDelivery[],
+  deliveredFraction: number,
+  run: RecordedRun,
+): Measurement {
   const last = pairs.reduce(
     (max, { published, age }) => Math.max(max, age === undefined ? 0 : within === undefined ? published + age : age),
     0,
@@ -159,14 +210,14 @@ function measureDelivered({ to, fraction, within, by, acceptsGaps }: DeliveryDea
 
 /**
  * Lists missing deliveries, for example `message 7 from n1 never reached n3, n5; message 8 from n1 never reached n3`.
- * Omits reused IDs, which do not identify one message. `checkAssertion` describes them.
+ * Omits unsent messages and reused IDs, because no ID identifies them. `checkAssertion` describes them.
  */
 function formatMissing(
   missing: readonly ExpectedDelivery[],
   { names, recorder, findIdConflicts }: RecordedRun,
 ): string {
   const reused = new Set(findIdConflicts().map(({ origin, id }) => recorder.deliveryTable.find(origin, id)));
-  const rumors = [...new Set(missing.map(({ rumor }) => rumor))].filter((rumor) => !reused.has(rumor));
+  const rumors = [...new Set(missing.map(({ rumor }) => rumor))].filter((rumor) => rumor.id > 0 && !reused.has(rumor));
   const listed = rumors.slice(0, MAX_LISTED).map((rumor) => {
     const nodes = missing.filter((pair) => pair.rumor === rumor).map(({ node }) => names[node]);
     const more = nodes.length > MAX_LISTED ? ` and ${nodes.length - MAX_LISTED} more` : '';
@@ -177,8 +228,27 @@ function formatMissing(
   );
 }
 
-function measureNumber(assertion: BoundedAssertion, run: RecordedRun): Measurement {
-  const value = metricValue(assertion, run);
+/** Checks the bounds on a metric of the report. */
+function measureMetric(assertion: BoundedAssertion, run: RecordedRun): Measurement {
+  const { perDelivery, membership, deliveries, redundancy, maxHops, packetsLost } = run.report();
+  const ofDeliveries = {
+    packetsPerDelivery: perDelivery.packets,
+    bytesPerDelivery: perDelivery.bytes,
+    redundancy,
+    maxHops,
+  };
+  const value = {
+    ...ofDeliveries,
+    packetsLost,
+    detections: membership?.detections ?? Number.NaN,
+    falseFailures: membership?.falseFailures ?? Number.NaN,
+  }[assertion.kind as Exclude<BoundedAssertion['kind'], 'coverage' | 'residue'>];
+  const result = compareWithBounds(assertion, value);
+  const isVacuous = result.passed && assertion.kind in ofDeliveries && deliveries === 0 && run.names.length > 1;
+  return isVacuous ? withoutEvidence('no messages were delivered', run) : result;
+}
+
+function compareWithBounds(assertion: BoundedAssertion, value: number): Measurement {
   const { atLeast = value, atMost = value } = assertion;
   if (Number.isNaN(value)) return { passed: false, measured: 'not measured', isInconclusive: true };
   const isFraction = assertionDefinition(assertion).fields['atLeast']?.unit === 'fraction';
@@ -189,50 +259,81 @@ function measureNumber(assertion: BoundedAssertion, run: RecordedRun): Measureme
   };
 }
 
-/** Returns the measured value that is compared with the assertion's limit. */
-function metricValue(assertion: BoundedAssertion, run: RecordedRun): number {
-  if (assertion.kind === 'coverage') {
-    const pairs = [...expectedDeliveries(run, assertion.to)].filter(({ published }) => published <= assertion.at);
-    const delivered = pairs.filter(({ published, age }) => age !== undefined && published + age <= assertion.at);
-    return pairs.length === 0 ? 0 : delivered.length / pairs.length;
-  }
-  if (assertion.kind === 'residue' && run.findIdConflicts().length > 0) {
-    // The report identifies messages only by their IDs.
-    const pairs = [...expectedDeliveries(run, FULL_DELIVERY.to)];
-    return pairs.filter(({ age }) => age === undefined).length / Math.max(1, pairs.length);
-  }
-  const { perDelivery, ...numbers } = run.report();
-  return {
-    ...numbers,
-    detections: numbers.membership?.detections ?? Number.NaN,
-    falseFailures: numbers.membership?.falseFailures ?? Number.NaN,
-    packetsPerDelivery: perDelivery.packets,
-    bytesPerDelivery: perDelivery.bytes,
-  }[assertion.kind];
+/** Reports whether a delivery happened, and met the deadline if there is one. */
+export function isInTime(
+  { within = Infinity, by = Infinity }: DeliveryDeadline,
+  { published, age }: ExpectedDelivery,
+): boolean {
+  return age !== undefined && age <= within && published + age <= by;
 }
 
-/** Yields one entry for each combination of a published rumor and a running node that matches `to`. */
-export function* expectedDeliveries(
-  { recorder, runningNodes, names, warmUpEnd, findIdConflicts }: RecordedRun,
-  to: NodePatterns,
-  acceptsGaps = false,
+/**
+ * Returns the deliveries that an assertion examines: each message at each running node, and the deliveries that were due
+ * before their node stopped running. If a node has returned since, a missed deadline remains missed.
+ */
+export function listDeliveries(assertion: Assertion, records: DeliveryRecords): ExpectedDelivery[] {
+  // `residue` measures the rumors that the nodes have, so a reported gap does not count.
+  const deadline = assertion.kind === 'residue' ? FULL_DELIVERY : (deadlineOf(assertion) ?? FULL_DELIVERY);
+  const pastByNode = records.pastDeliveries.get(assertion);
+  const past = new Set([...(pastByNode?.values() ?? [])].flatMap((ofNode) => [...ofNode.values()]));
+  const current: ExpectedDelivery[] = [];
+  for (const delivery of expectedDeliveries(deadline, records)) {
+    if (assertion.kind === 'coverage' && delivery.published > assertion.at) continue;
+    const earlier = pastByNode?.get(delivery.node)?.get(delivery.key);
+    if (earlier !== undefined && !isInTime(deadline, earlier)) continue;
+    if (earlier !== undefined) past.delete(earlier);
+    current.push(delivery);
+  }
+  return current.concat([...past]);
+}
+
+/**
+ * Returns the deliveries to a node whose deadline has passed since the node started.
+ *
+ * @param now Network time, in milliseconds.
+ * @param lagMs Time after the deadline for which a missing delivery may merely be unreported.
+ */
+export function findDueDeliveries(
+  deadline: DeliveryDeadline,
+  records: Pick<DeliveryRecords, 'recorder' | 'names' | 'warmUpEnd' | 'unsent'>,
+  node: number,
+  now: number,
+  lagMs: number,
+): ExpectedDelivery[] {
+  const { within = Infinity, by = Infinity } = deadline;
+  // A message that had no neighbor to go to counts as published only when it is sent, so its deadline is still open.
+  const unsent = records.unsent.filter(({ submission }) => submission.isAwaited);
+  const all = expectedDeliveries(deadline, { ...records, unsent, runningNodes: [node], findIdConflicts: () => [] });
+  return [...all].filter(({ published, age }) => {
+    const dueAt = records.warmUpEnd + Math.min(published + within, by);
+    return published <= by && dueAt + (age === undefined ? lagMs : 0) < now;
+  });
+}
+
+/** Yields one entry for each combination of an accepted message and a running node that matches `to`. */
+function* expectedDeliveries(
+  { to, acceptsGaps }: DeliveryDeadline,
+  { recorder, runningNodes, names, warmUpEnd, unsent, findIdConflicts }: Omit<DeliveryRecords, 'pastDeliveries'>,
 ): Generator<ExpectedDelivery> {
+  const table = recorder.deliveryTable;
   const selected = runningNodes.filter((node) => matchesPatterns(to, names[node] as string));
-  const conflicts = new Map(
-    findIdConflicts().map(({ origin, id, nodes }) => [recorder.deliveryTable.find(origin, id), new Set(nodes)]),
-  );
-  for (const rumor of recorder.deliveryTable.published) {
+  const conflicts = new Map(findIdConflicts().map(({ origin, id, nodes }) => [table.find(origin, id), new Set(nodes)]));
+  const messages = [
+    ...table.published.map((rumor) => ({ key: rumor, rumor, source: rumor.source, since: rumor.publishedAt })),
+    ...unsent.map(({ node, submission, id = 0 }) => {
+      const origin = names[node] as string;
+      const rumor = table.find(origin, id) ?? new RumorRecord(origin, 0, 0);
+      return { key: submission, rumor, source: node, since: submission.acceptedAt };
+    }),
+  ];
+  for (const { key, rumor, source, since } of messages) {
     const conflicting = conflicts.get(rumor);
     for (const node of selected) {
-      const published = Math.max(rumor.publishedAt, recorder.startedAt(node)) - warmUpEnd;
-      const skippedAt = acceptsGaps ? recorder.deliveryTable.skippedAt(rumor, node) : undefined;
+      const published = Math.max(since, recorder.startedAt(node)) - warmUpEnd;
+      const skippedAt = acceptsGaps && rumor.id > 0 ? table.skippedAt(rumor, node) : undefined;
       const at = rumor.isStoredAt(node) ? rumor.acceptedAt(node) : skippedAt;
-      yield {
-        rumor,
-        node,
-        published,
-        age: at === undefined || conflicting?.has(node) ? undefined : Math.max(0, at - warmUpEnd - published),
-      };
+      const age = at === undefined || conflicting?.has(node) ? undefined : Math.max(0, at - warmUpEnd - published);
+      yield { key, rumor, source, node, published, age };
     }
   }
 }

@@ -1,5 +1,5 @@
-// Forms the verdict of a run. `computeResult` combines the assertion results with the run monitor's observations into
-// an outcome (PASS, FAIL or INVALID) and its reasons.
+// Forms the verdict of a run. `computeResult` combines the assertion results with the run monitor's observations and
+// the findings of `RunEvidence` into an outcome (PASS, FAIL or INVALID) and its reasons.
 
 import { describeDatagram } from '../../wire/explain-text.js';
 import type { PrintedLine } from '../engines/engine.js';
@@ -12,9 +12,9 @@ import type { DetectedViolation } from './traffic/checker-state.js';
 /**
  * The outcome of a run.
  *
- * - PASS: all assertions and requirements held.
+ * - PASS: all assertions and requirements held, and no program or action failed.
  * - FAIL: at least one check failed.
- * - INVALID: a check failed while the machine was overloaded, or the only failed assertions were inconclusive.
+ * - INVALID: a check failed while the machine was overloaded, or the run lacks the evidence for PASS.
  *
  * A program that crashes or processes a message twice causes FAIL even on an overloaded machine. So does
  * a missed deadline if the machine only stalled, and the stalls were too short to explain it. A run whose only failures
@@ -58,11 +58,13 @@ export interface Result {
   readonly remark?: string | undefined;
   /**
    * Reasons why the outcome is not PASS, one line each: first `failures`, then `violations`, then failed assertions,
-   * and finally any causes of overload.
+   * then `obstacles`, and finally any causes of overload.
    */
   readonly reasons: readonly string[];
   /** The entries of `reasons` that describe program crashes, followed by those that the caller reported as failures. */
   readonly failures: readonly string[];
+  /** The entries of `reasons` that describe why the schedule was not carried out. */
+  readonly obstacles?: readonly string[];
   /** Whether the operating system killed a program. The program may not be at fault, so the run should be repeated. */
   readonly wasKilled?: boolean | undefined;
   /** Whether stalls can explain some failures of the run, but not the missed deadline that makes the outcome FAIL. */
@@ -92,6 +94,18 @@ export interface RunObservations {
   readonly overloads: readonly string[];
 }
 
+/** The findings of a run other than its assertion results and violations. Each entry is one reason of the result. */
+export interface RunFindings {
+  /** Programs that failed on their own. Any crash makes the outcome FAIL. */
+  readonly crashes: readonly string[];
+  /** Failures that an overloaded machine can explain: timeouts of programs, and the failed checks of a harness. */
+  readonly failures: readonly string[];
+  /** Reasons why the schedule was not carried out. If nothing has failed, they make the outcome INVALID. */
+  readonly obstacles: readonly string[];
+  /** Whether the operating system killed a program. */
+  readonly wasKilled: boolean;
+}
+
 /** Maximum number of payload bytes shown for an evidence datagram. */
 const MAX_EVIDENCE_BYTES = 256;
 
@@ -101,43 +115,41 @@ const ENCODING_REQUIREMENTS: ReadonlySet<TrafficRequirement> = new Set(['W2', 'W
 /**
  * Determines the outcome of a run and collects the reasons for it.
  *
- * @param failures Additional failures reported by the caller, one line each.
- * @param crashes Descriptions of programs that failed on their own. Any crash makes the outcome FAIL.
  * @param misses The time that a stall would have to explain, in milliseconds: the limit behind `failures`, and the
  *   result of `measureMiss` for each assertion. By default, any stall explains any failure.
  */
 export function computeResult(
   assertionResults: readonly AssertionResult[],
   observations: RunObservations | undefined,
-  failures: readonly string[] = [],
-  crashes: readonly string[] = [],
+  { crashes = [], failures = [], obstacles = [], wasKilled = false }: Partial<RunFindings> = {},
   misses: { readonly failures?: number; readonly assertions?: readonly number[] } = {},
 ): Result {
   const violations = observations?.violations ?? [];
+  // A harness often passes on the error of a failure that the run has recorded itself.
+  const allFailures = [...new Set([...crashes, ...failures])];
   const reasons = [
-    ...crashes,
-    ...failures,
+    ...allFailures,
     ...violations.map(
       ({ requirement, node, description, at }) => `${requirement}: ${node} ${description} (${formatSeconds(at)})`,
     ),
     ...assertionResults.filter(({ passed }) => !passed).map(({ assertion, measured }) => `${assertion}: ${measured}`),
+    ...obstacles,
   ];
+  const failureCount =
+    reasons.length - obstacles.length - assertionResults.filter((each) => each.isInconclusive).length;
   const overloadReasons = observations?.machine?.overloadReasons ?? [];
   const stalledMs = overloadReasons.length === 0 ? undefined : observations?.stalledMs;
   const exceedsStalls = (missedMs = 0) => stalledMs !== undefined && !canStallExplain(stalledMs, missedMs);
   const isCertain =
     crashes.length > 0 ||
-    violations.filter(({ requirement }) => ENCODING_REQUIREMENTS.has(requirement)).length === reasons.length ||
+    violations.filter(({ requirement }) => ENCODING_REQUIREMENTS.has(requirement)).length === failureCount ||
     (failures.length > 0 && exceedsStalls(misses.failures)) ||
     assertionResults.some((result) => result.isCertain);
-  const unexcused = assertionResults.filter(({ passed }, at) => !passed && exceedsStalls(misses.assertions?.[at]));
-  const isKnown = reasons.length > assertionResults.filter((result) => result.isInconclusive).length;
-  const outcome: Outcome =
-    reasons.length === 0
-      ? 'PASS'
-      : isCertain || unexcused.length > 0 || (isKnown && overloadReasons.length === 0)
-        ? 'FAIL'
-        : 'INVALID';
+  const unexcused = assertionResults.filter(
+    ({ passed, isInconclusive }, at) => !passed && !isInconclusive && exceedsStalls(misses.assertions?.[at]),
+  );
+  const hasFailed = failureCount > 0 && (isCertain || unexcused.length > 0 || overloadReasons.length === 0);
+  const outcome: Outcome = reasons.length === 0 ? 'PASS' : hasFailed ? 'FAIL' : 'INVALID';
   const remarks =
     outcome === 'INVALID'
       ? overloadReasons.map((reason) => `the machine was overloaded: ${reason}`)
@@ -146,11 +158,13 @@ export function computeResult(
     outcome,
     remark: observations?.remark,
     reasons: outcome === 'PASS' ? [] : [...reasons, ...remarks],
-    failures: [...crashes, ...failures],
+    failures: allFailures,
+    ...(obstacles.length > 0 && { obstacles }),
+    ...(wasKilled && { wasKilled }),
     violations,
     checkCounts: Object.fromEntries(observations?.checked ?? []),
     machine: observations?.machine,
-    ...(!isCertain && unexcused.length > 0 && unexcused.length < reasons.length && { hasExcusedFailures: true }),
+    ...(!isCertain && unexcused.length > 0 && unexcused.length < failureCount && { hasExcusedFailures: true }),
   };
 }
 

@@ -109,6 +109,11 @@ export class RunMonitor {
     return this.checker?.violations.all ?? [];
   }
 
+  /** Whether the traffic checker has examined a datagram. It checks requirement W2 for each datagram that it can read. */
+  get hasCheckedTraffic(): boolean {
+    return this.checker?.violations.checked.has('W2') === true;
+  }
+
   /** Returns everything observed so far, or undefined if checking is disabled. */
   async observations(): Promise<RunObservations | undefined> {
     if (this.options === undefined) return undefined;

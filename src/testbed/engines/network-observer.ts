@@ -1,7 +1,9 @@
 // Observer interfaces that all engines support. `NetworkObserver` receives node events, state changes and datagram
 // summaries. `DatagramObserver` receives raw datagrams, and `PacketObserver` receives decoded packets. Engines produce
 // only the notifications that an observer has asked for.
+
 import type { Content } from '../../core/protocol/content.js';
+import type { PeersterError } from '../../core/protocol/errors.js';
 import { type DropReason, EVENT_KINDS, type EventKind, type NodeEvent } from '../../core/protocol/events.js';
 import type { Packet } from '../../core/protocol/packet.js';
 import type { Settings } from '../../core/protocol/settings.js';
@@ -48,6 +50,8 @@ export interface NetworkObserver {
    */
   onSkipped?(at: number, node: number, origin: string, firstId: number, lastId: number): void;
   onNodeChange?(at: number, node: number, change: NodeStateChange): void;
+  /** Called if the process of a node on real sockets exits or hangs before it is ready. The node's state does not change. */
+  onStartFailed?(node: number, error: PeersterError): void;
   onLinkChange?(at: number, a: number, b: number, isUp: boolean): void;
   /**
    * Called when a node is linked to `other` but does not have it as a peer, because of an AddPeer call on `other` or a
@@ -136,6 +140,11 @@ export class NetworkObservers {
 
   onNodeChange(at: number, node: number, change: NodeStateChange): void {
     for (const observer of this.observers) observer.onNodeChange?.(at, node, change);
+    this.notifyListeners();
+  }
+
+  onStartFailed(node: number, error: PeersterError): void {
+    for (const observer of this.observers) observer.onStartFailed?.(node, error);
     this.notifyListeners();
   }
 

@@ -135,7 +135,14 @@ export class HttpInstance extends SupervisedInstance {
 
   private async broadcast(text: string): Promise<number> {
     const { given, id } = this.processed.publish(text, this.init.time.now);
-    await this.post('/messaging/broadcast', toChat(given));
+    const submission = this.processed.addSubmission(given);
+    try {
+      await this.post('/messaging/broadcast', toChat(given));
+      submission.acceptedAt = this.init.time.now;
+      submission.isAwaited = true;
+    } finally {
+      this.processed.discardIfRejected(submission);
+    }
     await this.read();
     return id;
   }

@@ -115,6 +115,8 @@ export interface ReportContext {
   readonly seed: number;
   readonly ms: number;
   readonly upNodes: readonly number[];
+  /** Number of messages that external nodes have accepted but not sent. They count as missing at every node. */
+  readonly unsentCount?: number;
   readonly linkHistory: LinkHistory;
   /** Minimum delay of a link, in milliseconds. */
   readonly minDelay: number;
@@ -135,9 +137,9 @@ const MAX_SEARCH_STEPS = 4_000_000;
 
 export function buildReport(recorder: Recorder, context: ReportContext): NetworkReport {
   const { load, deliveries, order } = recorder;
-  const { engine, seed, ms, upNodes, clockError } = context;
+  const { engine, seed, ms, upNodes, clockError, unsentCount = 0 } = context;
   const rumors = recorder.deliveryTable.published;
-  const expected = rumors.length * upNodes.length;
+  const expected = (rumors.length + unsentCount) * upNodes.length;
   const { ages, ...times } = deliveryTimes(recorder, upNodes);
   return {
     engine,
@@ -150,6 +152,7 @@ export function buildReport(recorder: Recorder, context: ReportContext): Network
     deliveries,
     coverage: COVERAGE_FRACTIONS.map((fraction) => ({ fraction, ms: timeToReachCoverage(ages, fraction, expected) })),
     ...times,
+    completion: unsentCount === 0 ? times.completion : undefined,
     curve: coverageCurve(ages, expected),
     residue: expected === 0 ? 0 : 1 - ages.length / expected,
     traffic: load.traffic(),

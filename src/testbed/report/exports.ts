@@ -202,7 +202,14 @@ function suitesOf({ scenario: { programs }, engine, runs }: StrategyRuns, name: 
     className: name,
     seconds: run.seconds,
     isInvalid: run.result.outcome === 'INVALID',
-    cases: [...(programs.length > 0 ? [completionCase(run)] : []), ...casesOf(run)],
+    cases: [
+      ...(programs.length + run.result.failures.length > 0 ? [completionCase(run)] : []),
+      ...(run.result.obstacles ?? []).map((message) => ({
+        name: 'the schedule runs to completion',
+        failure: { message, details: '' },
+      })),
+      ...casesOf(run),
+    ],
   }));
 }
 

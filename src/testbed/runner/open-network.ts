@@ -26,7 +26,7 @@ import { resolveLinksIncrementally } from '../scenario/topology/resolve-links.js
 import { findStrategy } from '../strategies/find-strategy.js';
 import type { StrategyModules } from '../strategies/load-strategy.js';
 import { openEngine } from './open-engine.js';
-import { type FirstFailure, ScenarioRunner } from './scenario-runner.js';
+import { ScenarioRunner, type StrategyFailure } from './scenario-runner.js';
 
 interface OpenNetworkOptions
   extends Pick<
@@ -76,11 +76,11 @@ export async function openNetwork(
     options.setUp,
   );
   const faults = new ActiveFaults(random.fork('faults'), namesOf(scenario), scenario.links);
-  const firstFailure: FirstFailure = { error: undefined };
+  const strategyFailure: StrategyFailure = { error: undefined };
   const { strategy, strategies, areCourseStrategies, measures } = await loadStrategies(
     scenario,
     options.strategy,
-    (failure) => (firstFailure.error ??= failure),
+    (failure) => (strategyFailure.error ??= failure),
   );
   if (kind === 'emulated' && strategy.isSimple === true) checkSimpleModeLinks(links);
   if (kind === 'attached') checkAttachedScenario({ ...scenario, timeline: schedule.entries });
@@ -124,7 +124,7 @@ export async function openNetwork(
       links,
       random,
       members,
-      firstFailure,
+      strategyFailure,
       strategies,
       measures,
       observers,

@@ -4,11 +4,11 @@
 // workload act on the nodes until the scenario's end condition is met. Finally, the recorded data is checked against
 // the assertions. Use `openNetwork` to create a `ScenarioRunner`.
 
-import { PeersterError } from '../../core/protocol/errors.js';
 import type { Random } from '../../core/protocol/random.js';
 import { checkAssertion, measureMiss, type RecordedRun } from '../checker/assertions.js';
 import { computeResult } from '../checker/result.js';
 import { type IdConflict, ReusedIdDetector } from '../checker/reused-ids.js';
+import { RunEvidence } from '../checker/run-evidence.js';
 import type { RunMonitor } from '../checker/run-monitor.js';
 import type { DetectedViolation } from '../checker/traffic/checker-state.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../engines/convergence.js';
@@ -34,7 +34,7 @@ import { type Incremental, runToCompletion } from '../scenario/topology/incremen
 import { CompleteGraph, countLinks, type Links } from '../scenario/topology/links.js';
 import { type GraphMeasures, measureGraph } from '../scenario/topology/measures.js';
 import type { Workload } from '../scenario/workload.js';
-import { TimelineExecutor, WorkloadGenerator } from './timeline-executor.js';
+import { type StartedAction, TimelineExecutor, WorkloadGenerator } from './timeline-executor.js';
 
 export interface RunProgress {
   /** Time since the end of the warm-up, in milliseconds. */
@@ -45,8 +45,8 @@ export interface RunProgress {
   readonly deliveries: number;
 }
 
-/** Holds the first error that occurs in a run. All components of the run share one instance. */
-export interface FirstFailure {
+/** Holds the first error that a custom strategy throws. Strategies already run while the engine opens. */
+export interface StrategyFailure {
   error: Error | undefined;
 }
 
@@ -57,10 +57,19 @@ interface RunnerComponents {
   readonly links: Links;
   readonly random: Random;
   readonly members?: MembershipMonitor | undefined;
-  readonly firstFailure: FirstFailure;
+  readonly strategyFailure: StrategyFailure;
   readonly strategies: ReadonlyMap<string, NamedStrategy>;
   readonly measures: CustomMetricCollector;
   readonly observers?: RunMonitor | undefined;
+}
+
+/** Upper limit for the wait for started actions, in milliseconds. The programs' own limits normally end the wait. */
+const MAX_OVERTIME_MS = 600_000;
+
+/** The measurements of a run at one point in time. */
+interface Measurements extends Omit<CheckedReport, 'result'> {
+  /** The result of `measureMiss` for each assertion. */
+  readonly misses: readonly number[];
 }
 
 /** Runs a scenario on an engine. Owns the faults, timeline, workload and recorder of the run. */
@@ -68,6 +77,7 @@ export class ScenarioRunner {
   readonly engine: Engine;
   readonly faults: ActiveFaults;
   readonly timeline: TimelineExecutor;
+  readonly evidence: RunEvidence;
   /** The messages that every node must have for convergence. */
   readonly convergenceTarget: ConvergenceTarget;
   readonly reusedIds: ReusedIdDetector;
@@ -81,8 +91,8 @@ export class ScenarioRunner {
   recordsHistory = false;
   history: HistoryRecorder | undefined;
   private startedAt: number;
-  /** Nodes that are down, in the order in which they went down. */
-  private readonly down: Set<number>;
+  /** Whether the run has lasted until its `end` or `timeout`. */
+  private hasReachedLimit = false;
   private readonly generator: WorkloadGenerator;
   private readonly linkHistory: LinkHistory;
   private graphMeasures: GraphMeasures | undefined;
@@ -96,16 +106,15 @@ export class ScenarioRunner {
     readonly scenario: Scenario,
     private readonly parts: RunnerComponents,
   ) {
-    const { engine, faults, firstFailure } = parts;
+    const { engine, faults } = parts;
     this.engine = engine;
     this.faults = faults;
     this.convergenceTarget = new ConvergenceTarget(engine);
     this.reusedIds = new ReusedIdDetector(this, scenario.storage !== undefined);
     this.members = parts.members;
     this.isConverged = makeConvergenceCheck(engine, this.convergenceTarget, (_, node) => engine.state(node) === 'up');
-    const fail = (failure: Error) => {
-      if (!isInjectedDiskFailure(failure, engine, scenario)) firstFailure.error ??= failure;
-    };
+    this.evidence = new RunEvidence(engine, scenario, () => ({ recorder: this.recorder, warmUpEnd: this.startedAt }));
+    const fail = (error: Error) => this.evidence.recordActionError(error);
     this.timeline = new TimelineExecutor(
       engine,
       faults,
@@ -117,13 +126,8 @@ export class ScenarioRunner {
     const isComplete = isFullyConnected(scenario);
     this.linkHistory = new LinkHistory(isComplete ? new CompleteGraph(engine.names.length) : parts.links);
     if (!isComplete) engine.observe(this.linkHistory);
-    this.down = new Set([...engine.names.keys()].filter((node) => engine.state(node) === 'down'));
     engine.observe({
-      onNodeChange: (_at, node, change) => {
-        parts.measures.onNodeChange(engine.names[node] as string, change);
-        this.down.delete(node);
-        if (change === 'crashed') this.down.add(node);
-      },
+      onNodeChange: (_at, node, change) => parts.measures.onNodeChange(engine.names[node] as string, change),
     });
     this.recorder = this.createRecorder();
     this.startedAt = engine.time.now;
@@ -153,19 +157,46 @@ export class ScenarioRunner {
       if (error instanceof InvariantViolationError) return this.evaluate([error.message]);
       throw error;
     }
-    return this.finish();
+    return this.finish(signal);
   }
 
   /**
-   * Returns the report and result of a finished run. Throws the error of the first failed action, unless an external
-   * program caused that error.
+   * Returns the report and result of a run that `execute` has ended. Actions that are still in progress may finish
+   * first. Their failures count, but the measurements end with the run.
+   *
+   * @throws The errors of `checkTestbed`, or an AbortError if `signal` is aborted.
    */
-  async finish(): Promise<CheckedReport> {
-    const failure = await findExternalFailure(this.engine, this.timeline.exitedNodes(), this.parts.firstFailure.error);
-    if (failure === undefined) return this.evaluate();
-    return failure.metadata['timedOut'] === undefined
-      ? this.evaluate([], [failure.message])
-      : this.evaluate([failure.message]);
+  async finish(signal?: AbortSignal): Promise<CheckedReport> {
+    const measurements = this.measure();
+    if (this.hasReachedLimit) await this.finishStartedActions(signal);
+    await this.checkTestbed();
+    return this.formVerdict(measurements);
+  }
+
+  private async finishStartedActions(signal: AbortSignal | undefined): Promise<void> {
+    const { engine, timeline, generator, scenario } = this;
+    const endedAt = engine.time.now;
+    const listStarted = (): StartedAction[] => [...timeline.started, ...generator.started];
+    const isDecided = () => this.failure !== undefined || !listStarted().some((each) => canStillFail(each, engine));
+    const hasDecided = isDecided() || (await engine.time.until(isDecided, MAX_OVERTIME_MS, signal));
+    // An action that was due at the very moment of the timeout counts as executed.
+    const unfinished = timeline.pending + generator.pending - listStarted().filter(({ at }) => at >= endedAt).length;
+    if (!hasDecided || (scenario.end.kind === 'converged' && unfinished > 0)) this.evidence.recordUnfinishedSchedule();
+  }
+
+  /**
+   * Throws if the run has failed through no fault of an external program: a built-in node has exited, a custom strategy
+   * has thrown an error, or an action of the file was impossible.
+   */
+  private async checkTestbed(): Promise<void> {
+    const { engine, failure } = this;
+    const exited = this.timeline.exitedNodes().filter((node) => engine.externalNode?.(node) === undefined);
+    const [first] = exited;
+    if (failure !== undefined && (first !== undefined || !this.evidence.hasProgramFailed)) throw failure;
+    if (first === undefined) return;
+    const lastLine = (await engine.printed(first))?.at(-1)?.text ?? engine.failureOf?.(first);
+    const names = formatNames(exited.map((node) => engine.names[node] as string));
+    throw new Error(`${names} exited unexpectedly (${lastLine ?? 'no output; check the logs on the host machine'})`);
   }
 
   /**
@@ -190,7 +221,7 @@ export class ScenarioRunner {
       this.restartRecording(); // Discard anything that external programs published during the warm-up.
       this.startSchedule();
       const limit = latestEndTimeMs(scenario);
-      await engine.time.until(() => this.isFinished(shouldStop, limit), limit, signal);
+      this.hasReachedLimit = !(await engine.time.until(() => this.isFinished(shouldStop, limit), limit, signal));
       signal?.throwIfAborted();
     }
     this.stop();
@@ -230,7 +261,7 @@ export class ScenarioRunner {
 
   /** The first error from a scheduled action or a custom strategy, if any. */
   get failure(): Error | undefined {
-    return this.parts.firstFailure.error;
+    return this.parts.strategyFailure.error ?? this.evidence.firstActionError;
   }
 
   /** Returns the metrics that have been recorded since the end of the warm-up. */
@@ -242,6 +273,7 @@ export class ScenarioRunner {
       seed: engine.seed,
       ms: Math.round(engine.time.now - this.startedAt),
       upNodes: this.upNodes(),
+      unsentCount: this.evidence.listUnsent().length,
       linkHistory,
       minDelay: this.minLinkDelay,
       warmUpTraffic: this.warmUpTraffic,
@@ -253,38 +285,46 @@ export class ScenarioRunner {
    * Returns the report and result of the run so far.
    *
    * @param failures Descriptions of failures that the caller detected.
-   * @param crashes Descriptions of external program failures, other than nodes that exited.
    */
-  async evaluate(failures: readonly string[] = [], crashes: readonly string[] = []): Promise<CheckedReport> {
+  evaluate(failures: readonly string[] = []): Promise<CheckedReport> {
+    return this.formVerdict(this.measure(), failures);
+  }
+
+  private measure(): Measurements {
     const report = this.report();
-    const exited = describeExitedNodes(this.engine, this.down);
-    const wasKilled =
-      [...this.engine.names.keys()].some((node) => this.engine.externalNode?.(node)?.wasKilled) || undefined;
-    const recordedRun = this.recordedRun(() => report);
-    const checked = this.scenario.assertions.map((assertion) => checkAssertion(assertion, recordedRun));
+    const run = this.recordedRun(() => report);
+    const { assertions } = this.scenario;
+    const assertionResults = assertions.map((assertion) => checkAssertion(assertion, run));
+    const { isVirtual } = this.engine.time;
+    const misses = assertions.map((each, at) =>
+      isVirtual || assertionResults[at]?.passed ? 0 : measureMiss(each, run),
+    );
+    return { report, assertionResults, misses };
+  }
+
+  private async formVerdict(measurements: Measurements, failures: readonly string[] = []): Promise<CheckedReport> {
+    const { report, assertionResults: checked, misses } = measurements;
+    const { observers, strategyFailure } = this.parts;
+    const recorded = this.evidence.findings();
+    const findings = {
+      ...recorded,
+      crashes: recorded.crashes.concat(strategyFailure.error?.message ?? []),
+      failures: [...recorded.failures, ...failures],
+    };
     // A program failure already explains the failed assertions.
-    const isExplained = failures.length + crashes.length + exited.length > 0;
+    const isExplained = findings.crashes.length + findings.failures.length > 0;
     const assertionResults = isExplained ? checked : withFailedRequests(checked, this.engine);
-    const observations = await this.parts.observers?.observations();
-    const { programs, assertions } = this.scenario;
-    const limits = programs.flatMap(({ program }) => [program.limits.start, program.limits.client]);
-    const misses = observations?.machine && {
+    const limits = this.scenario.programs.flatMap(({ program }) => [program.limits.start, program.limits.client]);
+    const result = computeResult(assertionResults, await observers?.observations(), findings, {
       failures: limits.length === 0 ? 0 : Math.min(...limits),
-      assertions: assertions.map((each, at) => (checked[at]?.passed ? 0 : measureMiss(each, recordedRun))),
-    };
-    return {
-      report,
-      assertionResults,
-      result: {
-        ...computeResult(assertionResults, observations, failures, [...crashes, ...exited], misses),
-        wasKilled,
-      },
-    };
+      assertions: misses,
+    });
+    return { report, assertionResults, result };
   }
 
   /** Returns the data recorded so far, in the form that assertion checks use. */
   recordedRun(report = () => this.report()): RecordedRun {
-    const { recorder, engine, startedAt, scenario } = this;
+    const { recorder, engine, startedAt, scenario, evidence } = this;
     let conflicts: readonly IdConflict[] | undefined;
     return {
       report,
@@ -294,6 +334,11 @@ export class ScenarioRunner {
       warmUpEnd: startedAt,
       isOrdered: courseOfNetwork(scenario.programs).isOrdered,
       violations: this.violations,
+      unsent: evidence.listUnsent(),
+      pastDeliveries: evidence.pastDeliveries,
+      hasCheckedTraffic: this.parts.observers?.hasCheckedTraffic === true,
+      hasProgramFailed: evidence.hasProgramFailed,
+      hasSelfPublishingNodes: scenario.programs.some(({ program }) => program.deliveryPattern !== undefined),
       findIdConflicts: () => (conflicts ??= this.reusedIds.find()),
     };
   }
@@ -304,7 +349,7 @@ export class ScenarioRunner {
    */
   get deliveredFraction(): number {
     const { published } = this.recorder.deliveryTable;
-    const nodes = [...this.upNodes(), ...this.timeline.exitedNodes()];
+    const nodes = [...this.upNodes(), ...this.evidence.failedNodes.keys()];
     const delivered = published.reduce((sum, rumor) => sum + nodes.filter((node) => rumor.isStoredAt(node)).length, 0);
     return (
       delivered /
@@ -388,9 +433,9 @@ export class ScenarioRunner {
       rumors: recorder.deliveryTable.rumors.length,
       deliveries: recorder.deliveries,
     };
-    if (shouldStop(progress) || this.parts.firstFailure.error !== undefined) return true;
+    if (shouldStop(progress) || this.failure !== undefined) return true;
     if (scenario.end.kind !== 'converged' || !this.isScheduleComplete || !this.isConverged()) return false;
-    if (this.members?.isAccurate === false) return false;
+    if (this.members?.isAccurate === false || this.evidence.findSendingNode() !== undefined) return false;
     // A node's process may report its version vector before it reports the corresponding deliveries. Wait until those
     // deliveries have been recorded too.
     return recorder.deliveryTable.isEqualAt(this.upNodes());
@@ -406,6 +451,18 @@ export class ScenarioRunner {
   private upNodes(): number[] {
     return this.engine.names.map((_, node) => node).filter((node) => this.engine.state(node) === 'up');
   }
+}
+
+/**
+ * Reports whether an action that is in progress at the end of a run can still reveal a program that fails or hangs.
+ * That excludes a message that waits for the network, because the faults that are active at the end are never healed.
+ */
+function canStillFail({ publisher }: StartedAction, engine: Engine): boolean {
+  // In virtual time, the other actions take effect immediately.
+  if (publisher === undefined) return !engine.time.isVirtual;
+  const state = engine.externalNode?.(publisher)?.inferredState;
+  if (state === undefined) return false;
+  return state.hasUnsent ? !state.mayHoldMessages : engine.state(publisher) !== 'paused';
 }
 
 /** Maximum number of failed requests to quote. The nodes of a network usually fail in the same way. */
@@ -424,59 +481,4 @@ function withFailedRequests(
     '; ',
   );
   return results.map((each) => (each === failed ? { ...each, measured } : each));
-}
-
-/** Describes the nodes that exited unexpectedly and are still down. Only the first node's last output is included. */
-function describeExitedNodes(engine: Engine, down: Iterable<number>): readonly string[] {
-  const [first, ...others] = [...down].filter((node) => engine.failureOf?.(node) !== undefined);
-  if (first === undefined) return [];
-  const byName = others.toSorted((a, b) => a - b);
-  return [engine.failureOf?.(first) ?? '', ...(others.length > 0 ? [`${namesOf(engine, byName)} also exited`] : [])];
-}
-
-/**
- * Reports whether an injected disk fault caused an action to fail, for example a full disk or a sync error that stopped
- * the node. Such failures are part of the scenario and do not end the run.
- */
-function isInjectedDiskFailure(failure: Error, { kind }: Engine, { storage }: Scenario): boolean {
-  const cause = failure.cause ?? failure;
-  if (kind !== 'emulated' || storage === undefined || !(cause instanceof PeersterError)) return false;
-  const isDown = cause.code === 'CLOSED' || (cause.code === 'INVALID_STATE' && cause.metadata['state'] === 'down');
-  return (isDown && storage.syncErrors > 0) || cause.code === 'DISK_FAILED' || cause.code === 'WRITE_FAILED';
-}
-
-/**
- * Determines the cause of a run's failure. Returns the error if an external program failed without a node exiting.
- * Returns undefined if nothing failed or if an external node exited, which `evaluate` reports.
- *
- * @param exited All nodes that exited unexpectedly.
- * @param first Error of the first failed action, which is usually a consequence of those exits.
- * @throws Error if a built-in node exited, for example because a custom strategy threw, or if `first` has any other
- *   cause.
- */
-async function findExternalFailure(
-  engine: Engine,
-  exited: readonly number[],
-  first: Error | undefined,
-): Promise<PeersterError | undefined> {
-  const builtInNodes = exited.filter((node) => engine.externalNode?.(node) === undefined);
-  const [firstNode] = builtInNodes;
-  if (firstNode !== undefined) {
-    const lastLine = (await engine.printed(firstNode))?.at(-1)?.text ?? engine.failureOf?.(firstNode);
-    throw (
-      first ??
-      new Error(
-        `${namesOf(engine, builtInNodes)} exited unexpectedly (${lastLine ?? 'no output; check the logs on the host machine'})`,
-      )
-    );
-  }
-  if (exited.length > 0 || first === undefined) return undefined;
-  const cause = first.cause ?? first;
-  if (cause instanceof PeersterError && cause.code === 'PROGRAM_FAILED')
-    return new PeersterError(cause.code, first.message, cause.metadata);
-  throw first;
-}
-
-function namesOf({ names }: Engine, nodes: readonly number[]): string {
-  return formatNames(nodes.map((node) => names[node] as string));
 }

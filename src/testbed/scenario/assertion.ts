@@ -49,7 +49,8 @@ function defineBounded<const U extends 'fraction' | 'amount'>(unit: U, name: str
 
 const TARGET_NODES_FIELD = {
   unit: 'nodes',
-  description: 'Nodes to check. Nodes that are not running at the end of the run are ignored.',
+  description:
+    'Nodes to check. A node that is not running at the end of the run counts only for the deadlines that passed while it was running.',
   default: ['*'],
 } as const;
 /** Requires every rumor to reach every node by the end of the run. */

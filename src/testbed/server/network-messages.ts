@@ -50,13 +50,14 @@ export function toNetworkMessage(hosted: HostedNetwork): api.Network {
   };
 }
 
-export function toNetworkNodeMessage(engine: Engine, node: number): api.NetworkNode {
+export function toNetworkNodeMessage({ engine, network }: HostedNetwork, node: number): api.NetworkNode {
   return {
     name: engine.names[node] as string,
     state: stringToEnum(api.NodeState, engine.state(node)),
     gossipAddress: engine.gossipAddress(node) ?? '',
     uiAddress: engine.uiAddress(node) ?? '',
     linkCount: engine.state(node) === 'removed' ? 0 : engine.neighbors(node).size,
+    failure: network.evidence.failedNodes.get(node) ?? '',
   };
 }
 

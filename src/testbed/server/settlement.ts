@@ -89,14 +89,18 @@ export class Settlement {
   }
 
   private describePending(): string | undefined {
-    const { engine, stoppingNodes } = this.hosted;
+    const { engine, stoppingNodes, network } = this.hosted;
     const isUp = (node: number): boolean => engine.state(node) === 'up';
+    const [failed] = network.evidence.failedNodes.keys();
+    if (failed !== undefined) return `${engine.names[failed]} has failed and is down`;
     if (this.areAllDown()) return 'all nodes are down; restart at least one node';
     const stopping = [...stoppingNodes].find(isUp);
     if (stopping !== undefined) return `${engine.names[stopping]} is shutting down`;
     const unavailable = [...this.unavailable].find(isUp);
     if (unavailable !== undefined)
       return `${engine.names[unavailable]} does not respond to requests for its member list`;
+    const sending = network.evidence.findSendingNode();
+    if (sending !== undefined) return `${engine.names[sending]} has not sent a message that it accepted`;
     const privateMessage = this.privateTraffic.describePending();
     if (privateMessage !== undefined) return privateMessage;
     if (!this.areAllSaved()) return `${engine.names[this.lastCheckedDisk]} is still saving messages to its disk`;

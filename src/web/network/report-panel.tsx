@@ -18,7 +18,7 @@ const OUTCOMES: Readonly<Record<Outcome, string>> = {
   [Outcome.UNSPECIFIED]: 'Unknown',
   [Outcome.PASS]: 'Passed so far: no failed assertions or protocol violations',
   [Outcome.FAIL]: 'Failed',
-  [Outcome.INVALID]: 'Invalid: the machine was too overloaded for a reliable result',
+  [Outcome.INVALID]: 'Invalid: the machine was overloaded, or the run lacks the evidence to pass',
 };
 
 const OUTCOME_TONES = {

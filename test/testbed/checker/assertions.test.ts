@@ -19,6 +19,15 @@ import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 
 const NAMES = ['a', 'b', 'c'];
 const LINKS = makeLinks('line', NAMES.length, new Random(1));
+const UNEVENTFUL_RUN = {
+  violations: [],
+  findIdConflicts: () => [],
+  unsent: [],
+  pastDeliveries: new Map(),
+  hasCheckedTraffic: false,
+  hasProgramFailed: false,
+  hasSelfPublishingNodes: false,
+};
 
 describe('delivery assertions', () => {
   const delivered = (within: number | undefined): Assertion => ({
@@ -47,8 +56,7 @@ describe('delivery assertions', () => {
       names: NAMES,
       warmUpEnd: 1_000,
       isOrdered: true,
-      violations: [],
-      findIdConflicts: () => [],
+      ...UNEVENTFUL_RUN,
     });
   };
 
@@ -82,8 +90,7 @@ test('the inOrder assertion treats a duplicate delivery as a definite failure, b
       names: NAMES,
       warmUpEnd: 0,
       isOrdered: true,
-      violations: [],
-      findIdConflicts: () => [],
+      ...UNEVENTFUL_RUN,
     };
     return checkAssertion({ kind: 'inOrder' }, run);
   };

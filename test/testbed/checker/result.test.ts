@@ -49,13 +49,12 @@ test('a stall excuses a failure only in proportion to the time that was missed',
     computeResult(
       assertions.map(() => FAILED),
       stalled,
-      [],
-      [],
+      {},
       { assertions },
     );
   expect([resultOf(300).outcome, resultOf(60_000).outcome]).toEqual(['INVALID', 'FAIL']);
   expect([resultOf(60_000).hasExcusedFailures, resultOf(60_000, 300).hasExcusedFailures]).toEqual([undefined, true]);
-  const timeoutOf = (failures: number) => computeResult([], stalled, ['timed out'], [], { failures }).outcome;
+  const timeoutOf = (failures: number) => computeResult([], stalled, { failures: ['timed out'] }, { failures }).outcome;
   expect([timeoutOf(1_000), timeoutOf(10_000)]).toEqual(['INVALID', 'FAIL']);
 });
 
@@ -86,13 +85,13 @@ test('a run result lists the requirement, node, time and supporting datagrams of
 });
 
 test('a failure reported by the caller affects the outcome like a failed assertion', () => {
-  expect(computeResult([PASSED], makeObservations([], []), ['n1 is missing a message'])).toMatchObject({
+  expect(computeResult([PASSED], makeObservations([], []), { failures: ['n1 is missing a message'] })).toMatchObject({
     outcome: 'FAIL',
     reasons: ['n1 is missing a message'],
   });
-  const overloaded = computeResult([PASSED], makeObservations([], ['the process stalled']), [
-    'n1 is missing a message',
-  ]);
+  const overloaded = computeResult([PASSED], makeObservations([], ['the process stalled']), {
+    failures: ['n1 is missing a message'],
+  });
   expect(overloaded).toMatchObject({
     outcome: 'INVALID',
     reasons: ['n1 is missing a message', 'the machine was overloaded: the process stalled'],
@@ -100,12 +99,10 @@ test('a failure reported by the caller affects the outcome like a failed asserti
 });
 
 test('a program crash results in FAIL even on an overloaded machine and is listed as the first reason', () => {
-  const result = computeResult(
-    [FAILED],
-    makeObservations([VIOLATION], ['the process stalled']),
-    ['n1 is missing a message'],
-    ['n2 exited: panic'],
-  );
+  const result = computeResult([FAILED], makeObservations([VIOLATION], ['the process stalled']), {
+    failures: ['n1 is missing a message'],
+    crashes: ['n2 exited: panic'],
+  });
   expect(result.outcome).toBe('FAIL');
   expect(result.reasons.slice(0, 2)).toEqual(['n2 exited: panic', 'n1 is missing a message']);
 });

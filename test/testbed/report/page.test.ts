@@ -131,7 +131,7 @@ test('the HTML report escapes markup in names and paths', async () => {
 
 test('the HTML report contains no invalid numbers if no messages were published', async () => {
   const html = pageOf(await runScenario({ ...SCENARIO, workload: [], end: { kind: 'at', ms: 2_000 } }));
-  expect(html).toContain('FAIL: 1 of 1 run failed.');
+  expect(html).toContain('INVALID: 1 of 1 run ');
   expect(html).not.toMatch(/NaN|Infinity|undefined/);
 });
 

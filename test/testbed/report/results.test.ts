@@ -82,7 +82,7 @@ test('the JUnit and HTML reports include the evidence for every violating node',
 
 test('the JUnit report contains errors instead of failures for a run whose outcome is INVALID', () => {
   const invalid = { ...run, result: { ...result, outcome: 'INVALID' as const } };
-  expect(runsToJunit({ ...strategy, runs: [invalid] })).toContain('tests="1" failures="0" errors="1"');
+  expect(runsToJunit({ ...strategy, runs: [invalid] })).toContain('tests="2" failures="0" errors="2"');
 });
 
 test('passRateOf computes the Wilson score interval and excludes invalid runs', () => {

@@ -561,6 +561,7 @@ class NodeStatus:
         gossip_address: Address at which peers reach the node.
         ui_address: Address of the node's own gRPC API. Empty if the node has none.
         link_count: Number of links to other nodes.
+        failure: Reason why the node is down, if its program exited by itself or could not restart. Empty otherwise.
     """
 
     name: str
@@ -568,6 +569,7 @@ class NodeStatus:
     gossip_address: str
     ui_address: str
     link_count: int
+    failure: str
 
 
 @dataclass(frozen=True)

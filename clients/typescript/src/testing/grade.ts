@@ -69,7 +69,8 @@ export async function sendFromAll(network: Network, options: CallOptions = {}): 
 }
 
 /**
- * Checks that the rumors of every running node are exactly `texts`, in any order.
+ * Checks that the rumors of every running node are exactly `texts`, in any order. A node that is down because its
+ * program exited by itself also fails the check.
  *
  * @returns One line for each node with missing rumors and one for each node with unexpected or duplicate rumors.
  */
@@ -78,7 +79,7 @@ export async function checkDelivery(
   texts: readonly string[],
   options: CallOptions = {},
 ): Promise<readonly string[]> {
-  const failures: string[] = [];
+  const failures = (await network.nodeStatuses(options)).flatMap(({ failure }) => failure || []);
   for (const node of await runningNodes(network, options)) {
     const actual: string[] = [];
     for await (const { text, gap } of node.messages({ kind: MessageKind.MESSAGE_KIND_RUMOR }, options))

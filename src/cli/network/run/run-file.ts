@@ -212,7 +212,8 @@ export async function checkOutcome(
   const isOverloaded = invalid.runs.some(({ result }) => (result.machine?.overloadReasons.length ?? 0) > 0);
   const explanation = isOverloaded
     ? `the machine was too overloaded for a reliable result; ${adviceForInvalidOutcome(invalid)}`
-    : 'the assertions could not be evaluated in this run';
+    : (invalid.runs.flatMap(({ result }) => result.obstacles ?? [])[0] ??
+      'the assertions could not be evaluated in this run');
   io.err(`peerster network: ${nameOf(invalid)}: INVALID: ${explanation}\n`);
   throw new ExitError(INVALID_STATUS);
 }
@@ -389,7 +390,7 @@ function runWithSandbox({ programs }: Scenario, { file, sources: [first] }: Netw
 
 /** Validates a network file and prints a summary. Notes about entries that have no effect go to standard error. */
 export async function checkNetworkFile(file: string, io: Io): Promise<void> {
-  const scenario = await parseScenario(await readNetworkText(file, io), [], io);
+  const scenario = await parseScenario(await readNetworkText(file, io), [], io, { toRun: () => ({}) });
   const { nodes, engine, timeline, assertions } = scenario;
   io.out(
     `${networkFileDisplayName(file)}: ${formatNumber(nodes.length)} nodes, ${engine}; ${formatCount(timeline.length, 'timeline entry', 'timeline entries')}, ${formatCount(assertions.length, 'assertion')}\n${describeGraph(scenario)}`,

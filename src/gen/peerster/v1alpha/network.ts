@@ -818,6 +818,11 @@ export interface NetworkNode {
   uiAddress: string;
   /** The number of links that connect the node to other nodes. */
   linkCount: number;
+  /**
+   * The reason why the node is down, with its last output, if its program exited by itself or could not restart. Empty
+   * otherwise, for example after CrashNodes, Shutdown or an injected disk fault.
+   */
+  failure: string;
 }
 
 /** An undirected link between two nodes. */
@@ -3373,7 +3378,7 @@ export const Network: MessageFns<Network> = {
 };
 
 function createBaseNetworkNode(): NetworkNode {
-  return { name: "", state: 0, gossipAddress: "", uiAddress: "", linkCount: 0 };
+  return { name: "", state: 0, gossipAddress: "", uiAddress: "", linkCount: 0, failure: "" };
 }
 
 export const NetworkNode: MessageFns<NetworkNode> = {
@@ -3392,6 +3397,9 @@ export const NetworkNode: MessageFns<NetworkNode> = {
     }
     if (message.linkCount !== 0) {
       writer.uint32(40).uint32(message.linkCount);
+    }
+    if (message.failure !== "") {
+      writer.uint32(50).string(message.failure);
     }
     return writer;
   },
@@ -3449,6 +3457,14 @@ export const NetworkNode: MessageFns<NetworkNode> = {
             message.linkCount = reader.uint32();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.failure = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3480,6 +3496,7 @@ export const NetworkNode: MessageFns<NetworkNode> = {
         : isSet(object.link_count)
         ? globalThis.Number(object.link_count)
         : 0,
+      failure: isSet(object.failure) ? globalThis.String(object.failure) : "",
     };
   },
 
@@ -3500,6 +3517,9 @@ export const NetworkNode: MessageFns<NetworkNode> = {
     if (message.linkCount !== 0) {
       obj.linkCount = Math.round(message.linkCount);
     }
+    if (message.failure !== "") {
+      obj.failure = message.failure;
+    }
     return obj;
   },
 
@@ -3513,6 +3533,7 @@ export const NetworkNode: MessageFns<NetworkNode> = {
     message.gossipAddress = object.gossipAddress ?? "";
     message.uiAddress = object.uiAddress ?? "";
     message.linkCount = object.linkCount ?? 0;
+    message.failure = object.failure ?? "";
     return message;
   },
 };
@@ -20379,6 +20400,7 @@ export const NetworkServiceDefinition = {
      * - At least one node is up or paused, unless the network has no nodes.
      * - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
      *   continuously.
+     * - External nodes that are up and have a neighbor have sent every message that they accepted.
      * - Nodes that are up have saved their messages, so their watches deliver them without further network time.
      * - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message. The
      *   call does not wait for best-effort messages, or for a retransmission to a node that is down, paused or partitioned.
@@ -20395,6 +20417,7 @@ export const NetworkServiceDefinition = {
      *   settled, and explains why missing rumors have not arrived.
      * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
      *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
+     * - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
      */
     awaitConverged: {
       name: "AwaitConverged",
@@ -20490,7 +20513,12 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Returns delivery and traffic statistics for a network, and the outcome of the run so far. */
+    /**
+     * Returns delivery and traffic statistics for a network, and the outcome of the run so far.
+     *
+     * The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
+     * If the caller has made a scheduled action impossible, the outcome is INVALID.
+     */
     getReport: {
       name: "GetReport",
       requestType: GetReportRequest as typeof GetReportRequest,
@@ -20773,6 +20801,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    * - At least one node is up or paused, unless the network has no nodes.
    * - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
    *   continuously.
+   * - External nodes that are up and have a neighbor have sent every message that they accepted.
    * - Nodes that are up have saved their messages, so their watches deliver them without further network time.
    * - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message. The
    *   call does not wait for best-effort messages, or for a retransmission to a node that is down, paused or partitioned.
@@ -20789,6 +20818,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    *   settled, and explains why missing rumors have not arrived.
    * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
    *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
+   * - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
    */
   awaitConverged(
     request: AwaitConvergedRequest,
@@ -20854,7 +20884,12 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
     request: ListOutputLinesRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<ListOutputLinesResponse>>;
-  /** Returns delivery and traffic statistics for a network, and the outcome of the run so far. */
+  /**
+   * Returns delivery and traffic statistics for a network, and the outcome of the run so far.
+   *
+   * The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
+   * If the caller has made a scheduled action impossible, the outcome is INVALID.
+   */
   getReport(request: GetReportRequest, context: CallContext & CallContextExt): Promise<DeepPartial<GetReportResponse>>;
   /**
    * Returns the configuration and the commands that are needed to reproduce an emulated run on any server.
@@ -21118,6 +21153,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    * - At least one node is up or paused, unless the network has no nodes.
    * - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
    *   continuously.
+   * - External nodes that are up and have a neighbor have sent every message that they accepted.
    * - Nodes that are up have saved their messages, so their watches deliver them without further network time.
    * - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message. The
    *   call does not wait for best-effort messages, or for a retransmission to a node that is down, paused or partitioned.
@@ -21134,6 +21170,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    *   settled, and explains why missing rumors have not arrived.
    * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
    *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
+   * - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
    */
   awaitConverged(
     request: DeepPartial<AwaitConvergedRequest>,
@@ -21199,7 +21236,12 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
     request: DeepPartial<ListOutputLinesRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<ListOutputLinesResponse>;
-  /** Returns delivery and traffic statistics for a network, and the outcome of the run so far. */
+  /**
+   * Returns delivery and traffic statistics for a network, and the outcome of the run so far.
+   *
+   * The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
+   * If the caller has made a scheduled action impossible, the outcome is INVALID.
+   */
   getReport(request: DeepPartial<GetReportRequest>, options?: CallOptions & CallOptionsExt): Promise<GetReportResponse>;
   /**
    * Returns the configuration and the commands that are needed to reproduce an emulated run on any server.

@@ -26,7 +26,7 @@ import { parseAddress } from '../../../node/udp/addresses/address.js';
 import { counterLabelOf, PacketCounters } from '../../../wire/packet-counters.js';
 import type { ClientCall, ClientPlaceholder } from '../../scenario/external/commands.js';
 import type { Time } from '../time.js';
-import type { InferredState } from './inferred-state.js';
+import type { InferredState, SubmittedMessage } from './inferred-state.js';
 
 /** The properties of an external node instance that are fixed when the instance starts. */
 export type ExternalNodeInit = Pick<
@@ -36,6 +36,12 @@ export type ExternalNodeInit = Pick<
 
 /** The working directory, client timeout and `ExternalNodeRecord` of an external node instance. */
 export type ExternalNodeEnvironment = Pick<ExternalNodeInit, 'directory' | 'clientTimeout' | 'record'>;
+
+/**
+ * Time after which an unsent message counts as dropped if the testbed stops its node, in milliseconds. Otherwise, a crash
+ * before the client timeout would hide the failure. The protocol requires a node to send a new rumor at once.
+ */
+const MAX_SEND_DELAY_MS = 2_000;
 
 /**
  * One instance of an external node, with its inferred state, output and client. Subclasses define how the program is
@@ -113,17 +119,22 @@ export abstract class ExternalNode {
     const payload = record.simple ? text : inferredState.prepareMessage(text, time.now);
     const published = inferredState.waitForPublished(payload, AbortSignal.any([this.ending, cancellation.signal]));
     published.catch(() => {}); // Avoid an unhandled rejection if the program rejects the message.
+    const submission = inferredState.addSubmission(payload);
     try {
-      const submission = this.submit(payload);
+      const submitting = this.submit(payload);
       // Await only if necessary. A stdio node submits synchronously, and the wait below must start at the same virtual
       // time.
-      if (submission !== undefined) await submission;
-      if (record.simple) record.publishSimple(this.name, text, time.now);
-      // The ID cannot be observed in simple mode, which has no IDs, or if the node has no neighbor to send the rumor
-      // to.
-      if (record.simple || network.neighbors(this.index).size === 0) return 0;
-      return await this.awaitId(published, cancellation);
+      if (submitting !== undefined) await submitting;
+      // A SimpleMessage has no ID, so its publication cannot be observed.
+      if (record.simple) {
+        record.publishSimple(this.name, text, time.now);
+        return 0;
+      }
+      submission.acceptedAt = time.now;
+      submission.isAwaited = network.neighbors(this.index).size > 0;
+      return submission.isAwaited ? await this.awaitId(submission, published, cancellation) : 0;
     } finally {
+      inferredState.discardIfRejected(submission);
       cancellation.abort();
     }
   }
@@ -137,15 +148,23 @@ export abstract class ExternalNode {
   }
 
   /** Waits for the ID of a submitted message, and aborts `timeout` if the client timeout expires. */
-  private async awaitId(published: Promise<number>, timeout: AbortController): Promise<number> {
+  private async awaitId(
+    submission: SubmittedMessage,
+    published: Promise<number>,
+    timeout: AbortController,
+  ): Promise<number> {
     const { time } = this.network;
+    const startedAt = time.now;
     const stopWaiting = this.beginWait();
     const cancelTimer = time.at(time.now + this.clientTimeout, () => timeout.abort());
     try {
       return await published;
     } catch {
-      this.ending.throwIfAborted();
-      throw await this.unpublishedError(`${this.inferredState.missingEvidence} within ${this.clientTimeout / 1_000} s`);
+      const { missingEvidence, mayHoldMessages } = this.inferredState;
+      const waitedMs = Math.min(this.clientTimeout, Math.round(time.now - startedAt));
+      if (this.failure !== undefined || mayHoldMessages || waitedMs < MAX_SEND_DELAY_MS) this.ending.throwIfAborted();
+      submission.error = await this.unpublishedError(`${missingEvidence} within ${waitedMs / 1_000} s`);
+      throw submission.error;
     } finally {
       cancelTimer();
       stopWaiting();

@@ -7,17 +7,76 @@
 import { textOf } from '../../../core/protocol/content.js';
 import { type Rumor, type Status, type Want, want } from '../../../core/protocol/packet.js';
 
+/** A message that a user has given to an external node, and that the node has not been seen to publish. */
+export interface SubmittedMessage {
+  readonly text: string;
+  /** The state of the instance that received the message. */
+  readonly instance: InferredState;
+  /** Network time at which the program accepted the message, in milliseconds. Undefined until then. */
+  acceptedAt?: number;
+  /** Whether the node had a neighbor when it accepted the message, and is therefore expected to send it at once. */
+  isAwaited?: boolean;
+  /** The error of the publication, if the node has exceeded its time limit. */
+  error?: Error;
+}
+
+export type AcceptedMessage = SubmittedMessage & { readonly acceptedAt: number };
+
 /**
  * The messages that an external node instance is known to have. Subclasses infer them from traffic or from the node's
  * own reports.
  */
 export abstract class InferredState {
   private readonly waiters = new Set<{ readonly text: string; readonly resolve: (id: number) => void }>();
+  /** The submissions of all instances of the node, oldest first. */
+  private submissions = new Set<SubmittedMessage>();
   /** The part of the error message that explains why a submitted message is considered unpublished. */
   readonly missingEvidence: string = 'the node did not send the message as a rumor with a new ID (1 or higher)';
 
   abstract vector(): readonly Want[];
   abstract nextId(origin: string): number;
+  /** Whether the node may be holding back its unsent messages until its peers respond, instead of having dropped them. */
+  abstract get mayHoldMessages(): boolean;
+
+  /** Takes over the submissions of the node's previous instance. A program with a disk can still publish them. */
+  inheritSubmissions(previous: InferredState | undefined): void {
+    if (previous !== undefined) this.submissions = previous.submissions;
+  }
+
+  /** Tracks a message until the node publishes it. Call this method before the program receives the message. */
+  addSubmission(text: string): SubmittedMessage {
+    const submission = { text, instance: this };
+    this.submissions.add(submission);
+    return submission;
+  }
+
+  /** Stops tracking a message if the program has not accepted it. */
+  discardIfRejected(submission: SubmittedMessage): void {
+    if (submission.acceptedAt === undefined) this.submissions.delete(submission);
+  }
+
+  /** Returns the messages that any instance of the node has accepted, and that none has published. */
+  listUnsent(): AcceptedMessage[] {
+    return [...this.submissions].filter((each): each is AcceptedMessage => each.acceptedAt !== undefined);
+  }
+
+  /** Whether this instance has accepted a message that it has not published. */
+  get hasUnsent(): boolean {
+    return this.listUnsent().some(({ instance }) => instance === this);
+  }
+
+  /** Returns the ID of an unpublished message, if the testbed assigns the IDs. */
+  idOf(_text: string): number | undefined {
+    return undefined;
+  }
+
+  /** Removes and returns the submission that a newly published payload belongs to. */
+  protected takeSubmission(text: string): SubmittedMessage | undefined {
+    const matching = [...this.submissions].filter((each) => each.text === text);
+    const submission = matching.find(({ instance }) => instance === this) ?? matching[0];
+    if (submission !== undefined) this.submissions.delete(submission);
+    return submission;
+  }
 
   /** Records that a user is submitting a message to the node. Returns the payload to pass to the program. */
   prepareMessage(text: string, _at: number): string {
@@ -49,8 +108,8 @@ export abstract class InferredState {
 /** The state of an external node instance, inferred from the Status packets and rumors that the node sends. */
 export class TrafficInferredState extends InferredState {
   private readonly origins = new Map<string, InferredOrigin>();
-  /** IDs of the node's own rumors that it has sent. */
-  private readonly sentIds = new Set<number>();
+  /** IDs of the node's own rumors that it has sent, or has received back after a restart. */
+  private readonly ownIds = new Set<number>();
 
   /**
    * @param onAccepted Called for each accepted rumor, in ID order per origin. A rumor may be reported out of order if
@@ -73,12 +132,18 @@ export class TrafficInferredState extends InferredState {
     return this.origins.get(origin)?.nextId ?? 1;
   }
 
+  /** True if the node's Status claims a rumor of its own that has not been seen yet. */
+  get mayHoldMessages(): boolean {
+    return this.nextId(this.name) - 1 > this.ownIds.size;
+  }
+
   hasArrived({ origin, id }: Rumor): boolean {
     return this.origins.get(origin)?.hasArrived(id) ?? false;
   }
 
   /** Records that a rumor was delivered to the node. */
   received({ origin, id, kind }: Rumor, arrival: Arrival): void {
+    if (origin === this.name) this.ownIds.add(id);
     this.originOf(origin).addArrival(id, kind === 'rumor', arrival);
   }
 
@@ -89,9 +154,12 @@ export class TrafficInferredState extends InferredState {
   sent(rumor: Rumor, at: number): boolean {
     const { origin, id, kind } = rumor;
     const inferred = this.originOf(origin);
-    const isFirst = origin === this.name && !this.sentIds.has(id) && !inferred.isFromAnother(id);
-    if (isFirst) this.sentIds.add(id);
-    if (isFirst) this.received(rumor, { at, from: -1 });
+    const isFirst = origin === this.name && !this.ownIds.has(id);
+    if (isFirst) {
+      // The time for which a node holds back a message is part of the message's latency.
+      const { isAwaited, acceptedAt = at } = this.takeSubmission(textOf(rumor)) ?? {};
+      this.received(rumor, { at: isAwaited ? acceptedAt : at, from: -1 });
+    }
     if (origin === this.name) inferred.advance(id + 1);
     else inferred.forward(id);
     this.reportAccepted(origin, inferred, at);
@@ -174,12 +242,6 @@ class InferredOrigin {
     return id < this.nextId || this.unreported.has(id);
   }
 
-  /** Returns whether the rumor first came from another node, rather than being published by this instance. */
-  isFromAnother(id: number): boolean {
-    const from = this.unreported.get(id)?.arrivals[0]?.from;
-    return from === undefined ? id > 0 && id < this.nextToReport : from >= 0;
-  }
-
   /** Records that the node is known to have all rumors below `nextId`. */
   advance(nextId: number): void {
     if (nextId > this.nextId) this.nextId = nextId;
@@ -219,10 +281,11 @@ class InferredOrigin {
   /**
    * Chooses which arrival of a rumor the node accepted. This is the first arrival after the preceding rumor was
    * accepted. If there is no such arrival, the node must have buffered the earliest copy until the preceding rumor
-   * arrived.
+   * arrived. The node's own publication takes precedence over the copies that come back to the node.
    */
   private chooseArrival(arrivals: readonly Arrival[]): Arrival {
-    const arrival = (arrivals.find(({ at }) => at >= this.lastReportedAt) ?? arrivals[0]) as Arrival;
+    const arrival = (arrivals.find(({ at, from }) => from === -1 || at >= this.lastReportedAt) ??
+      arrivals[0]) as Arrival;
     this.lastReportedAt = Math.max(this.lastReportedAt, arrival.at);
     return { at: this.lastReportedAt, from: arrival.from };
   }

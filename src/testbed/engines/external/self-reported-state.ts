@@ -94,6 +94,15 @@ export abstract class SelfReportedState extends InferredState {
       .filter(({ nextId }) => nextId > 1);
   }
 
+  /** Always true, because an unknown protocol may deliver a message only after a quorum has confirmed it. */
+  get mayHoldMessages(): boolean {
+    return true;
+  }
+
+  override idOf(text: string): number | undefined {
+    return this.context.table.find(text)?.id;
+  }
+
   /** Returns the lowest ID that the node is missing. The node may have messages with higher IDs. */
   nextId(origin: string): number {
     let id = this.nextIds.get(origin) ?? 1;
@@ -119,6 +128,7 @@ export abstract class SelfReportedState extends InferredState {
     const senders = [...this.senders];
     const from = senders.findLast((sender) => replicas.has(sender)) ?? senders.at(-1) ?? UNKNOWN_SENDER;
     replicas.add(node);
+    if (typeof key === 'string') this.takeSubmission(key);
     onAccepted(table.find(key) as Rumor, this.arrivals.get(key) ?? { from, at: now });
   }
 }

@@ -88,6 +88,7 @@ export class TrafficInference implements PacketObserver {
     const state = new TrafficInferredState(this.nameOf(node), (origin, id, arrival) =>
       this.accept(node, record, rumor(origin, id, this.payloads.get(origin, id)), arrival),
     );
+    state.inheritSubmissions(this.trafficInferred.get(node)?.state);
     this.trafficInferred.set(node, { state, record });
     return state;
   }
@@ -101,6 +102,7 @@ export class TrafficInference implements PacketObserver {
     const onAccepted: SelfReportContext['onAccepted'] = (...accepted) => this.accept(node, record, ...accepted);
     const state = create({ table: this.table, node, name: this.nameOf(node), onAccepted });
     if (this.selfReporting.size === 0) this.links.observe?.({ arrived: (...datagram) => this.onDatagram(...datagram) });
+    state.inheritSubmissions(this.selfReporting.get(node)?.state);
     this.selfReporting.set(node, { state, record });
     return state;
   }

@@ -174,7 +174,8 @@ class ProcessInstance extends RemoteInstance {
   ) {
     super(boundAddress, uiAddress, connect(uiAddress, credentials), init);
     void process.exited.then((exit) => {
-      if (exit.isExpected !== true) this.failure = nodeExitedError(init.name, exit).message;
+      // The status is 0 only after a requested stop, for example a Shutdown call on the node's own UIPort.
+      if (exit.isExpected !== true && exit.status !== 0) this.failure = nodeExitedError(init.name, exit).message;
       this.disconnect();
       init.onEnd();
     });

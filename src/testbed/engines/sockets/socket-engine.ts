@@ -497,6 +497,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       if (this.chosenLinks !== undefined) void this.followPeers(node, instance);
     } catch (error) {
       if (slot.instance === undefined) slot.state = 'removed';
+      if (error instanceof PeersterError && error.code === 'PROGRAM_FAILED') this.observers.onStartFailed(node, error);
       throw error;
     }
   }

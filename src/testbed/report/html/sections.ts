@@ -155,7 +155,7 @@ function outcomeMarkup({ runs, passRate }: StrategyRuns): string {
   const messages = {
     PASS: `PASS: all assertions held in ${passRate.passed} of ${all}.`,
     FAIL: `FAIL: ${passRate.failed} of ${all} failed${passRate.invalid === 0 ? '' : ` (${passRate.invalid} more INVALID)`}.`,
-    INVALID: `INVALID: ${passRate.invalid} of ${all} failed while the machine was overloaded, so the result is unreliable.`,
+    INVALID: `INVALID: ${passRate.invalid} of ${all} failed on an overloaded machine, or lacked the evidence to pass.`,
   } as const;
   const outcome = outcomeOf(passRate);
   const reasons = runs.flatMap(({ seed, result }) =>

@@ -6,12 +6,7 @@
 
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
-import {
-  checkAssertion,
-  type ExpectedDelivery,
-  expectedDeliveries,
-  type RecordedRun,
-} from '../../checker/assertions.js';
+import { checkAssertion, type ExpectedDelivery, listDeliveries, type RecordedRun } from '../../checker/assertions.js';
 import { InvariantViolationError } from '../../engines/emulated/invariants.js';
 import type { ProgramStarter, StepObserver } from '../../engines/external/stdio-protocol.js';
 import type { NetworkObserver, NodeStateChange, RunObserverFactory } from '../../engines/network-observer.js';
@@ -53,6 +48,7 @@ export interface TrialFailure {
 
 const NOTHING_PUBLISHED = 'no messages were published';
 const NOTHING_DETECTED = 'no failure was detected';
+const NOTHING_EXAMINED = 'nothing was examined';
 const FAILS_AT_ANY_SIZE = 'fails at any size';
 
 /** The failure categories that cannot be shrunk usefully, each with an explanation for the user. */
@@ -60,6 +56,8 @@ export const UNSHRINKABLE_REASONS: Readonly<Record<string, string>> = {
   [NOTHING_PUBLISHED]:
     'the run failed because no messages were published; add a workload or check that its senders are running',
   [NOTHING_DETECTED]: 'no member was unreachable for long enough to be detected; add a fault or extend the run',
+  [NOTHING_EXAMINED]:
+    'the run is INVALID, because the assertion examined nothing; keep a sender and a recipient running',
   [FAILS_AT_ANY_SIZE]: 'the assertion would fail for a network of any size; check the limit that it sets',
 };
 
@@ -99,14 +97,17 @@ function failureOf(assertion: Assertion, run: RecordedRun, paths: ReachabilityHi
 type Classification = Pick<TrialFailure, 'category' | 'reachableMs'>;
 
 function classifyFailure(assertion: Assertion, run: RecordedRun, paths: ReachabilityHistory): Classification {
-  if (assertion.kind === 'conforms') return { category: 'violates a requirement', reachableMs: 0 };
+  const { isInconclusive } = checkAssertion(assertion, run);
+  if (assertion.kind === 'conforms') {
+    const isViolated = run.violations.some(({ requirement }) => requirement === assertion.requirement);
+    return { category: isViolated ? 'violates a requirement' : NOTHING_EXAMINED, reachableMs: 0 };
+  }
   if (isAboutMembership(assertion))
-    return {
-      category: checkAssertion(assertion, run).isInconclusive ? NOTHING_DETECTED : 'limit exceeded',
-      reachableMs: 0,
-    };
+    return { category: isInconclusive ? NOTHING_DETECTED : 'limit exceeded', reachableMs: 0 };
   const { rumors, deliveries } = run.report();
+  if (run.unsent.length > 0 && deadlineOf(assertion) !== undefined) return { category: 'never sent', reachableMs: 0 };
   if (rumors === 0) return { category: NOTHING_PUBLISHED, reachableMs: 0 };
+  if (isInconclusive) return { category: NOTHING_EXAMINED, reachableMs: 0 };
   if (assertion.kind === 'inOrder') return { category: 'out of order', reachableMs: 0 };
   if (isBounded(assertion)) {
     const isTooLow = checkAssertion({ ...assertion, atLeast: undefined }, run).passed;
@@ -116,7 +117,7 @@ function classifyFailure(assertion: Assertion, run: RecordedRun, paths: Reachabi
   const deadline = deadlineOf(assertion) ?? (deliveries === 0 ? FULL_DELIVERY : undefined);
   return deadline === undefined
     ? { category: 'limit exceeded', reachableMs: 0 }
-    : classifyLateDelivery(deadline, run, paths);
+    : classifyLateDelivery(deadline, listDeliveries(assertion, run), run, paths);
 }
 
 /** Maximum number of late (rumor, node) pairs to analyze. */
@@ -128,10 +129,10 @@ const MAX_LATE_PAIRS = 1_000;
  */
 function classifyLateDelivery(
   deadline: DeliveryDeadline,
+  pairs: readonly ExpectedDelivery[],
   run: RecordedRun,
   paths: ReachabilityHistory,
 ): Classification {
-  const pairs = [...expectedDeliveries(run, deadline.to, deadline.acceptsGaps)];
   const dueAt = ({ published }: ExpectedDelivery): number =>
     Math.min(published + (deadline.within ?? Number.POSITIVE_INFINITY), deadline.by ?? Number.POSITIVE_INFINITY);
   const end = paths.end - run.warmUpEnd;
@@ -217,14 +218,15 @@ export async function runTrial(
     const isDecided = makeDecisionCheck(network);
     const hasViolation = (): boolean => stopAtFirstViolation && network.violations.length > 0;
     await network.execute(({ ms }) => !runToEnd && (hasViolation() || isDecided(ms)), signal);
-    const crashes = hasExternalNodes(scenario) ? classifyProgramFailures(await network.finish()) : [];
-    if (network.failure !== undefined && crashes.length === 0) throw network.failure;
     const run = network.recordedRun();
     const assertions = [...(hasViolation() ? violationsToAssertions(run) : []), ...scenario.assertions];
     const failedAssertions = assertions.flatMap((assertion) => failureOf(assertion, run, paths) ?? []);
+    const endedAt = paths.end - run.warmUpEnd;
+    const crashes = hasExternalNodes(scenario) ? classifyProgramFailures(await network.finish(signal)) : [];
+    if (network.failure !== undefined && crashes.length === 0) throw network.failure;
     const failures = stopAtFirstViolation ? [...crashes, ...failedAssertions] : [...failedAssertions, ...crashes];
     const failure = failures.find(({ category }) => !(category in UNSHRINKABLE_REASONS)) ?? failures[0];
-    return failure && { ...failure, endedAt: paths.end - run.warmUpEnd };
+    return failure && { ...failure, endedAt };
   } catch (error) {
     const { cause = error } = error as Error;
     if (signal?.aborted === true || cause instanceof PeersterError) throw signal?.aborted === true ? error : cause;

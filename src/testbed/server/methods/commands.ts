@@ -68,7 +68,7 @@ export function addNodes(
         await link(hosted, nodes[at] as number, resolveNodeIndex(engine, neighbor));
       }
     }
-    return { nodes: nodes.map((node) => toNetworkNodeMessage(engine, node)) };
+    return { nodes: nodes.map((node) => toNetworkNodeMessage(hosted, node)) };
   });
 }
 
@@ -174,7 +174,7 @@ export function restartNodes(
     await Promise.all(nodes.map((node) => engine.restart(node, memoryKind)));
     if (nodes.length > 0)
       hosted.commands.add(toTimelineCommand({ do: 'restart', nodes: namesOf(engine, nodes), memory: memoryKind }));
-    return { nodes: nodes.map((node) => toNetworkNodeMessage(engine, node)) };
+    return { nodes: nodes.map((node) => toNetworkNodeMessage(hosted, node)) };
   });
 }
 

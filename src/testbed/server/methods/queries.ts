@@ -23,9 +23,10 @@ import { isNotableLine, replaceSenderAddress } from '../output-line-store.js';
 import { resolveNodeIndex } from '../select-nodes.js';
 
 /** Returns a page of the nodes that have not been removed. Throws INVALID_REQUEST for a bad page size or token. */
-export function listNodes({ engine, name }: HostedNetwork, request: PageRequest): api.ListNodesResponse {
+export function listNodes(hosted: HostedNetwork, request: PageRequest): api.ListNodesResponse {
+  const { engine, name } = hosted;
   const { nodes, nextPageToken } = pageOfNodes(engine, request, resolvePageSize(request), `nodes of ${name}`);
-  return { nodes: nodes.map((node) => toNetworkNodeMessage(engine, node)), nextPageToken };
+  return { nodes: nodes.map((node) => toNetworkNodeMessage(hosted, node)), nextPageToken };
 }
 
 /**

@@ -64,7 +64,7 @@ export const runUntil: NetworkHandler<'runUntil'> = async (hosted, request, { si
 
 /**
  * Waits until the network has converged. After the timeout, or shortly before the call's deadline, throws TIMED_OUT
- * with an explanation of what has not settled. Can also throw INVALID_REQUEST, INVALID_STATE or CLOSED.
+ * with an explanation of what has not settled. Can also throw like `wait`, or INVALID_REQUEST.
  */
 export const awaitConverged: NetworkHandler<'awaitConverged'> = async (hosted, { timeout }, call) => {
   const { engine, network } = hosted;
@@ -106,7 +106,8 @@ export const awaitConverged: NetworkHandler<'awaitConverged'> = async (hosted, {
 
 /**
  * Waits for a condition and reports whether it was met. Throws INVALID_STATE if nodes have different messages under an
- * ID in the condition's scope, CLOSED if the network closes, and the signal's reason if the call is canceled.
+ * ID in the condition's scope, PROGRAM_FAILED if the scope covers all nodes and a node is down after a failure, CLOSED
+ * if the network closes, and the signal's reason if the call is canceled.
  */
 export async function wait(
   hosted: HostedNetwork,
@@ -119,7 +120,11 @@ export async function wait(
   const isDecided = scope === undefined ? () => true : network.reusedIds.makeDecisionCheck(scope);
   try {
     hosted.checkOpen();
-    const holds = (): boolean => condition.holds() && isDecided();
+    const holds = (): boolean => {
+      // A wait for all nodes would otherwise succeed without the nodes that have failed.
+      if (scope !== undefined && scope.nodes === undefined) checkNoNodeHasFailed(hosted);
+      return condition.holds() && isDecided();
+    };
     const isMet = await engine.time.until(holds, timeoutMs, AbortSignal.any([signal, closing]));
     if (isMet && scope !== undefined) network.reusedIds.checkAgreement(scope);
     return isMet;
@@ -129,6 +134,11 @@ export async function wait(
   } finally {
     condition.close?.();
   }
+}
+
+function checkNoNodeHasFailed({ network }: HostedNetwork): void {
+  const [failure] = network.evidence.failedNodes.values();
+  if (failure !== undefined) throw new PeersterError('PROGRAM_FAILED', failure);
 }
 
 function conditionOf(

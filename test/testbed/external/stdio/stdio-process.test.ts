@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { TrafficInferredState } from '../../../../src/testbed/engines/external/inferred-state.js';
 import { NamedTimers } from '../../../../src/testbed/engines/external/stdio-driver.js';
 import { StdioNodeInstance } from '../../../../src/testbed/engines/external/stdio-manager.js';
 import { parseAction, StdioProcess } from '../../../../src/testbed/external/stdio/stdio-process.js';
@@ -60,7 +61,7 @@ test('a message that a stdio program rejects is not recorded as published', asyn
   const node = { send: () => 'I am full' };
   const network = { act: (_: number, command: () => unknown) => command(), time: { now: 0 } };
   const record = { simple: true, publishSimple: (_origin: string, text: string) => void published.push(text) };
-  const inferredState = { waitForPublished: async () => 0 };
+  const inferredState = new TrafficInferredState('n1', () => {});
   const instance = new StdioNodeInstance(
     node as never,
     0,

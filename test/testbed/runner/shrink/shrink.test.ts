@@ -242,7 +242,7 @@ assert: noneLost`);
 
 async function fails(scenario: Scenario): Promise<boolean> {
   const { assertionResults } = await runScenarioOnce(scenario, { seed: SEED });
-  return assertionResults.some(({ passed }) => !passed);
+  return assertionResults.some(({ passed, isInconclusive }) => !passed && !isInconclusive);
 }
 
 const failurePointOf = (text: string) => findFailurePoint(read(text), { seed: SEED, invariants: false }, fails);

@@ -87,6 +87,8 @@ async def send_from_all(network: Network) -> list[str]:
 async def check_delivery(network: Network, texts: Iterable[str]) -> list[str]:
     """Checks that every running node has each expected rumor exactly once and has no other rumors.
 
+    A node that is down because its program exited by itself also fails the check.
+
     Args:
         network: The network to check.
         texts: Payloads of the expected rumors, for example the result of ``send_from_all``.
@@ -94,7 +96,8 @@ async def check_delivery(network: Network, texts: Iterable[str]) -> list[str]:
     Returns:
         A description of each discrepancy. The list is empty if the check passes.
     """
-    expected, failures = Counter(collection("texts", texts)), []
+    expected = Counter(collection("texts", texts))
+    failures = [status.failure for status in await network.node_statuses() if status.failure]
     for node in await _running_nodes(network):
         messages = await node.messages(kind=MessageKind.RUMOR)
         actual = Counter(message.text for message in messages if message.gap is None)

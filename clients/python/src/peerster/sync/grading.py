@@ -86,6 +86,8 @@ def send_from_all(network: Network) -> list[str]:
 def check_delivery(network: Network, texts: Iterable[str]) -> list[str]:
     """Checks that every running node has each expected rumor exactly once and has no other rumors.
 
+    A node that is down because its program exited by itself also fails the check.
+
     Args:
         network: The network to check.
         texts: Payloads of the expected rumors, for example the result of ``send_from_all``.
@@ -93,7 +95,8 @@ def check_delivery(network: Network, texts: Iterable[str]) -> list[str]:
     Returns:
         A description of each discrepancy. The list is empty if the check passes.
     """
-    expected, failures = Counter(collection("texts", texts)), []
+    expected = Counter(collection("texts", texts))
+    failures = [status.failure for status in network.node_statuses() if status.failure]
     for node in _running_nodes(network):
         messages = node.messages(kind=MessageKind.RUMOR)
         actual = Counter(message.text for message in messages if message.gap is None)

@@ -570,6 +570,7 @@ class NetworkNode(google.protobuf.message.Message):
     GOSSIP_ADDRESS_FIELD_NUMBER: builtins.int
     UI_ADDRESS_FIELD_NUMBER: builtins.int
     LINK_COUNT_FIELD_NUMBER: builtins.int
+    FAILURE_FIELD_NUMBER: builtins.int
     name: builtins.str
     """The name of the node. Send this name in the `peerster-node` metadata to call the node's NodeService."""
     state: global___NodeState.ValueType
@@ -580,6 +581,10 @@ class NetworkNode(google.protobuf.message.Message):
     """The address (`ip:port`) on which the node serves its own API. Empty if the node has no UIPort."""
     link_count: builtins.int
     """The number of links that connect the node to other nodes."""
+    failure: builtins.str
+    """The reason why the node is down, with its last output, if its program exited by itself or could not restart. Empty
+    otherwise, for example after CrashNodes, Shutdown or an injected disk fault.
+    """
     def __init__(
         self,
         *,
@@ -588,8 +593,9 @@ class NetworkNode(google.protobuf.message.Message):
         gossip_address: builtins.str = ...,
         ui_address: builtins.str = ...,
         link_count: builtins.int = ...,
+        failure: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["gossip_address", b"gossip_address", "link_count", b"link_count", "name", b"name", "state", b"state", "ui_address", b"ui_address"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["failure", b"failure", "gossip_address", b"gossip_address", "link_count", b"link_count", "name", b"name", "state", b"state", "ui_address", b"ui_address"]) -> None: ...
 
 global___NetworkNode = NetworkNode
 

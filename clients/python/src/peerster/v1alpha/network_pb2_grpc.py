@@ -469,6 +469,7 @@ class NetworkServiceServicer(object):
         - At least one node is up or paused, unless the network has no nodes.
         - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
         continuously.
+        - External nodes that are up and have a neighbor have sent every message that they accepted.
         - Nodes that are up have saved their messages, so their watches deliver them without further network time.
         - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message. The
         call does not wait for best-effort messages, or for a retransmission to a node that is down, paused or partitioned.
@@ -485,6 +486,7 @@ class NetworkServiceServicer(object):
         settled, and explains why missing rumors have not arrived.
         - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
         because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
+        - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -558,6 +560,9 @@ class NetworkServiceServicer(object):
 
     def GetReport(self, request, context):
         """Returns delivery and traffic statistics for a network, and the outcome of the run so far.
+
+        The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
+        If the caller has made a scheduled action impossible, the outcome is INVALID.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -332,6 +332,7 @@ class NetworkServiceStub:
     - At least one node is up or paused, unless the network has no nodes.
     - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
       continuously.
+    - External nodes that are up and have a neighbor have sent every message that they accepted.
     - Nodes that are up have saved their messages, so their watches deliver them without further network time.
     - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message. The
       call does not wait for best-effort messages, or for a retransmission to a node that is down, paused or partitioned.
@@ -348,6 +349,7 @@ class NetworkServiceStub:
       settled, and explains why missing rumors have not arrived.
     - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
       because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
+    - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
     """
 
     WatchNetwork: grpc.UnaryStreamMultiCallable[
@@ -420,7 +422,11 @@ class NetworkServiceStub:
         peerster.v1alpha.network_pb2.GetReportRequest,
         peerster.v1alpha.network_pb2.GetReportResponse,
     ]
-    """Returns delivery and traffic statistics for a network, and the outcome of the run so far."""
+    """Returns delivery and traffic statistics for a network, and the outcome of the run so far.
+
+    The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
+    If the caller has made a scheduled action impossible, the outcome is INVALID.
+    """
 
     GetReplay: grpc.UnaryUnaryMultiCallable[
         peerster.v1alpha.network_pb2.GetReplayRequest,
@@ -719,6 +725,7 @@ class NetworkServiceAsyncStub:
     - At least one node is up or paused, unless the network has no nodes.
     - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
       continuously.
+    - External nodes that are up and have a neighbor have sent every message that they accepted.
     - Nodes that are up have saved their messages, so their watches deliver them without further network time.
     - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message. The
       call does not wait for best-effort messages, or for a retransmission to a node that is down, paused or partitioned.
@@ -735,6 +742,7 @@ class NetworkServiceAsyncStub:
       settled, and explains why missing rumors have not arrived.
     - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
       because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
+    - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
     """
 
     WatchNetwork: grpc.aio.UnaryStreamMultiCallable[
@@ -807,7 +815,11 @@ class NetworkServiceAsyncStub:
         peerster.v1alpha.network_pb2.GetReportRequest,
         peerster.v1alpha.network_pb2.GetReportResponse,
     ]
-    """Returns delivery and traffic statistics for a network, and the outcome of the run so far."""
+    """Returns delivery and traffic statistics for a network, and the outcome of the run so far.
+
+    The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
+    If the caller has made a scheduled action impossible, the outcome is INVALID.
+    """
 
     GetReplay: grpc.aio.UnaryUnaryMultiCallable[
         peerster.v1alpha.network_pb2.GetReplayRequest,
@@ -1152,6 +1164,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - At least one node is up or paused, unless the network has no nodes.
         - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
           continuously.
+        - External nodes that are up and have a neighbor have sent every message that they accepted.
         - Nodes that are up have saved their messages, so their watches deliver them without further network time.
         - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message. The
           call does not wait for best-effort messages, or for a retransmission to a node that is down, paused or partitioned.
@@ -1168,6 +1181,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
           settled, and explains why missing rumors have not arrived.
         - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
           because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
+        - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
         """
 
     @abc.abstractmethod
@@ -1252,7 +1266,11 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         request: peerster.v1alpha.network_pb2.GetReportRequest,
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1alpha.network_pb2.GetReportResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.GetReportResponse]]:
-        """Returns delivery and traffic statistics for a network, and the outcome of the run so far."""
+        """Returns delivery and traffic statistics for a network, and the outcome of the run so far.
+
+        The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
+        If the caller has made a scheduled action impossible, the outcome is INVALID.
+        """
 
     @abc.abstractmethod
     def GetReplay(

@@ -1,0 +1,207 @@
+// The records from which the verdict of a run is formed. See "What PASS requires" in docs/concepts/outcomes.md.
+//
+// The final state of a network cannot show that a run was correct, because a node that is down, a message that was never
+// sent and an action that never ran all drop out of that state. `RunEvidence` records such events when they happen.
+//
+// Invariant: no crash, pause, restart or removal of a node erases a record that contributes to the verdict.
+
+import { PeersterError } from '../../core/protocol/errors.js';
+import type { Engine } from '../engines/engine.js';
+import type { NetworkObserver, NodeStateChange } from '../engines/network-observer.js';
+import { type Assertion, type DeliveryDeadline, deadlineOf } from '../scenario/assertion.js';
+import { formatNames } from '../scenario/node-patterns.js';
+import type { Scenario } from '../scenario/scenario.js';
+import {
+  type DeliveryRecords,
+  type ExpectedDelivery,
+  findDueDeliveries,
+  isInTime,
+  type UnsentMessage,
+} from './assertions.js';
+import type { RunFindings } from './result.js';
+
+/**
+ * Time for which the report of a delivery may lag behind the delivery on real sockets, in milliseconds. Some external
+ * nodes are polled for their messages, so a node that stops takes its most recent deliveries with it.
+ */
+const MAX_REPORT_LAG_MS = 500;
+
+/** The finding that an error counts as. */
+type ErrorKind = 'crashes' | 'failures' | 'obstacles';
+
+/** Records the exits, failed actions, unsent messages and past deadlines of one run. */
+export class RunEvidence implements NetworkObserver {
+  /** Indexes of the nodes that have received a Shutdown call and have not stopped yet. Their exit is expected. */
+  readonly stoppingNodes = new Set<number>();
+  /** The error of the first scheduled action that failed. */
+  firstActionError: Error | undefined;
+  /** The first unexpected exit of each node, in chronological order. */
+  private readonly exits = new Map<number, string>();
+  /** The failures of the nodes that are still down because of them. Only waits read this map, and not the verdict. */
+  private readonly currentFailures = new Map<number, string>();
+  /** The first error of each kind. Later errors are usually its consequences. */
+  private readonly errors = new Map<ErrorKind, Error>();
+  private readonly dueDeliveries = new Map<Assertion, Map<number, Map<object, ExpectedDelivery>>>();
+  private readonly stoppedNodes = new Set<number>();
+  private readonly externalNodes = new Set<number>();
+  private wasKilled = false;
+  private wasCutShort = false;
+
+  /** @param readRecords Returns the current recording, which the runner replaces at the end of the warm-up. */
+  constructor(
+    private readonly engine: Engine,
+    private readonly scenario: Scenario,
+    private readonly readRecords: () => Pick<DeliveryRecords, 'recorder' | 'warmUpEnd'>,
+  ) {
+    for (const assertion of scenario.assertions) {
+      const { within, by } = deadlineOf(assertion) ?? {};
+      if (within !== undefined || by !== undefined) this.dueDeliveries.set(assertion, new Map());
+    }
+    for (const node of engine.names.keys()) {
+      this.addNode(node);
+      if (engine.state(node) === 'down') this.recordExit(node);
+    }
+    engine.observe(this);
+  }
+
+  onNodeChange(at: number, node: number, change: NodeStateChange): void {
+    if (change === 'added') this.addNode(node);
+    this.currentFailures.delete(node);
+    if (change === 'crashed' && !this.stoppingNodes.has(node)) this.recordExit(node);
+    if (change !== 'paused' && change !== 'resumed') this.stoppingNodes.delete(node);
+    if (change === 'crashed' || change === 'paused' || change === 'removed') this.recordDueDeliveries(at, node);
+    else this.stoppedNodes.delete(node);
+  }
+
+  onStartFailed(node: number, error: PeersterError): void {
+    if (this.engine.state(node) === 'down') this.currentFailures.set(node, error.message);
+    this.recordError(error);
+  }
+
+  /** Records that an action of the timeline or the workload has failed, unless an injected disk fault is the cause. */
+  recordActionError(error: Error): void {
+    if (isInjectedDiskFailure(error, this.engine, this.scenario)) return;
+    this.firstActionError ??= error;
+    this.recordError(error);
+  }
+
+  /** Records that the run reached its timeout before the end of its schedule. */
+  recordUnfinishedSchedule(): void {
+    this.wasCutShort = true;
+  }
+
+  /** The failures of the nodes that are down because they exited by themselves or could not start, by node index. */
+  get failedNodes(): ReadonlyMap<number, string> {
+    return this.currentFailures;
+  }
+
+  /** Whether a program has exited by itself, or has failed an action. */
+  get hasProgramFailed(): boolean {
+    return this.exits.size > 0 || this.errors.has('crashes') || this.errors.has('failures');
+  }
+
+  /** The deliveries whose deadline passed while their node was running, for the nodes that have stopped since. */
+  get pastDeliveries(): DeliveryRecords['pastDeliveries'] {
+    return this.dueDeliveries;
+  }
+
+  /** Returns the messages that external nodes have accepted but not sent, including those of earlier instances. */
+  listUnsent(): UnsentMessage[] {
+    return [...this.externalNodes].flatMap((node) => {
+      const state = this.engine.externalNode?.(node)?.inferredState;
+      return (state?.listUnsent() ?? []).map((submission) => ({ node, submission, id: state?.idOf(submission.text) }));
+    });
+  }
+
+  /** Returns a running node that has yet to send an accepted message, and that has a neighbor to send it to. */
+  findSendingNode(): number | undefined {
+    const { engine } = this;
+    return [...this.externalNodes].find(
+      (node) =>
+        engine.state(node) === 'up' &&
+        engine.externalNode?.(node)?.inferredState.hasUnsent &&
+        engine.neighbors(node).size > 0,
+    );
+  }
+
+  /** Returns the findings for `computeResult`. */
+  findings(): RunFindings {
+    const unsent = this.listUnsent();
+    // A harness receives the error of an overdue message from SendMessage, and may have ignored it.
+    const overdue = unsent.find(({ submission }) => submission.error !== undefined)?.submission.error;
+    if (overdue !== undefined) this.recordError(overdue);
+    // An exit explains the actions that failed.
+    const describe = (kind: ErrorKind): string[] => {
+      const error = this.exits.size === 0 ? this.errors.get(kind) : undefined;
+      return error === undefined ? [] : [error.message];
+    };
+    const cut = 'the run timed out before its schedule had finished; increase "timeout", or set "end" to stop early';
+    return {
+      crashes: [...describe('crashes'), ...this.describeExits()],
+      failures: describe('failures'),
+      obstacles: this.hasProgramFailed ? [] : [...describe('obstacles'), ...(this.wasCutShort ? [cut] : [])],
+      wasKilled: this.wasKilled,
+    };
+  }
+
+  private addNode(node: number): void {
+    if (this.engine.externalNode?.(node) !== undefined) this.externalNodes.add(node);
+  }
+
+  private recordExit(node: number): void {
+    const failure = this.engine.failureOf?.(node);
+    if (failure === undefined) return;
+    this.currentFailures.set(node, failure);
+    if (!this.exits.has(node)) this.exits.set(node, failure);
+    this.wasKilled ||= this.engine.externalNode?.(node)?.wasKilled === true;
+  }
+
+  private recordError(error: Error): void {
+    const kind = classifyError(error);
+    const first = this.errors.get(kind);
+    // The error of an action replaces its cause, because it also names the time and the action.
+    if (first === undefined || first === error.cause) this.errors.set(kind, error);
+  }
+
+  /** Saves the deliveries that were due at a node that stops running, because a restart resets the node's recording. */
+  private recordDueDeliveries(at: number, node: number): void {
+    if (this.dueDeliveries.size === 0 || this.stoppedNodes.has(node)) return;
+    this.stoppedNodes.add(node);
+    const { names, time } = this.engine;
+    const records = { ...this.readRecords(), names, unsent: this.listUnsent() };
+    for (const [assertion, byNode] of this.dueDeliveries) {
+      const deadline = deadlineOf(assertion) as DeliveryDeadline;
+      const saved = byNode.get(node) ?? new Map<object, ExpectedDelivery>();
+      byNode.set(node, saved);
+      for (const delivery of findDueDeliveries(deadline, records, node, at, time.isVirtual ? 0 : MAX_REPORT_LAG_MS))
+        if (!saved.has(delivery.key) || !isInTime(deadline, delivery)) saved.set(delivery.key, delivery);
+    }
+  }
+
+  /** Describes the nodes that exited unexpectedly. Only the first node's last output is included. */
+  private describeExits(): string[] {
+    const [first] = this.exits.values();
+    if (first === undefined) return [];
+    const others = [...this.exits.keys()].slice(1).sort((a, b) => a - b);
+    const names = others.map((node) => this.engine.names[node] as string);
+    return names.length === 0 ? [first] : [first, `${formatNames(names)} also exited`];
+  }
+}
+
+/** Blames a program only for its own errors. Any other error means that the action was impossible. */
+function classifyError(error: Error): ErrorKind {
+  const cause = error.cause ?? error;
+  if (!(cause instanceof PeersterError) || cause.code !== 'PROGRAM_FAILED') return 'obstacles';
+  return cause.metadata['timedOut'] === undefined ? 'crashes' : 'failures';
+}
+
+/**
+ * Reports whether an injected disk fault caused an action to fail, for example a full disk or a sync error that stopped
+ * the node. Such failures are part of the scenario and do not end the run.
+ */
+function isInjectedDiskFailure(failure: Error, { kind }: Engine, { storage }: Scenario): boolean {
+  const cause = failure.cause ?? failure;
+  if (kind !== 'emulated' || storage === undefined || !(cause instanceof PeersterError)) return false;
+  const isDown = cause.code === 'CLOSED' || (cause.code === 'INVALID_STATE' && cause.metadata['state'] === 'down');
+  return (isDown && storage.syncErrors > 0) || cause.code === 'DISK_FAILED' || cause.code === 'WRITE_FAILED';
+}

@@ -1,0 +1,386 @@
+// Checks the five rules of docs/concepts/outcomes.md in virtual time. test/e2e/verdicts.test.ts has a sample on sockets.
+//
+// The generated tests cross wrong programs with every kind of assertion and with every kind of later action. No action
+// may turn a failure into a pass. The tables are keyed by the kinds, so a new kind does not compile without a variant.
+
+import { describe, expect, test } from 'vitest';
+import { PeersterError } from '../../../src/core/protocol/errors.js';
+import { NewNode, NodeSelection, RestartNodesRequest } from '../../../src/gen/peerster/v1alpha/network.js';
+import type { Result } from '../../../src/testbed/checker/result.js';
+import type { ProgramAction, ProgramProcess } from '../../../src/testbed/engines/external/stdio-protocol.js';
+import { runTrial, UNSHRINKABLE_REASONS } from '../../../src/testbed/runner/shrink/trial.js';
+import type { Assertion } from '../../../src/testbed/scenario/assertion.js';
+import type { CHURN_KINDS } from '../../../src/testbed/scenario/churn/churn.js';
+import type { EndCondition } from '../../../src/testbed/scenario/scenario.js';
+import type { TimelineAction } from '../../../src/testbed/scenario/timeline/timeline-entry.js';
+import { HostedNetwork } from '../../../src/testbed/server/hosted-network.js';
+import * as commands from '../../../src/testbed/server/methods/commands.js';
+import { getReport } from '../../../src/testbed/server/methods/queries.js';
+import { decode, encodeRumor, encodeStatus } from '../../fixtures/stdio-node/packets.mjs';
+import { fakeProgramStarter } from '../../support/fake-programs.js';
+import { openScenario, runScenarioOnce } from '../../support/scenarios.js';
+import { read } from '../scenario/yaml/files.js';
+
+/** The bug of a program. Each bug shows itself within the first 4 s of a run. */
+type Bug = 'none' | 'exits' | 'drops messages' | 'sends nothing' | 'sends a malformed datagram' | 'sends late';
+
+/** Returns a stdio node that floods rumors and repairs gaps through anti-entropy. Only n1 may publish. */
+function startProgram(bug: Bug): ProgramProcess {
+  const texts: string[] = [];
+  let [name, peers, actions] = ['', [] as readonly string[], [] as ProgramAction[]];
+  const send = (bytes: Iterable<number>, to: string) =>
+    bug === 'sends nothing' || actions.push({ kind: 'send', data: Uint8Array.from(bytes), to });
+  const sendRumor = (id: number, to: string) => send(encodeRumor({ origin: 'n1', id, text: texts[id - 1] }), to);
+  const sendStatus = (to: string) => send(encodeStatus([['n1', texts.length + 1]]), to);
+  const setTimer = (timer: string, after: number) => actions.push({ kind: 'timer', timer, after });
+  const store = (text: string, from?: string) => {
+    const id = texts.push(text);
+    for (const peer of peers) if (peer !== from) sendRumor(id, peer);
+  };
+  const onTick = (now: number) => {
+    if (name === 'n2' && now === 1_000) {
+      if (bug === 'exits') throw new PeersterError('PROGRAM_FAILED', 'n2 exited with status 7');
+      if (bug === 'sends a malformed datagram') send([0x12, 0x7f], peers[0] as string);
+    }
+    peers.forEach(sendStatus);
+    setTimer('tick', 1_000);
+  };
+  const onDatagram = (data: Uint8Array, from: string) => {
+    if (data[1] === 0x7f) return;
+    const { rumor, nextIds } = decode(Buffer.from(data));
+    if (rumor?.id === texts.length + 1) store(rumor.text, from);
+    if (nextIds === undefined) sendStatus(from);
+    else if (nextIds.get('n1') <= texts.length) sendRumor(nextIds.get('n1'), from);
+  };
+  return {
+    begin: () => true,
+    end: () => {},
+    respond: (event) => {
+      actions = [];
+      if (event.event === 'start') {
+        ({ name, peers } = event);
+        setTimer('tick', 1_000);
+      } else if (event.event === 'datagram') onDatagram(event.data, event.from);
+      else if (event.event === 'peer')
+        peers = 'add' in event ? [...peers, event.add] : peers.filter((peer) => peer !== event.remove);
+      else if (event.event === 'timer' && event.timer === 'tick') onTick(event.now);
+      else if (event.event === 'timer') store(event.timer);
+      else if (bug === 'sends late') setTimer(event.text, 3_000);
+      else if (bug !== 'drops messages' || texts.length === 0) store(event.text);
+      return { actions, lines: [] };
+    },
+  };
+}
+
+const PROGRAMS = 'programs: { node: cat, interface: stdio }\nwarmUp: 0';
+const NETWORK = `
+nodes: 4
+topology: ring
+links: { delay: 5 ms }
+workload: { from: n1, every: 200 ms, messages: 4 }
+`;
+
+const optionsFor = (bug: Bug = 'none') => ({ seed: 1, programStarter: fakeProgramStarter(() => startProgram(bug)) });
+const runFile = (text: string, bug?: Bug) => runScenarioOnce(read(text), optionsFor(bug));
+
+/** Runs a file as a harness does. `act` runs after 6 s, and the harness requests the report 6 s later. */
+async function runHarness(text: string, bug: Bug, act: (hosted: HostedNetwork) => unknown): Promise<Result> {
+  const network = await openScenario(read(text), optionsFor(bug));
+  const hosted = new HostedNetwork('test', network);
+  network.startSchedule();
+  await network.engine.time.until(() => false, 6_000);
+  try {
+    await act(hosted);
+  } catch (error) {
+    // A harness can ignore the refusal of a command for a node that has exited.
+    if (bug !== 'exits') throw error;
+  }
+  await network.engine.time.until(() => false, 6_000);
+  return JSON.parse((await getReport(hosted, { network: '', failures: [] }, {} as never)).json).result;
+}
+
+/** Something that happens after a bug has shown itself. `$node` stands for the node that holds the evidence. */
+interface Sequel {
+  /** Timeline entries without their times. They run one second apart. */
+  readonly actions?: readonly string[];
+  /** Additional top-level keys of the file. */
+  readonly keys?: string;
+  /** The equivalent API calls. A sequel without them comes from the harness's file. */
+  readonly call?: (hosted: HostedNetwork, nodes: NodeSelection) => unknown;
+  /** Whether a node starts, which makes `converged` fail even for a correct program. */
+  readonly startsNode?: boolean;
+}
+
+const LOSS = { fault: { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.1 } }, duration: 2_000 } as const;
+const churn = (model: string): Sequel => ({
+  keys: `churn: { ${model}, nodes: $node, from: 6 s, until: 9 s }`,
+  startsNode: true,
+});
+
+const SEQUELS: Record<TimelineAction['do'] | keyof typeof CHURN_KINDS | EndCondition['kind'], Sequel> = {
+  crash: { actions: ['crash: $node'], call: (hosted, nodes) => commands.applyNodeCommand(hosted, 'crash', nodes) },
+  pause: { actions: ['pause: $node'], call: (hosted, nodes) => commands.applyNodeCommand(hosted, 'pause', nodes) },
+  remove: { actions: ['remove: $node'], call: (hosted, nodes) => commands.applyNodeCommand(hosted, 'remove', nodes) },
+  restart: {
+    actions: ['crash: $node', 'restart: $node, memory: lost'],
+    call: (hosted, nodes) => commands.restartNodes(hosted, RestartNodesRequest.create({ nodes })),
+    startsNode: true,
+  },
+  resume: {
+    actions: ['pause: $node', 'resume: $node'],
+    call: async (hosted, nodes) => {
+      await commands.applyNodeCommand(hosted, 'pause', nodes);
+      await commands.applyNodeCommand(hosted, 'resume', nodes);
+    },
+  },
+  add: {
+    actions: ['add: { name: n5, neighbors: n3 }'],
+    call: (hosted) => commands.addNodes(hosted, [NewNode.create({ neighbors: ['n3'] })], hosted.programs),
+    startsNode: true,
+  },
+  link: { actions: ['link: [n1, n3]'], call: (hosted) => commands.addLinks(hosted, [{ a: 'n1', b: 'n3' }]) },
+  unlink: { actions: ['unlink: [n1, n2]'], call: (hosted) => commands.removeLinks(hosted, [{ a: 'n1', b: 'n2' }]) },
+  fault: { actions: ['loss: 10%, for: 2 s'], call: ({ faults }) => faults.add([LOSS]) },
+  heal: { actions: ['loss: 10%, id: loss', 'heal: loss'], call: ({ faults }) => faults.heal(faults.add([LOSS])) },
+  publish: { actions: ['publish: { from: n1, text: more }'] },
+  sessions: churn('sessions: { uptime: 1 s, downtime: 1 s }, memory: lost'),
+  crashes: churn('crashes: { every: 500 ms, downtime: 1 s }, memory: lost'),
+  faults: churn('faults: [crash, pause], memory: lost'),
+  joins: churn('joins: { every: 1 s, uptime: 1 s }'),
+  at: { keys: 'end: 6 s' },
+  converged: { keys: 'timeout: 6 s' },
+};
+
+/** A network that must fail. */
+interface Defect {
+  readonly name: string;
+  readonly bug: Bug;
+  /** The node that holds the evidence of the failure. */
+  readonly node: string;
+  /** Additional top-level keys of the file. */
+  readonly keys: string;
+  /** A timeline entry that causes the failure. */
+  readonly cause?: string;
+  /** The timeline entry that replaces `cause` in the control. */
+  readonly control?: string;
+}
+
+const program = (bug: Bug, node: string): Defect => ({ name: `a program that ${bug}`, bug, node, keys: PROGRAMS });
+
+/** These programs fail whatever the file asserts. */
+const WRONG_PROGRAMS = [
+  program('exits', 'n2'),
+  program('drops messages', 'n1'),
+  program('sends nothing', 'n1'),
+  program('sends a malformed datagram', 'n2'),
+];
+const PARTITION = "{ at: 0, partition: [[n2], '*'], for: 4 s }";
+const LATE_DELIVERIES: Defect[] = [
+  ...WRONG_PROGRAMS,
+  program('sends late', 'n2'),
+  { name: 'a late delivery to a built-in node', bug: 'none', node: 'n2', keys: '', cause: PARTITION },
+  { name: 'a late delivery to a program', bug: 'none', node: 'n2', keys: PROGRAMS, cause: PARTITION },
+];
+
+/** Returns a defect of a cluster. External programs cannot run membership. */
+const cluster = (name: string, entries: Pick<Defect, 'cause' | 'control'>): Defect[] => [
+  {
+    name,
+    bug: 'none',
+    node: 'n2',
+    keys: 'cluster: test\nmembership: true\nwarmUp: 1 s\nsettings: { linkTimeout: 1 s, keepaliveInterval: 200 ms, failureDelay: 200 ms }',
+    ...entries,
+  },
+];
+const OUTAGE = "{ at: 1 s, partition: [[n4], '*'], for: 3500 ms }";
+
+const ASSERTIONS: Record<Assertion['kind'], readonly [text: string, defects: readonly Defect[]]> = {
+  delivered: ['{ delivered: { within: 2 s } }', LATE_DELIVERIES],
+  coverage: ['{ coverage: { at: 2 s, atLeast: 90% } }', LATE_DELIVERIES],
+  converged: ['{ converged: { by: 2 s } }', LATE_DELIVERIES],
+  inOrder: ['inOrder', WRONG_PROGRAMS],
+  noneLost: ['noneLost', WRONG_PROGRAMS],
+  conforms: ['{ conforms: { requirement: W12 } }', WRONG_PROGRAMS],
+  residue: ['{ residue: { atMost: 10% } }', WRONG_PROGRAMS],
+  packetsPerDelivery: ['{ packetsPerDelivery: { atMost: 100 } }', WRONG_PROGRAMS],
+  bytesPerDelivery: ['{ bytesPerDelivery: { atMost: 5000 } }', WRONG_PROGRAMS],
+  redundancy: ['{ redundancy: { atMost: 10 } }', WRONG_PROGRAMS],
+  maxHops: ['{ maxHops: { atMost: 9 } }', WRONG_PROGRAMS],
+  packetsLost: ['{ packetsLost: { atMost: 100 } }', WRONG_PROGRAMS],
+  detected: [
+    '{ detected: { within: 1800 ms } }',
+    cluster('a slow detection', {
+      cause: `{ at: 0, delay: 300 ms, for: 4 s }, { at: 700 ms, delay: 600 ms, for: 3 s }, ${OUTAGE}`,
+      control: OUTAGE,
+    }),
+  ],
+  detections: ['{ detections: { atMost: 7 } }', cluster('many detections', { cause: OUTAGE.replace('n4', 'n3, n4') })],
+  falseFailures: [
+    '{ falseFailures: { atMost: 0 } }',
+    cluster('a false failure', { cause: '{ at: 1 s, loss: 99.9%, on: [n4], for: 3 s }' }),
+  ],
+};
+
+function createFile(assertion: string, defect: Defect, { actions = [], keys = '' }: Sequel): string {
+  const later = actions.map((action, index) => `{ at: ${6 + index} s, ${action} }`);
+  // The duplication keeps the run from converging before the bug has shown itself.
+  const timeline = ['{ at: 4 s, duplication: 1%, for: 1 ms }', defect.cause ?? [], later].flat().join(', ');
+  return `${NETWORK}${defect.keys}\n${keys}\nassert: ${assertion}\ntimeline: [${timeline}]`.replaceAll(
+    '$node',
+    defect.node,
+  );
+}
+
+/** Runs a combination as a file and through the API, and expects the same outcome from both runs. */
+async function expectOutcome(outcome: string, assertion: string, defect: Defect, sequel: Sequel): Promise<void> {
+  const file = createFile(assertion, defect, sequel);
+  const { call } = sequel;
+  const results = {
+    file: (await runFile(file, defect.bug)).result,
+    API: await runHarness(call ? createFile(assertion, defect, {}) : file, defect.bug, (hosted) =>
+      call?.(hosted, NodeSelection.create({ names: [defect.node] })),
+    ),
+  };
+  for (const [channel, result] of Object.entries(results))
+    expect.soft(result.outcome, `through the ${channel}: ${result.reasons.join('; ')}${file}`).toBe(outcome);
+}
+
+describe.each(Object.entries(ASSERTIONS))('later actions and %s', { tags: ['slow'] }, (kind, [assertion, defects]) => {
+  test.each(defects)('no later action hides $name', async (defect) => {
+    for (const sequel of Object.values(SEQUELS)) await expectOutcome('FAIL', assertion, defect, sequel);
+  });
+
+  test('a correct network passes with the same actions', async () => {
+    const controls = new Map(defects.map((defect) => [`${defect.node} ${defect.keys}`, defect]));
+    for (const { cause: _, control, ...defect } of controls.values())
+      for (const sequel of Object.values(SEQUELS)) {
+        // These two assertions also count the nodes and messages that the sequel adds.
+        if (['converged', 'detections'].includes(kind) && (sequel.startsNode || sequel === SEQUELS.publish)) continue;
+        await expectOutcome('PASS', assertion, { ...defect, bug: 'none', ...(control && { cause: control }) }, sequel);
+      }
+  });
+});
+
+describe('failed actions', () => {
+  const file = `${NETWORK}assert: noneLost\ntimeline: { at: 9 s, publish: { from: n2, text: more } }`;
+
+  test('a run is INVALID if the harness has made an action impossible', async () => {
+    expect(await runHarness(file, 'none', ({ engine }) => engine.crash(1))).toMatchObject({
+      outcome: 'INVALID',
+      reasons: [expect.stringContaining('when n2 published "more"')],
+    });
+  });
+
+  test('a run fails if an exit has made an action impossible', async () => {
+    expect(await runHarness(`${file}\n${PROGRAMS}`, 'exits', () => {})).toMatchObject({
+      outcome: 'FAIL',
+      reasons: ['n2 exited with status 7'],
+    });
+  });
+});
+
+describe('accepted messages', () => {
+  // Without a neighbor, a program has no time limit for sending a message.
+  const file = `${NETWORK}${PROGRAMS}
+timeline: [{ at: 100 ms, unlink: [n1, n2] }, { at: 100 ms, unlink: [n1, n4] }, { at: 3 s, link: [n1, n2] }]
+assert: [noneLost, { residue: { atMost: 0 } }, { coverage: { at: 9 s, atLeast: 100% } }]`;
+
+  test('unsent messages count in the denominator of every delivery assertion', async () => {
+    const { report, assertionResults } = await runFile(file, 'drops messages');
+    expect(assertionResults).toMatchObject([
+      { passed: false, measured: '25%, 12 of 16 deliveries missing; n1 never sent 3 accepted messages' },
+      { passed: false, measured: '75%; n1 never sent 3 accepted messages' },
+      { passed: false, measured: '25%; n1 never sent 3 accepted messages' },
+    ]);
+    expect(report).toMatchObject({ residue: 0.75, completion: undefined });
+  });
+
+  test('a run waits for the messages that a program accepted while it had no neighbor', async () => {
+    expect(await runFile(file)).toMatchObject({ report: { rumors: 4 }, result: { outcome: 'PASS' } });
+  });
+
+  test('a pause before the end does not hide a dropped message', async () => {
+    const paused = `${NETWORK}${PROGRAMS}\ntimeline: { at: 5 s, pause: n1 }\nend: 6 s\nassert: inOrder`;
+    expect((await runFile(paused, 'drops messages')).result.outcome).toBe('FAIL');
+  });
+
+  test('a program may be crashed right after it has accepted a message', async () => {
+    const crashed = `${NETWORK}${PROGRAMS}\ntimeline: { at: 700 ms, crash: n1 }\nassert: inOrder`;
+    expect((await runFile(crashed, 'sends late')).result.outcome).toBe('PASS');
+  });
+});
+
+describe('deadlines of stopped nodes', () => {
+  const measure = async (assertion: string, timeline: string) =>
+    (await runFile(`${NETWORK}assert: ${assertion}\ntimeline: [${timeline}]`)).assertionResults[0];
+
+  test('a node that is down at a deadline does not miss it', async () => {
+    const timeline = `${PARTITION}, { at: 1 s, crash: n2 }, { at: 9 s, restart: n2, memory: lost }`;
+    expect(await measure('{ delivered: { within: 2 s } }', timeline)).toMatchObject({ passed: true });
+  });
+
+  test('a later crash does not change the fraction of deliveries that were in time', async () => {
+    const assertion = '{ delivered: { within: 2 s, fraction: 75% } }';
+    const timeline = `${PARTITION}, { at: 9 s, crash: [n2, n3] }`;
+    expect(await measure(assertion, timeline)).toMatchObject({ passed: true, measured: expect.stringMatching(/^75%/) });
+  });
+
+  test('a restart does not hide a delivery that coverage forbids', async () => {
+    const timeline = `${PARTITION}, { at: 8 s, crash: n3 }, { at: 9 s, restart: n3, memory: lost }`;
+    expect(await measure('{ coverage: { to: [n2, n3], at: 2 s, atMost: 0 } }', timeline)).toMatchObject({
+      passed: false,
+      measured: '50%',
+    });
+  });
+});
+
+describe('the end of the schedule', () => {
+  const file = 'nodes: 3\ntopology: ring\nworkload: { poisson: 1 s, messages: 100 }\nassert: inOrder\n';
+
+  test('a run is INVALID if the timeout cuts the schedule short', async () => {
+    expect((await runFile(`${file}timeout: 5 s`)).result).toMatchObject({
+      outcome: 'INVALID',
+      reasons: [expect.stringContaining('increase "timeout"')],
+    });
+  });
+
+  test('an explicit end or a harness may cut the schedule short', async () => {
+    expect((await runFile(`${file}end: 5 s`)).result.outcome).toBe('PASS');
+    expect((await runHarness(`${file}timeout: 5 s`, 'none', () => {})).outcome).toBe('PASS');
+  });
+
+  test('the wait for started actions is not part of the measurements', async () => {
+    const { report, result } = await runFile(`${NETWORK}${PROGRAMS}\nend: 1 s\nassert: noneLost`, 'sends late');
+    expect([report.durationMs, report.residue, result.outcome, result.failures]).toEqual([1_000, 1, 'FAIL', []]);
+  });
+});
+
+describe('assertions without evidence', () => {
+  const LONE_ORIGIN = 'timeline: { at: 0, crash: [n2, n3, n4] }';
+
+  test.each([
+    ['noneLost', LONE_ORIGIN],
+    ['noneLost', 'timeline: { at: 0, crash: n1 }'],
+    ['{ delivered: { to: n1 } }', ''],
+    ['{ delivered: { to: n2 } }', LONE_ORIGIN],
+    ['{ converged: { by: 2 s } }', LONE_ORIGIN],
+    ['{ residue: { atMost: 0 } }', LONE_ORIGIN],
+    ['{ coverage: { to: n2, at: 2 s, atMost: 0 } }', LONE_ORIGIN],
+    ['{ maxHops: { atMost: 3 } }', LONE_ORIGIN],
+    ['{ conforms: { requirement: G5 } }', `${PROGRAMS}\ntimeline: { at: 0, crash: '*' }`],
+  ])('%s is INVALID and cannot be shrunk if it examined nothing (%s)', async (assertion, keys) => {
+    const file = `${NETWORK}assert: ${assertion}\n${keys}`;
+    expect((await runFile(file)).result.outcome).toBe('INVALID');
+    const failure = await runTrial(read(file), { ...optionsFor(), invariants: false });
+    expect(Object.keys(UNSHRINKABLE_REASONS)).toContain(failure?.category);
+  });
+
+  test('a network of one node needs no recipient', async () => {
+    expect((await runFile('nodes: 1\nworkload: { once: 0 }\nassert: noneLost')).result.outcome).toBe('PASS');
+  });
+
+  test('a run fails if evidence is missing because a program never sent a message', async () => {
+    const file = `${NETWORK}${PROGRAMS}\ntimeline: { at: 700 ms, crash: '*' }\nassert: { conforms: { requirement: G5 } }`;
+    expect((await runFile(file, 'sends nothing')).result.outcome).toBe('FAIL');
+  });
+});
