@@ -5,19 +5,26 @@ from __future__ import annotations
 import json
 import os
 import re
+import runpy
 import shutil
 import subprocess
 import sys
+import textwrap
 from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
+
+from peerster import EventLoop
+from peerster.testing import StartNetwork
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform == "win32", reason="the grader needs process groups")]
 
 LAB = Path(__file__).parents[3] / "examples/lab"
 STARTER = (LAB / "handout/chat.py").read_text(encoding="utf-8")
 SOLUTION = (LAB / "solution/chat.py").read_text(encoding="utf-8")
+TESTS = (LAB / "handout/test_chat.py").read_text(encoding="utf-8")
+CHATS = Path(__file__).with_name("lab_chats.py").read_text(encoding="utf-8")
 SHARED_HISTORY = """
 class Chat:
     history = []
@@ -27,36 +34,6 @@ class Chat:
 
     def post(self, text):
         self.history.append(text)
-"""
-IMMEDIATE_ECHO = """
-class Chat:
-    def __init__(self, app):
-        self.app, self.history = app, []
-        app.on_message(self.receive)
-
-    def post(self, text):
-        self.history.append(text)
-        self.app.node.send(",".join(self.history))
-
-    def receive(self, message):
-        self.history += [text for text in message.text.split(",") if text not in self.history]
-"""
-SORTED_BY_TIME = """
-class Chat:
-    def __init__(self, app):
-        self.app, self.history, self.pending = app, [], []
-        app.on_message(self.receive)
-
-    def post(self, text):
-        self.app.node.send(f"{self.app.time():.6f},{text}")
-
-    def receive(self, message):
-        self.pending.append(message.text)
-        self.app.call_later(1, self.show)
-
-    def show(self):
-        self.history += [each.split(",")[1] for each in sorted(self.pending)]
-        self.pending.clear()
 """
 
 
@@ -82,6 +59,23 @@ def grade(directory: Path, chat: str, *flags: str) -> tuple[int, dict[str, str]]
     return results["score"], feedback
 
 
+def chat_named(name: str) -> str:
+    """Returns a submission whose chat is a class of lab_chats.py."""
+    return f"{CHATS}\nChat = {name}\n"
+
+
+def run_scenario(create_network: StartNetwork, directory: Path, name: str, test: str, source: str = TESTS) -> None:
+    """Runs one test of the handout on a class of lab_chats.py, in this process because grading takes much longer."""
+    (directory / "chat.py").write_text(chat_named(name), encoding="utf-8")
+    (directory / "test_chat.py").write_text(source, encoding="utf-8")
+    lab = runpy.run_path(str(directory / "test_chat.py"))
+    with (
+        create_network("ring", nodes=len(lab["NODES"]), storage=True, seed=1000) as network,
+        EventLoop(network) as loop,
+    ):
+        lab[test](lab["Room"](network, loop))
+
+
 def test_the_solution_gets_full_points(tmp_path: Path) -> None:
     assert grade(tmp_path, SOLUTION) == (100, {})
 
@@ -101,12 +95,56 @@ def test_a_chat_without_causal_order_loses_points_and_the_student_can_replay_the
     assert "differs from the original run" not in output
 
 
-def test_a_chat_that_shows_its_own_posts_at_once_gets_full_points(tmp_path: Path) -> None:
-    assert grade(tmp_path, IMMEDIATE_ECHO) == (100, {})
+CORRECT_CHATS = ["ListsCauses", "SendsHistory", "PollsFrontier"]
+# For each mistake, a test that detects it and the requirement that the feedback names.
+WRONG_CHATS = {
+    "ListsLastCause": ("test_random_order", "causal order"),
+    "ListsTenCauses": ("test_late_question", "causal order"),
+    "SleepsAndSorts": ("test_late_question", "causal order"),
+    "CountsCauses": ("test_random_order", "causal order"),
+    "GivesUpWaiting": ("test_late_question", "causal order"),
+    "ScansPendingOnce": ("test_late_question", "delivery"),
+    "LimitsPending": ("test_late_question", "delivery"),
+    "TrustsTheLog": ("test_causal_order", "causal order"),
+    "IgnoresEpochs": ("test_restart", "causal order"),
+    "SendsLater": ("test_restart", "(causal order|delivery)"),
+    "WaitsForMajority": ("test_partition", "delivery"),
+}
 
 
-def test_a_chat_that_waits_a_second_and_sorts_by_time_loses_points(tmp_path: Path) -> None:
-    assert grade(tmp_path, SORTED_BY_TIME)[1]["test_causal_order"].startswith("causal order: n3 shows")
+@pytest.mark.parametrize("name", CORRECT_CHATS)
+def test_a_correct_chat_in_another_style_passes(create_network: StartNetwork, tmp_path: Path, name: str) -> None:
+    for test in re.findall(r"^def (test\w*)", TESTS, re.M):
+        run_scenario(create_network, tmp_path, name, test)
+
+
+@pytest.mark.parametrize("name", WRONG_CHATS)
+def test_a_chat_with_a_typical_mistake_fails(create_network: StartNetwork, tmp_path: Path, name: str) -> None:
+    test, requirement = WRONG_CHATS[name]
+    with pytest.raises(pytest.fail.Exception, match=f"^{requirement}: "):
+        run_scenario(create_network, tmp_path, name, test)
+
+
+@pytest.mark.extended
+@pytest.mark.parametrize("name", [*CORRECT_CHATS, *WRONG_CHATS])
+def test_only_correct_chats_get_full_points(tmp_path: Path, name: str) -> None:
+    score, feedback = grade(tmp_path, chat_named(name))
+    assert (score == 100) == (name in CORRECT_CHATS), feedback
+
+
+def test_the_check_in_the_guide_allows_only_best_effort_messages(create_network: StartNetwork, tmp_path: Path) -> None:
+    guide = (LAB.parents[1] / "docs/guides/build-a-lab.md").read_text(encoding="utf-8")
+    check = textwrap.indent(guide.split("```python\n")[1].split("```")[0], " " * 8)
+    start = "def __init__(self, room, app):\n"
+    source = TESTS.replace(start, start + check)
+    run_scenario(create_network, tmp_path, "RepeatsDatagrams", "test_partition", source)
+    for name, failure in [
+        ("SendsHistory", "sent a reliable message"),
+        ("SendsPrivately", "sent a reliable message"),
+        ("SendsDatagramsOnce", "does not show"),
+    ]:
+        with pytest.raises(pytest.fail.Exception, match=failure):
+            run_scenario(create_network, tmp_path, name, "test_partition", source)
 
 
 @pytest.mark.parametrize(

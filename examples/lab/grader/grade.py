@@ -16,9 +16,11 @@ from xml.etree import ElementTree
 POINTS = {
     "test_delivery": 10,
     "test_partition": 15,
-    "test_causal_order": 30,
+    "test_causal_order": 15,
+    "test_late_question": 15,
+    "test_random_order": 15,
     "test_restart": 15,
-    "test_random_faults": 30,
+    "test_random_faults": 15,
 }
 SEEDS = range(1000, 1005)  # Each test must pass with all of these consecutive seeds.
 MAX_FEEDBACK_CHARACTERS = 20_000

@@ -1,52 +1,97 @@
 """Tests for chat.py. Every test requires delivery, because a chat that shows nothing never violates causal order."""
 
+import itertools
+import logging
 import os
 import random
-from functools import partial
+from functools import partial, wraps
 from pathlib import Path
 
 import peerster
 import pytest
 
 SUBMISSION = Path(os.environ.get("LAB_SUBMISSION", Path(__file__).parent))
-NODES = ["n1", "n2", "n3"]
+NODES = ["n1", "n2", "n3", "n4"]
 
 
 def test_delivery(room):
     for name in NODES:
-        room.post(name)
+        room.post(name, count=2)
     room.await_delivery()
 
 
 def test_partition(room):
-    room.network.partition("n3")
-    room.post("n1")
-    room.await_delivery(["n1", "n2"])
-    if room.replicas["n3"].shown:
-        fail("n3 shows a post from across a partition: replicas must not share memory or files")
-    room.post("n3")
-    room.network.heal()
-    room.await_delivery()
+    for side in ["n3"], ["n1", "n2"]:
+        room.network.partition(side)
+        groups = side, [name for name in NODES if name not in side]
+        texts = {name: room.post(name) for name in NODES}
+        for group in groups:
+            room.await_delivery(group, [texts[name] for name in group])
+        if texts["n1"] in room.replicas["n3"].shown:
+            fail("n3 shows a post from across a partition: replicas must not share memory or files")
+        room.network.heal()
+        room.await_delivery()
 
 
 def test_causal_order(room):
     # n3 receives the first conversation at once, grouped by origin, and the second in any order, seconds apart.
     for fault in peerster.faults.partition("n3"), peerster.faults.delay(0, 20, at="n3"):
         room.network.add_faults(fault)
-        for name in ["n1", "n2"] * 4:
-            room.post(name)
-            room.await_delivery(["n1", "n2"])
+        room.converse(["n1", "n2", "n4"] * 2)
         room.run(20)
         room.network.heal()
         room.await_delivery()
+    room.network.restart("n3")  # The log repeats the order of arrival.
+    room.await_delivery()
+
+
+def test_late_question(room):
+    # n4 sees a question and then many unrelated posts before it replies. n3 receives everything but the question.
+    room.converse(["n1", "n4"])
+    room.await_delivery()
+    for name in "n2", "n3":
+        room.replicas[name].inbox.delay("n1")
+    for name, count in ("n1", 1), ("n2", 12), ("n4", 12):
+        room.post(name, count)
+        room.await_delivery(["n4"])
+    room.replicas["n2"].inbox.release("n1")
+    room.outlast_timeouts()
+    room.replicas["n3"].inbox.delay("n4")
+    room.converse(["n4", "n2"] * 3)
+    for origin in "n4", "n1":  # The question arrives last, and unblocks a chain of replies that is out of order.
+        room.replicas["n3"].inbox.release(origin)
+        room.run(1)
+    room.await_delivery()
+
+
+def test_random_order(room):
+    generator = random.Random(room.network.seed)
+    pairs = list(itertools.permutations(NODES, 2))
+    for _ in range(24):
+        for name, origin in generator.sample(pairs, 6):
+            inbox = room.replicas[name].inbox
+            generator.choice([inbox.delay, inbox.release])(origin)
+        room.post(generator.choice(NODES))
+        room.run(0.5)
+    for name, origin in pairs:
+        room.replicas[name].inbox.release(origin)
+    room.await_delivery()
 
 
 def test_restart(room):
-    for name in NODES:
+    for name, observer in ("n1", "n3"), ("n3", "n2"), ("n1", "n4"):
         room.post(name)
         room.await_delivery()
+        room.replicas[observer].inbox.delay(name)  # The posts after the restart overtake the last post before it.
+        room.post(name)
         room.network.restart(name)
         room.post(name)
+        room.await_delivery([each for each in NODES if each != observer])
+        room.replicas[observer].inbox.release(name)
+        room.await_delivery()
+    room.network.kill("n1")
+    room.converse(["n4", "n2", "n4"])
+    room.network.restart(NODES)  # Only the logs remain.
     room.await_delivery()
 
 
@@ -77,7 +122,7 @@ class Room:
     def __init__(self, network, loop):
         self.network, self.loop = network, loop
         self.causes = {}  # For each text, the texts that must precede it.
-        self.posted = []  # The texts for which `post` has returned. A crash during `post` may lose a text.
+        self.posted = {}  # The author of each text whose `post` has returned. A crash during `post` may lose a text.
         self.has_traffic = False
         self.start_chat = peerster.load_application(SUBMISSION / "chat.py", "Chat")
         self.replicas = loop.start(partial(Replica, self))
@@ -95,19 +140,39 @@ class Room:
         self.loop.run_until(is_done, timeout=None)
         timer.cancel()
 
-    def try_post(self, name):
-        if name in self.replicas and self.replicas[name].is_ready:
-            self.replicas[name].app.call_later(0, self.replicas[name].post)
+    def outlast_timeouts(self):
+        """Runs for 11 minutes of virtual time, or less if the chat's timers would take too much real time."""
+        handlers = itertools.count()
+        self.run(660, until=lambda: next(handlers) > 4000)
 
-    def post(self, name):
-        self.loop.run_until(lambda: name in self.replicas and self.replicas[name].is_ready)
-        count = len(self.posted)
-        self.try_post(name)
-        self.loop.run_until(lambda: len(self.posted) > count)
+    def is_ready(self, name):
+        return name in self.replicas and self.replicas[name].is_ready
 
-    def await_delivery(self, names=NODES):
+    def try_post(self, name, count=1):
+        if self.is_ready(name):
+            self.replicas[name].app.call_later(0, partial(self.replicas[name].post, count))
+
+    def post(self, name, count=1):
+        """Posts some texts in one handler, and returns the last text."""
+        self.run(60, until=lambda: self.is_ready(name))
+        total = len(self.posted) + count
+        self.try_post(name, count)
+        self.run(60, until=lambda: len(self.posted) >= total)
+        if len(self.posted) < total:
+            fail(f"delivery: {name} has not finished posting after 60 s")
+        return list(self.posted)[-1]
+
+    def converse(self, names):
+        """Lets the nodes post in turn, each in reply to the previous post."""
+        for name in names:
+            self.await_delivery(names, [self.post(name)])
+
+    def await_delivery(self, names=NODES, texts=None):
+        """Waits until the nodes show the texts, by default all posts. A node that is down shows nothing."""
+
         def find_missing():
-            return [(name, text) for name in names for text in self.posted if text not in self.replicas[name].shown]
+            shown = {name: replica.shown for name, replica in self.replicas.items()}
+            return [(name, text) for name in names for text in texts or self.posted if text not in shown.get(name, [])]
 
         self.run(60, until=lambda: not find_missing())
         if missing := find_missing():
@@ -122,17 +187,19 @@ class Replica:
     """Observes one instance of the chat, from the start of its node until the node stops."""
 
     def __init__(self, room, app):
-        self.room, self.app, self.chat = room, app, room.start_chat(app)
-        self.shown, self.own_posts, self.is_ready = [], [], False
+        self.room, self.app, self.shown, self.is_ready = room, app, [], False
         app.on_caught_up(lambda: setattr(self, "is_ready", True))
         app.on_message(lambda _: setattr(room, "has_traffic", True))
+        self.inbox = Inbox(app)
+        self.chat = room.start_chat(app)
 
-    def post(self):
-        text = f"post {len(self.room.causes) + 1} by {self.app.name}"
-        self.room.causes[text] = [*self.chat.history, *self.own_posts]
-        self.own_posts.append(text)
-        self.chat.post(text)
-        self.room.posted.append(text)
+    def post(self, count):
+        room, name = self.room, self.app.name
+        for _ in range(count):
+            text = f"post {len(room.causes) + 1} by {name}"
+            room.causes[text] = [*self.chat.history, *(each for each, author in room.posted.items() if author == name)]
+            self.chat.post(text)
+            room.posted[text] = name
 
     def check(self):
         name, history = self.app.name, list(self.chat.history)
@@ -144,3 +211,46 @@ class Replica:
             if missing := [cause for cause in self.room.causes[text] if cause not in self.shown]:
                 fail(f"causal order: {name} shows {text!r} before {missing[0]!r}, which its author had seen or written")
             self.shown.append(text)
+
+
+class Inbox:
+    """Delays messages between a node and its chat, by wrapping the handlers that the chat passes to `app.on_message`.
+
+    Network faults rarely separate a reply from its question for long, because nodes forward both messages.
+    """
+
+    def __init__(self, app):
+        self.app, self.origins_to_delay = app, set()
+        self.queues = {}  # The delayed messages and their handlers, by origin and epoch.
+        self.subscribe, app.on_message = app.on_message, self.on_message
+
+    def delay(self, origin):
+        """Delays the origin's next message, and all later messages of that epoch, until `release`."""
+        self.origins_to_delay.add(origin)
+
+    def release(self, origin):
+        self.origins_to_delay.discard(origin)
+        for key in self.queues:
+            if key[0] == origin:
+                self.app.call_later(0, partial(self.deliver_next, key))
+
+    def on_message(self, handler, **options):
+        @wraps(handler)
+        def receive(message):
+            key = message.origin, message.epoch
+            if key not in self.queues and message.origin not in self.origins_to_delay:
+                return handler(message)
+            logging.warning("the test delays message %d of %s", message.id, message.origin)  # Appears in the timeline.
+            self.origins_to_delay.discard(message.origin)
+            self.queues.setdefault(key, []).append((handler, message))
+
+        self.subscribe(receive, **options)
+
+    def deliver_next(self, key):
+        if not self.queues.get(key):
+            self.queues.pop(key, None)
+            return
+        handler, message = self.queues[key].pop(0)
+        logging.warning("the test releases message %d of %s", message.id, message.origin)
+        handler(message)
+        self.app.call_later(0, partial(self.deliver_next, key))
