@@ -225,7 +225,8 @@ func (i *Instances[T]) Get(name string) (instance T, isRunning bool) {
 	return instance, isRunning
 }
 
-// All returns an iterator over the node names and instances, sorted by name.
+// All returns an iterator over the node names and instances, sorted by name. It omits nodes that are down, so a
+// condition about every node must also check [Instances.Len].
 func (i *Instances[T]) All() iter.Seq2[string, T] {
 	return func(yield func(string, T) bool) {
 		for _, name := range slices.Sorted(maps.Keys(i.running)) {

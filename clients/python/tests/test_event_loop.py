@@ -13,6 +13,7 @@ from _thread import interrupt_main
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -292,7 +293,21 @@ MISTAKES: dict[str, Callable[[EventLoop, Network], object]] = {
     "must be positive": lambda loop, _: loop.call_every(0, print),
     "invalid delay -1": lambda loop, _: loop.call_later(-1, print),
     "use peerster.aio.EventLoop": lambda loop, _: loop.run_until(lambda: asyncio.sleep(0)),
+    "<generator .* always true": lambda loop, _: loop.run_until(lambda: (each for each in [False])),
+    "<map .* always true": lambda loop, _: loop.run_until(lambda: map(bool, [0])),
+    "<built-in method .* always true": lambda loop, _: loop.run_until(lambda: "".isdigit),
 }
+
+
+@pytest.mark.parametrize("down", ["n3", "n1..n3"])
+def test_the_example_of_run_until_fails_while_nodes_are_down(create_network: StartNetwork, down: str) -> None:
+    example = str(EventLoop.run_until.__doc__).split("Example:")[1].strip()
+    with create_network(nodes=3) as network, EventLoop(network) as loop:
+        names = {"loop": loop, "counters": loop.start(lambda _: SimpleNamespace(value=9))}
+        exec(example, names)
+        network.kill(down)
+        with pytest.raises(PeersterError, match="still false"):
+            exec(example, names)
 
 
 @pytest.mark.parametrize("message", MISTAKES)

@@ -105,7 +105,7 @@ interface Task extends Factory {
  *   app.callLater(1_000 * app.random(), () => app.node.send(`hello from ${app.name}`));
  *   return texts;
  * });
- * await loop.runUntil(() => [...inboxes.values()].every((texts) => texts.length === network.nodes.length));
+ * await loop.runUntil(() => network.nodes.every(({ name }) => inboxes.get(name)?.length === network.nodes.length));
  * ```
  */
 export class EventLoop implements AsyncDisposable {
@@ -201,6 +201,10 @@ export class EventLoop implements AsyncDisposable {
    * Runs the applications, if any, until the condition is true. The loop checks the condition after every handler. If
    * the condition reads the clock or the network, the loop also checks it every 100 ms of network time.
    *
+   * The map from `start` omits nodes that are down, so `every` over its values ignores those nodes, and is true if all
+   * nodes are down. Iterate over `network.nodes` instead.
+   *
+   * @throws {TypeError} If the condition returns a function, a generator or a collection, which is always truthy.
    * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 60,000 ms), or `HANDLER_FAILED`.
    */
   async runUntil(condition: () => boolean | Promise<boolean>, options: WaitOptions = {}): Promise<void> {
@@ -257,7 +261,7 @@ export class EventLoop implements AsyncDisposable {
     for (;;) {
       const isCurrent = !this.batch.isStale && this.starting.size === 0 && !isStartOrStop(this.batch.events[0]);
       this.clock.wasRead = false;
-      if ((hasEnded || isCurrent) && (await condition?.())) return true;
+      if ((hasEnded || isCurrent) && isConditionMet(await condition?.())) return true;
       if (hasEnded) return false;
       signal?.throwIfAborted();
       hasEnded = await this.step({ deadline, hasCondition: condition !== undefined });
@@ -548,4 +552,15 @@ function checkDuration(label: string, ms: number): number {
 function createRandom(key: string): () => number {
   let count = 0;
   return () => createHash('sha256').update(`${key}/${count++}`).digest().readUIntBE(0, 6) / 2 ** 48;
+}
+
+/** Converts a condition's result to a boolean. The result can have any type, because test runners do not check types. */
+function isConditionMet(result: unknown): boolean {
+  if (!result) return false;
+  const isIterable = typeof result === 'object' && (Symbol.iterator in result || Symbol.asyncIterator in result);
+  if (!isIterable && typeof result !== 'function') return true;
+  throw new TypeError(
+    `the condition returned ${Object.prototype.toString.call(result)}, which is always truthy: return a boolean, ` +
+      'for example network.nodes.every(({ name }) => counters.get(name)?.value === 9)',
+  );
 }

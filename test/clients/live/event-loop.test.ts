@@ -257,6 +257,18 @@ test('applications receive best-effort messages in the order of arrival, after a
   expect(texts).toEqual(['logged']);
 });
 
+test('runUntil rejects a condition whose result is always truthy', async () => {
+  const { loop } = await open();
+  for (const condition of [
+    function* () {},
+    async function* () {},
+    () => [false],
+    async () => [].values(),
+    () => () => false,
+  ])
+    await expect(loop.runUntil(condition as never)).rejects.toThrow(/always truthy: return a boolean/);
+});
+
 test('the waits of the test fail while a loop has applications in virtual time', async () => {
   const { network, loop } = await open();
   await expect(loop.start(() => {}, 'n9')).rejects.toMatchObject({ reason: 'UNKNOWN_NODE' });

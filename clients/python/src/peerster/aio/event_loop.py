@@ -9,6 +9,7 @@ has all outputs and consumed events before a run ends, and before the run makes 
 
 from __future__ import annotations
 
+import inspect
 import itertools
 import threading
 import time
@@ -266,9 +267,9 @@ class EventLoop:
             app.call_later(1, lambda: app.node.send(f"hello from {app.name}"))
             return texts
 
-        async with EventLoop(network) as loop:
+        async with await Network.start(nodes=3) as network, EventLoop(network) as loop:
             inboxes = await loop.start(greeter)
-            await loop.run_until(lambda: len(inboxes["n1"]) == len(inboxes))
+            await loop.run_until(lambda: [len(texts) for texts in inboxes.values()] == [3, 3, 3])
     """
 
     def __init__(self, target: Network | Node, *, clock_skew: Seconds = 0) -> None:
@@ -425,6 +426,9 @@ class EventLoop:
     async def run_until(self, condition: Callable[[], object], timeout: Seconds | None = 60.0) -> None:
         """Runs the network and the applications until a condition is true. Also works without any application.
 
+        The mapping from ``start`` omits nodes that are down, so ``all(...)`` over its values ignores those nodes, and is
+        true if every node is down. Compare with the expected list instead, as in the example.
+
         Args:
             condition: A function that is called at the start and after every handler, except while an application is
                 starting. If it reads the clock or the network, it is also called every 100 ms of network time.
@@ -432,9 +436,10 @@ class EventLoop:
 
         Raises:
             PeersterError: TIMED_OUT if the condition is still false after the timeout, or an error of ``run_for``.
+            TypeError: The condition returns an object that is always true, such as a generator or a function.
 
         Example:
-            await loop.run_until(lambda: all(counter.value == 9 for counter in counters.values()))
+            await loop.run_until(lambda: [counter.value for counter in counters.values()] == [9, 9, 9])
         """
         if not callable(condition):
             raise TypeError(f"invalid condition {condition!r}: must be a function, for example lambda: count == 3")
@@ -499,7 +504,7 @@ class EventLoop:
             checkpoint()
             if condition is not None and (has_ended or self._are_instances_current()):
                 self._was_clock_read = False
-                if await resolve(condition()):
+                if _is_met(await resolve(condition())):
                     return True
                 wait.condition_read_clock = self._was_clock_read
             if has_ended:
@@ -748,6 +753,16 @@ def _is_plain_best_effort(request: node_pb2.SendMessageRequest) -> bool:
     if not request.best_effort or request.topic or request.request_id or request.min_replicas:
         return False
     return 0 < len(request.data or request.text.encode()) <= _MAX_PAYLOAD_BYTES and request.timeout.ToNanoseconds() >= 0
+
+
+def _is_met(result: object) -> bool:
+    """Returns the truth value of a condition's result. Raises TypeError if the result has yet to be evaluated."""
+    if inspect.isroutine(result) or any(hasattr(type(result), name) for name in ("__next__", "__anext__", "__await__")):
+        raise TypeError(
+            f"the condition returned {result!r}, which is always true: return a bool, "
+            "for example [each.value for each in counters.values()] == [9, 9, 9] or task.done()"
+        )
+    return bool(result)
 
 
 def _selects(subscription: _Subscription, event: pb.LoopEvent) -> bool:
