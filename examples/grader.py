@@ -4,7 +4,7 @@
     python examples/grader.py --submission path/to/node
     python examples/grader.py --submission path/to/node --interface stdio  # Virtual time (docs/reference/stdio-protocol.md).
 
-Exit status: 0 for PASS, 1 for FAIL, and 3 for INVALID (the machine was too overloaded for a reliable result).
+Exit status: 0 for PASS, 1 for FAIL, and 3 for INVALID (the run was inconclusive).
 """
 
 import argparse

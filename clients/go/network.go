@@ -382,6 +382,7 @@ func (n *Network) Advance(ctx context.Context, duration time.Duration) (time.Dur
 // AwaitConverged fails with reason TIMED_OUT after 60 seconds of network time, or as set by [WithTimeout]. The error
 // describes what has not settled. The reason is INVALID_STATE if nodes in the course mode have different messages under
 // one ID, or if the call would skip the applications of an event loop, as described for [Network.Advance].
+// The reason is PROGRAM_FAILED while a node is down because its program exited by itself.
 func (n *Network) AwaitConverged(ctx context.Context, options ...TimeoutOption) error {
 	if err := n.checkWait(ctx, "AwaitConverged"); err != nil {
 		return err

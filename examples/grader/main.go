@@ -4,8 +4,8 @@
 //	go -C examples/grader run . -engine processes
 //	go -C examples/grader run . -submission path/to/a/students/node
 //
-// It prints the outcome with its reasons and exits with status 0 (PASS), 1 (FAIL) or 3 (INVALID: the machine was too
-// overloaded for a reliable result).
+// It prints the outcome with its reasons and exits with status 0 (PASS), 1 (FAIL) or 3 (INVALID: the run was
+// inconclusive).
 package main
 
 import (

@@ -220,6 +220,6 @@ If \`end\` is set, the run ends at that time, whether or not the network has con
 every running node has every rumor that any running node has, or when \`timeout\` expires.
 
 Each (rumor, node) pair is counted from the time the rumor was published, or from the time the node joined or restarted if that was later. Nodes that are not
-running at the end of the run are excluded. The residue is the fraction of these pairs that are undelivered.
+running at the end of the run count only for the deadlines that passed while they were running. The residue is the fraction of these pairs that are undelivered.
 `;
 }

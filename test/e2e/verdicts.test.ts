@@ -24,6 +24,7 @@ const VARIANTS = {
   'exits at its second start': ifLocked('sys.exit("already running")'),
   'exits slowly at its second start': ifLocked('time.sleep(2); sys.exit("already running")'),
   'drops messages': 'Gossiper.on_send = lambda self, text, to: self.rumors or self.publish(text)',
+  'has a client that hangs': 'if "-msg=2 " in " ".join(sys.argv): time.sleep(99)',
   'exits on a rumor': 'Gossiper.on_rumor = lambda *args: os._exit(7)',
 };
 
@@ -45,6 +46,11 @@ describe('external programs on sockets', requires('python'), () => {
     ['exits at its second start', RESTART, /outcome {2}FAIL.*already running/s],
     ['exits slowly at its second start', `${RESTART}\nend: 4 s`, /outcome {2}FAIL.*already running/s],
     ['exits on a rumor', 'timeline: { at: 3 s, remove: n2 }', /outcome {2}FAIL.*n2 exited/s],
+    [
+      'has a client that hangs',
+      'timeline: { at: 8 s, crash: n1 }',
+      /outcome {2}(FAIL|INVALID).*had not published a message/s,
+    ],
     ['drops messages', 'timeline: { at: 4 s, crash: n1 }', /FAILED .*n1 never sent 1 accepted message/],
   ] as const)('network run judges the program "%s" despite later actions', async ([variant, keys, expected]) => {
     const program = createProgram(variant);

@@ -337,23 +337,23 @@ export const MUTANTS = [
   },
   {
     name: 'crash-hides-dropped-message',
-    file: 'src/testbed/engines/external/external-node.ts',
-    find: 'waitedMs < MAX_SEND_DELAY_MS',
-    replace: 'true',
+    file: 'src/testbed/checker/run-evidence.ts',
+    find: 'this.started.findStall(node, since)',
+    replace: 'undefined',
     testFile: 'test/testbed/runner/verdicts.test.ts',
   },
   {
     name: 'stop-erases-missed-deadline',
     file: 'src/testbed/checker/assertions.ts',
-    find: 'return current.concat([...past]);',
+    find: 'if (past.length === 0) return current;',
     replace: 'return current;',
     testFile: 'test/testbed/runner/verdicts.test.ts',
   },
   {
     name: 'restart-erases-missed-deadline',
     file: 'src/testbed/checker/assertions.ts',
-    find: 'if (earlier !== undefined && !isInTime(deadline, earlier)) continue;',
-    replace: '',
+    find: 'isInTime(this.deadline, earlier)',
+    replace: 'true',
     testFile: 'test/testbed/runner/verdicts.test.ts',
   },
   {
@@ -380,7 +380,7 @@ export const MUTANTS = [
   {
     name: 'missing-evidence-excuses-unsent-message',
     file: 'src/testbed/checker/assertions.ts',
-    find: ' && run.unsent.length === 0',
+    find: ' && !hasOverdueMessages(run)',
     replace: '',
     testFile: 'test/testbed/runner/verdicts.test.ts',
   },

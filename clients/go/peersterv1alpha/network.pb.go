@@ -625,10 +625,10 @@ const (
 	Outcome_OUTCOME_UNSPECIFIED Outcome = 0
 	// All assertions held, and no protocol requirement was violated.
 	Outcome_OUTCOME_PASS Outcome = 1
-	// An assertion failed, or a node violated a protocol requirement.
+	// An assertion or a program failed, or a node violated a protocol requirement.
 	Outcome_OUTCOME_FAIL Outcome = 2
-	// The run is inconclusive. Either a check failed while the machine was overloaded, or there was not enough data to
-	// evaluate an assertion.
+	// The run is inconclusive. A check failed while the machine was overloaded, an assertion examined nothing, or a
+	// scheduled action was impossible.
 	Outcome_OUTCOME_INVALID Outcome = 3
 )
 

@@ -294,6 +294,7 @@ MISTAKES: dict[str, Callable[[EventLoop, Network], object]] = {
     "invalid delay -1": lambda loop, _: loop.call_later(-1, print),
     "use peerster.aio.EventLoop": lambda loop, _: loop.run_until(lambda: asyncio.sleep(0)),
     "<generator .* always true": lambda loop, _: loop.run_until(lambda: (each for each in [False])),
+    "False.* always true": lambda loop, _: loop.run_until(lambda: [True, False]),
     "<map .* always true": lambda loop, _: loop.run_until(lambda: map(bool, [0])),
     "<built-in method .* always true": lambda loop, _: loop.run_until(lambda: "".isdigit),
 }

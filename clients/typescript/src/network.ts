@@ -464,7 +464,8 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    *
    * @returns The common version vector.
    * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 60,000 ms). The message describes what has not
-   *   settled. `INVALID_STATE` if nodes of a network in the course mode have different messages under one ID, or if
+   *   settled. `PROGRAM_FAILED` while a node is down because its program exited by itself.
+   *   `INVALID_STATE` if nodes of a network in the course mode have different messages under one ID, or if
    *   the call would skip the applications of an event loop, as described for {@link Network.advance}.
    */
   async awaitConverged({ timeout = DEFAULT_TIMEOUT_MS, ...options }: WaitOptions = {}): Promise<VersionVector> {

@@ -561,8 +561,8 @@ function getNetworkReviewNote(network: GradingScenario, result: SubmissionResult
     return `network ${name} is undecided because the machine was overloaded in ${invalid} of ${all} runs; ${OVERLOAD_ADVICE}`;
   if (all === 0 && startFailure === undefined)
     return `network ${name} was not run; grade the submission again with --regrade`;
-  const [obstacle] = valid.flatMap((run) => run.result.obstacles ?? []);
-  if (obstacle !== undefined) return `network ${name} is undecided because ${obstacle}`;
+  const [problem] = valid.flatMap((run) => run.result.scheduleProblems ?? []);
+  if (problem !== undefined) return `network ${name} is undecided because ${problem}`;
   // A run that scores 0 without the inconclusive assertion cannot score less with it.
   const unknown = valid
     .filter((run) => scoreRun(run, network.scenario) > 0)
@@ -570,7 +570,7 @@ function getNetworkReviewNote(network: GradingScenario, result: SubmissionResult
     .find(({ isInconclusive }) => isInconclusive);
   return (
     unknown &&
-    `assertion "${unknown.assertion}" could not be evaluated in network ${name}; remove it from the grading file or grade the submission manually`
+    `assertion "${unknown.assertion}" could not be evaluated in network ${name} (${unknown.measured}); change the grading file or grade the submission manually`
   );
 }
 

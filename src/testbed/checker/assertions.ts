@@ -6,7 +6,7 @@
 import { formatCount, formatPercent } from '../../text/format.js';
 import type { AcceptedMessage } from '../engines/external/inferred-state.js';
 import type { NetworkReport } from '../recording/network-report.js';
-import { type OrderViolation, type Recorder, RumorRecord } from '../recording/recorder.js';
+import { NO_NODE, type OrderViolation, type Recorder, RumorRecord } from '../recording/recorder.js';
 import {
   type Assertion,
   type AssertionResult,
@@ -39,8 +39,8 @@ export interface DeliveryRecords {
   /** Network time at which the warm-up ended, in milliseconds. */
   readonly warmUpEnd: number;
   readonly unsent: readonly UnsentMessage[];
-  /** The deliveries that were due before their node stopped running, by assertion, node and `ExpectedDelivery.key`. */
-  readonly pastDeliveries: ReadonlyMap<Assertion, ReadonlyMap<number, ReadonlyMap<object, ExpectedDelivery>>>;
+  /** The deliveries that were due before their node stopped running. */
+  readonly pastDeliveries: ReadonlyMap<Assertion, Iterable<ExpectedDelivery>>;
   /** Returns the IDs under which nodes disagree. The affected deliveries count as missing. */
   readonly findIdConflicts: () => readonly IdConflict[];
 }
@@ -67,7 +67,7 @@ export interface RecordedRun extends DeliveryRecords {
  */
 export interface ExpectedDelivery {
   /** The identity of the message: its `rumor`, or its submission if the message is unsent. */
-  readonly key: object;
+  readonly key: RumorRecord | AcceptedMessage;
   readonly rumor: RumorRecord;
   /** Index of the node that accepted the message from a user. */
   readonly source: number;
@@ -87,7 +87,7 @@ export function checkAssertion(assertion: Assertion, run: RecordedRun): Assertio
 }
 
 function describeUnsent({ unsent, names }: RecordedRun): string | undefined {
-  if (unsent.length === 0) return undefined;
+  if (unsent.length === 0 || names.length === 1) return undefined;
   const senders = new Set(unsent.map(({ node }) => names[node] as string));
   return `${formatNames([...senders])} never sent ${formatCount(unsent.length, 'accepted message')}`;
 }
@@ -114,10 +114,15 @@ export function measureMiss(assertion: Assertion, run: RecordedRun): number {
 
 type Measurement = Omit<AssertionResult, 'assertion'>;
 
+/** Reports whether a program has not sent a message although it has had a neighbor to send it to. */
+export function hasOverdueMessages({ unsent }: RecordedRun): boolean {
+  return unsent.some(({ submission }) => submission.dueAt !== undefined);
+}
+
 /** Returns the result of an assertion that has examined nothing. It is a failure if a program can be the cause. */
 function withoutEvidence(measured: string, run: RecordedRun): Measurement {
   const isSilent = run.hasSelfPublishingNodes && run.recorder.deliveryTable.published.length === 0;
-  return { passed: false, measured, isInconclusive: !run.hasProgramFailed && run.unsent.length === 0 && !isSilent };
+  return { passed: false, measured, isInconclusive: !run.hasProgramFailed && !hasOverdueMessages(run) && !isSilent };
 }
 
 function measure(assertion: Assertion, run: RecordedRun): Measurement {
@@ -127,7 +132,11 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
   if (isBounded(assertion)) return measureMetric(assertion, run);
   if (assertion.kind === 'conforms') {
     const violation = run.violations.find(({ requirement }) => requirement === assertion.requirement);
-    if (violation === undefined && !run.hasCheckedTraffic) return withoutEvidence('no datagram was checked', run);
+    if (violation === undefined && !run.hasCheckedTraffic)
+      return withoutEvidence(
+        'no datagram was checked; this needs traffic on real sockets or from external programs',
+        run,
+      );
     return {
       passed: violation === undefined,
       measured: violation === undefined ? 'no violations' : `${run.names[violation.node]} ${violation.description}`,
@@ -183,7 +192,7 @@ function measureDeliveries(assertion: Assertion, run: RecordedRun): Measurement 
     ? compareWithBounds(assertion, (assertion.kind === 'residue' ? pairs.length - inTime : inTime) / pairs.length)
     : measureDelivered(deadline, pairs, inTime / pairs.length, run);
   const hasRecipient = run.names.length === 1 || pairs.some(({ source, node }) => source !== node);
-  if (hasRecipient || !result.passed) return result;
+  if (hasRecipient || (!result.passed && inTime < pairs.length)) return result;
   return withoutEvidence('no message had a running recipient other than its origin', run);
 }
 
@@ -244,7 +253,11 @@ function measureMetric(assertion: BoundedAssertion, run: RecordedRun): Measureme
     falseFailures: membership?.falseFailures ?? Number.NaN,
   }[assertion.kind as Exclude<BoundedAssertion['kind'], 'coverage' | 'residue'>];
   const result = compareWithBounds(assertion, value);
-  const isVacuous = result.passed && assertion.kind in ofDeliveries && deliveries === 0 && run.names.length > 1;
+  const isVacuous =
+    (result.passed || run.runningNodes.length < 2) &&
+    assertion.kind in ofDeliveries &&
+    deliveries === 0 &&
+    run.names.length > 1;
   return isVacuous ? withoutEvidence('no messages were delivered', run) : result;
 }
 
@@ -260,7 +273,7 @@ function compareWithBounds(assertion: BoundedAssertion, value: number): Measurem
 }
 
 /** Reports whether a delivery happened, and met the deadline if there is one. */
-export function isInTime(
+function isInTime(
   { within = Infinity, by = Infinity }: DeliveryDeadline,
   { published, age }: ExpectedDelivery,
 ): boolean {
@@ -272,41 +285,60 @@ export function isInTime(
  * before their node stopped running. If a node has returned since, a missed deadline remains missed.
  */
 export function listDeliveries(assertion: Assertion, records: DeliveryRecords): ExpectedDelivery[] {
-  // `residue` measures the rumors that the nodes have, so a reported gap does not count.
-  const deadline = assertion.kind === 'residue' ? FULL_DELIVERY : (deadlineOf(assertion) ?? FULL_DELIVERY);
-  const pastByNode = records.pastDeliveries.get(assertion);
-  const past = new Set([...(pastByNode?.values() ?? [])].flatMap((ofNode) => [...ofNode.values()]));
-  const current: ExpectedDelivery[] = [];
-  for (const delivery of expectedDeliveries(deadline, records)) {
-    if (assertion.kind === 'coverage' && delivery.published > assertion.at) continue;
-    const earlier = pastByNode?.get(delivery.node)?.get(delivery.key);
-    if (earlier !== undefined && !isInTime(deadline, earlier)) continue;
-    if (earlier !== undefined) past.delete(earlier);
-    current.push(delivery);
+  const deadline = deadlineOf(assertion) ?? FULL_DELIVERY;
+  const current = [...expectedDeliveries(deadline, records)].filter(
+    ({ published }) => assertion.kind !== 'coverage' || published <= assertion.at,
+  );
+  const past = [...(records.pastDeliveries.get(assertion) ?? [])];
+  if (past.length === 0) return current;
+  const merged = new DeliverySet(deadline);
+  for (const delivery of past) {
+    // A message that was unsent at the time may have been published since.
+    const rumor = records.recorder.deliveryTable.find(delivery.rumor.origin, delivery.key.id ?? 0);
+    merged.add(rumor === undefined ? delivery : { ...delivery, key: rumor, rumor });
   }
-  return current.concat([...past]);
+  for (const delivery of current) merged.add(delivery);
+  return [...merged];
+}
+
+/** A set with one delivery for each message and node, in which a delivery that missed the deadline is never replaced. */
+export class DeliverySet {
+  private readonly byMessage = new Map<ExpectedDelivery['key'], Map<number, ExpectedDelivery>>();
+
+  constructor(readonly deadline: DeliveryDeadline) {}
+
+  add(delivery: ExpectedDelivery): void {
+    const byNode = this.byMessage.get(delivery.key) ?? new Map<number, ExpectedDelivery>();
+    this.byMessage.set(delivery.key, byNode);
+    const earlier = byNode.get(delivery.node);
+    if (earlier === undefined || isInTime(this.deadline, earlier)) byNode.set(delivery.node, delivery);
+  }
+
+  *[Symbol.iterator](): Iterator<ExpectedDelivery> {
+    for (const byNode of this.byMessage.values()) yield* byNode.values();
+  }
 }
 
 /**
- * Returns the deliveries to a node whose deadline has passed since the node started.
+ * Returns the deliveries to a node whose deadline passed while the node was running.
  *
- * @param now Network time, in milliseconds.
+ * @param running The period for which the node was running, in milliseconds of network time.
  * @param lagMs Time after the deadline for which a missing delivery may merely be unreported.
  */
 export function findDueDeliveries(
   deadline: DeliveryDeadline,
   records: Pick<DeliveryRecords, 'recorder' | 'names' | 'warmUpEnd' | 'unsent'>,
   node: number,
-  now: number,
+  running: { readonly since: number; readonly until: number },
   lagMs: number,
 ): ExpectedDelivery[] {
   const { within = Infinity, by = Infinity } = deadline;
-  // A message that had no neighbor to go to counts as published only when it is sent, so its deadline is still open.
-  const unsent = records.unsent.filter(({ submission }) => submission.isAwaited);
+  // The deadline of a message does not start until its node has a neighbor.
+  const unsent = records.unsent.filter(({ submission }) => submission.dueAt !== undefined);
   const all = expectedDeliveries(deadline, { ...records, unsent, runningNodes: [node], findIdConflicts: () => [] });
   return [...all].filter(({ published, age }) => {
     const dueAt = records.warmUpEnd + Math.min(published + within, by);
-    return published <= by && dueAt + (age === undefined ? lagMs : 0) < now;
+    return published <= by && dueAt >= running.since && dueAt + (age === undefined ? lagMs : 0) < running.until;
   });
 }
 
@@ -322,8 +354,11 @@ function* expectedDeliveries(
     ...table.published.map((rumor) => ({ key: rumor, rumor, source: rumor.source, since: rumor.publishedAt })),
     ...unsent.map(({ node, submission, id = 0 }) => {
       const origin = names[node] as string;
-      const rumor = table.find(origin, id) ?? new RumorRecord(origin, 0, 0);
-      return { key: submission, rumor, source: node, since: submission.acceptedAt };
+      const { acceptedAt, dueAt } = submission;
+      const unseen = new RumorRecord(origin, 0, 0);
+      // A node without a neighbor cannot show that it has its own message.
+      if (dueAt === undefined) unseen.accept(node, acceptedAt, NO_NODE);
+      return { key: submission, rumor: table.find(origin, id) ?? unseen, source: node, since: dueAt ?? acceptedAt };
     }),
   ];
   for (const { key, rumor, source, since } of messages) {

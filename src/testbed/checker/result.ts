@@ -58,13 +58,13 @@ export interface Result {
   readonly remark?: string | undefined;
   /**
    * Reasons why the outcome is not PASS, one line each: first `failures`, then `violations`, then failed assertions,
-   * then `obstacles`, and finally any causes of overload.
+   * then `scheduleProblems`, and finally any causes of overload.
    */
   readonly reasons: readonly string[];
   /** The entries of `reasons` that describe program crashes, followed by those that the caller reported as failures. */
   readonly failures: readonly string[];
   /** The entries of `reasons` that describe why the schedule was not carried out. */
-  readonly obstacles?: readonly string[];
+  readonly scheduleProblems?: readonly string[];
   /** Whether the operating system killed a program. The program may not be at fault, so the run should be repeated. */
   readonly wasKilled?: boolean | undefined;
   /** Whether stalls can explain some failures of the run, but not the missed deadline that makes the outcome FAIL. */
@@ -101,7 +101,7 @@ export interface RunFindings {
   /** Failures that an overloaded machine can explain: timeouts of programs, and the failed checks of a harness. */
   readonly failures: readonly string[];
   /** Reasons why the schedule was not carried out. If nothing has failed, they make the outcome INVALID. */
-  readonly obstacles: readonly string[];
+  readonly scheduleProblems: readonly string[];
   /** Whether the operating system killed a program. */
   readonly wasKilled: boolean;
 }
@@ -121,7 +121,7 @@ const ENCODING_REQUIREMENTS: ReadonlySet<TrafficRequirement> = new Set(['W2', 'W
 export function computeResult(
   assertionResults: readonly AssertionResult[],
   observations: RunObservations | undefined,
-  { crashes = [], failures = [], obstacles = [], wasKilled = false }: Partial<RunFindings> = {},
+  { crashes = [], failures = [], scheduleProblems = [], wasKilled = false }: Partial<RunFindings> = {},
   misses: { readonly failures?: number; readonly assertions?: readonly number[] } = {},
 ): Result {
   const violations = observations?.violations ?? [];
@@ -133,10 +133,10 @@ export function computeResult(
       ({ requirement, node, description, at }) => `${requirement}: ${node} ${description} (${formatSeconds(at)})`,
     ),
     ...assertionResults.filter(({ passed }) => !passed).map(({ assertion, measured }) => `${assertion}: ${measured}`),
-    ...obstacles,
+    ...scheduleProblems,
   ];
   const failureCount =
-    reasons.length - obstacles.length - assertionResults.filter((each) => each.isInconclusive).length;
+    reasons.length - scheduleProblems.length - assertionResults.filter((each) => each.isInconclusive).length;
   const overloadReasons = observations?.machine?.overloadReasons ?? [];
   const stalledMs = overloadReasons.length === 0 ? undefined : observations?.stalledMs;
   const exceedsStalls = (missedMs = 0) => stalledMs !== undefined && !canStallExplain(stalledMs, missedMs);
@@ -159,7 +159,7 @@ export function computeResult(
     remark: observations?.remark,
     reasons: outcome === 'PASS' ? [] : [...reasons, ...remarks],
     failures: allFailures,
-    ...(obstacles.length > 0 && { obstacles }),
+    ...(scheduleProblems.length > 0 && { scheduleProblems }),
     ...(wasKilled && { wasKilled }),
     violations,
     checkCounts: Object.fromEntries(observations?.checked ?? []),

@@ -8,31 +8,28 @@
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Engine } from '../engines/engine.js';
 import type { NetworkObserver, NodeStateChange } from '../engines/network-observer.js';
-import { type Assertion, type DeliveryDeadline, deadlineOf } from '../scenario/assertion.js';
+import { type Assertion, deadlineOf } from '../scenario/assertion.js';
+import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import type { Scenario } from '../scenario/scenario.js';
-import {
-  type DeliveryRecords,
-  type ExpectedDelivery,
-  findDueDeliveries,
-  isInTime,
-  type UnsentMessage,
-} from './assertions.js';
+import { type DeliveryRecords, DeliverySet, findDueDeliveries, type UnsentMessage } from './assertions.js';
 import type { RunFindings } from './result.js';
+import { StartedActions } from './started-actions.js';
 
 /**
  * Time for which the report of a delivery may lag behind the delivery on real sockets, in milliseconds. Some external
  * nodes are polled for their messages, so a node that stops takes its most recent deliveries with it.
  */
-const MAX_REPORT_LAG_MS = 500;
+const MAX_REPORT_LAG_MS = 200;
 
 /** The finding that an error counts as. */
-type ErrorKind = 'crashes' | 'failures' | 'obstacles';
+type ErrorKind = 'crashes' | 'failures' | 'scheduleProblems';
 
 /** Records the exits, failed actions, unsent messages and past deadlines of one run. */
 export class RunEvidence implements NetworkObserver {
   /** Indexes of the nodes that have received a Shutdown call and have not stopped yet. Their exit is expected. */
   readonly stoppingNodes = new Set<number>();
+  readonly started: StartedActions;
   /** The error of the first scheduled action that failed. */
   firstActionError: Error | undefined;
   /** The first unexpected exit of each node, in chronological order. */
@@ -41,8 +38,9 @@ export class RunEvidence implements NetworkObserver {
   private readonly currentFailures = new Map<number, string>();
   /** The first error of each kind. Later errors are usually its consequences. */
   private readonly errors = new Map<ErrorKind, Error>();
-  private readonly dueDeliveries = new Map<Assertion, Map<number, Map<object, ExpectedDelivery>>>();
-  private readonly stoppedNodes = new Set<number>();
+  private readonly dueDeliveries = new Map<Assertion, DeliverySet>();
+  /** Time at which each node last started or resumed, or Infinity if it is not up. No entry means since the start. */
+  private readonly runningSince = new Map<number, number>();
   private readonly externalNodes = new Set<number>();
   private wasKilled = false;
   private wasCutShort = false;
@@ -50,12 +48,15 @@ export class RunEvidence implements NetworkObserver {
   /** @param readRecords Returns the current recording, which the runner replaces at the end of the warm-up. */
   constructor(
     private readonly engine: Engine,
+    faults: ActiveFaults,
     private readonly scenario: Scenario,
     private readonly readRecords: () => Pick<DeliveryRecords, 'recorder' | 'warmUpEnd'>,
   ) {
+    this.started = new StartedActions(engine, faults);
     for (const assertion of scenario.assertions) {
-      const { within, by } = deadlineOf(assertion) ?? {};
-      if (within !== undefined || by !== undefined) this.dueDeliveries.set(assertion, new Map());
+      const deadline = deadlineOf(assertion);
+      if (deadline !== undefined && (deadline.within ?? deadline.by) !== undefined)
+        this.dueDeliveries.set(assertion, new DeliverySet(deadline));
     }
     for (const node of engine.names.keys()) {
       this.addNode(node);
@@ -69,8 +70,14 @@ export class RunEvidence implements NetworkObserver {
     this.currentFailures.delete(node);
     if (change === 'crashed' && !this.stoppingNodes.has(node)) this.recordExit(node);
     if (change !== 'paused' && change !== 'resumed') this.stoppingNodes.delete(node);
-    if (change === 'crashed' || change === 'paused' || change === 'removed') this.recordDueDeliveries(at, node);
-    else this.stoppedNodes.delete(node);
+    if (change === 'crashed' || change === 'paused' || change === 'removed') this.recordStop(at, node);
+    else this.runningSince.set(node, at);
+  }
+
+  onLinkChange(at: number, a: number, b: number, isUp: boolean): void {
+    if (!isUp) return;
+    for (const node of [a, b])
+      for (const message of this.engine.externalNode?.(node)?.inferredState.listUnsent() ?? []) message.dueAt ??= at;
   }
 
   onStartFailed(node: number, error: PeersterError): void {
@@ -126,20 +133,24 @@ export class RunEvidence implements NetworkObserver {
 
   /** Returns the findings for `computeResult`. */
   findings(): RunFindings {
-    const unsent = this.listUnsent();
     // A harness receives the error of an overdue message from SendMessage, and may have ignored it.
-    const overdue = unsent.find(({ submission }) => submission.error !== undefined)?.submission.error;
-    if (overdue !== undefined) this.recordError(overdue);
+    const overdue = this.listUnsent().find(({ submission }) => submission.error !== undefined)?.submission.error;
+    const errors = new Map([
+      ...(overdue === undefined ? [] : [[classifyError(overdue), overdue] as const]),
+      ...this.errors,
+    ]);
     // An exit explains the actions that failed.
     const describe = (kind: ErrorKind): string[] => {
-      const error = this.exits.size === 0 ? this.errors.get(kind) : undefined;
+      const error = this.exits.size === 0 ? errors.get(kind) : undefined;
       return error === undefined ? [] : [error.message];
     };
     const cut = 'the run timed out before its schedule had finished; increase "timeout", or set "end" to stop early';
     return {
       crashes: [...describe('crashes'), ...this.describeExits()],
       failures: describe('failures'),
-      obstacles: this.hasProgramFailed ? [] : [...describe('obstacles'), ...(this.wasCutShort ? [cut] : [])],
+      scheduleProblems: this.hasProgramFailed
+        ? []
+        : [...describe('scheduleProblems'), ...(this.wasCutShort ? [cut] : [])],
       wasKilled: this.wasKilled,
     };
   }
@@ -163,18 +174,18 @@ export class RunEvidence implements NetworkObserver {
     if (first === undefined || first === error.cause) this.errors.set(kind, error);
   }
 
-  /** Saves the deliveries that were due at a node that stops running, because a restart resets the node's recording. */
-  private recordDueDeliveries(at: number, node: number): void {
-    if (this.dueDeliveries.size === 0 || this.stoppedNodes.has(node)) return;
-    this.stoppedNodes.add(node);
+  /** Saves the evidence that would disappear with a node that stops running: its stalls, and its due deliveries. */
+  private recordStop(until: number, node: number): void {
+    const since = this.runningSince.get(node) ?? 0;
+    if (since === Infinity) return;
+    this.runningSince.set(node, Infinity);
+    const stall = this.started.findStall(node, since);
+    if (stall !== undefined) this.recordError(stall);
     const { names, time } = this.engine;
-    const records = { ...this.readRecords(), names, unsent: this.listUnsent() };
-    for (const [assertion, byNode] of this.dueDeliveries) {
-      const deadline = deadlineOf(assertion) as DeliveryDeadline;
-      const saved = byNode.get(node) ?? new Map<object, ExpectedDelivery>();
-      byNode.set(node, saved);
-      for (const delivery of findDueDeliveries(deadline, records, node, at, time.isVirtual ? 0 : MAX_REPORT_LAG_MS))
-        if (!saved.has(delivery.key) || !isInTime(deadline, delivery)) saved.set(delivery.key, delivery);
+    const lagMs = time.isVirtual ? 0 : MAX_REPORT_LAG_MS;
+    for (const saved of this.dueDeliveries.values()) {
+      const records = { ...this.readRecords(), names, unsent: this.listUnsent() };
+      for (const each of findDueDeliveries(saved.deadline, records, node, { since, until }, lagMs)) saved.add(each);
     }
   }
 
@@ -191,7 +202,7 @@ export class RunEvidence implements NetworkObserver {
 /** Blames a program only for its own errors. Any other error means that the action was impossible. */
 function classifyError(error: Error): ErrorKind {
   const cause = error.cause ?? error;
-  if (!(cause instanceof PeersterError) || cause.code !== 'PROGRAM_FAILED') return 'obstacles';
+  if (!(cause instanceof PeersterError) || cause.code !== 'PROGRAM_FAILED') return 'scheduleProblems';
   return cause.metadata['timedOut'] === undefined ? 'crashes' : 'failures';
 }
 

@@ -114,15 +114,17 @@ export class RunMonitor {
     return this.checker?.violations.checked.has('W2') === true;
   }
 
-  /** Returns everything observed so far, or undefined if checking is disabled. */
-  async observations(): Promise<RunObservations | undefined> {
+  /** Returns the observations so far with the first `violationCount` violations, or undefined if checking is disabled. */
+  async observations(violationCount = Infinity): Promise<RunObservations | undefined> {
     if (this.options === undefined) return undefined;
     const nameOf = (node: number): string => (this.nodes as ObservedNodeInfo).nameOf(node);
     const { floods } = this.floodDetector;
     const machine = this.machine?.report(floods.size > 0);
     return {
       violations: await Promise.all(
-        this.violations.map(async (each) => describeViolation(each, nameOf, (await this.printed.get(each)) ?? [])),
+        this.violations
+          .slice(0, violationCount)
+          .map(async (each) => describeViolation(each, nameOf, (await this.printed.get(each)) ?? [])),
       ),
       checked: this.checker?.violations.checked ?? [],
       machine,

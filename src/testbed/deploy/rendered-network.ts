@@ -13,7 +13,7 @@ import { toModeOptions } from '../../core/protocol/node-mode.js';
 import { settings } from '../../core/protocol/settings.js';
 import { checkMembership } from '../scenario/checks/membership.js';
 import { nodeCountProblem } from '../scenario/checks/scenario.js';
-import { RELIABLE_DISK } from '../scenario/disk-behavior.js';
+import { findDiskFault } from '../scenario/disk-behavior.js';
 import { checkAttachedFault } from '../scenario/faults/fault.js';
 import { isSelfOrganizing } from '../scenario/membership.js';
 import { addedNodes, applyOverrides, hasExternalNodes, modeOf, type Scenario } from '../scenario/scenario.js';
@@ -118,7 +118,7 @@ function findProblem(scenario: Scenario): string | undefined {
   const strategy = strategiesOf(scenario).find((each) => !isStrategyName(each));
   if (strategy !== undefined)
     return `strategy: the container image cannot compile the custom strategy ${strategy}; use mongering, tree or simple`;
-  if (storage !== undefined && storage !== RELIABLE_DISK)
+  if (findDiskFault(storage) !== undefined)
     return 'storage: disk faults require the emulated engine; set "storage: true" or use the "emulated" engine';
   if (churn.some(({ kind }) => kind === 'joins') && !isSelfOrganizing(scenario))
     return 'churn: containers cannot be started while the network is running; schedule each joining node with an "add" action in the timeline, or use the "emulated" engine';

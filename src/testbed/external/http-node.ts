@@ -138,8 +138,7 @@ export class HttpInstance extends SupervisedInstance {
     const submission = this.processed.addSubmission(given);
     try {
       await this.post('/messaging/broadcast', toChat(given));
-      submission.acceptedAt = this.init.time.now;
-      submission.isAwaited = true;
+      this.markAccepted(submission);
     } finally {
       this.processed.discardIfRejected(submission);
     }

@@ -204,7 +204,7 @@ function suitesOf({ scenario: { programs }, engine, runs }: StrategyRuns, name: 
     isInvalid: run.result.outcome === 'INVALID',
     cases: [
       ...(programs.length + run.result.failures.length > 0 ? [completionCase(run)] : []),
-      ...(run.result.obstacles ?? []).map((message) => ({
+      ...(run.result.scheduleProblems ?? []).map((message) => ({
         name: 'the schedule runs to completion',
         failure: { message, details: '' },
       })),

@@ -5,7 +5,7 @@ import type { Engine } from '../engines/engine.js';
 import type { StdioNodeSupport } from '../engines/external/stdio-manager.js';
 import { checkClusterNode, type EngineOptions } from '../engines/options.js';
 import { runInTimeSlices } from '../engines/time-slicing.js';
-import { RELIABLE_DISK } from '../scenario/disk-behavior.js';
+import { findDiskFault } from '../scenario/disk-behavior.js';
 import { checkEngine, checkSameProtocol } from '../scenario/external/program-check.js';
 import { hasExternalNodes } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
@@ -54,7 +54,7 @@ export async function openEngine(kind: EngineKind, options: EngineOptions): Prom
     const advice = 'use the "emulated" engine';
     throw new PeersterError('UNSUPPORTED', `digests and invariant checks require virtual time; ${advice}`);
   }
-  if (options.storage !== undefined && options.storage !== RELIABLE_DISK && kind !== 'emulated')
+  if (findDiskFault(options.storage) !== undefined && kind !== 'emulated')
     throw new PeersterError(
       'UNSUPPORTED',
       'disk faults require the emulated engine; set "storage: true" or use the "emulated" engine',

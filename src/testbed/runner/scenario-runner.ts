@@ -34,7 +34,7 @@ import { type Incremental, runToCompletion } from '../scenario/topology/incremen
 import { CompleteGraph, countLinks, type Links } from '../scenario/topology/links.js';
 import { type GraphMeasures, measureGraph } from '../scenario/topology/measures.js';
 import type { Workload } from '../scenario/workload.js';
-import { type StartedAction, TimelineExecutor, WorkloadGenerator } from './timeline-executor.js';
+import { TimelineExecutor, WorkloadGenerator } from './timeline-executor.js';
 
 export interface RunProgress {
   /** Time since the end of the warm-up, in milliseconds. */
@@ -70,6 +70,7 @@ const MAX_OVERTIME_MS = 600_000;
 interface Measurements extends Omit<CheckedReport, 'result'> {
   /** The result of `measureMiss` for each assertion. */
   readonly misses: readonly number[];
+  readonly violationCount: number;
 }
 
 /** Runs a scenario on an engine. Owns the faults, timeline, workload and recorder of the run. */
@@ -113,15 +114,19 @@ export class ScenarioRunner {
     this.reusedIds = new ReusedIdDetector(this, scenario.storage !== undefined);
     this.members = parts.members;
     this.isConverged = makeConvergenceCheck(engine, this.convergenceTarget, (_, node) => engine.state(node) === 'up');
-    this.evidence = new RunEvidence(engine, scenario, () => ({ recorder: this.recorder, warmUpEnd: this.startedAt }));
+    this.evidence = new RunEvidence(engine, faults, scenario, () => ({
+      recorder: this.recorder,
+      warmUpEnd: this.startedAt,
+    }));
     const fail = (error: Error) => this.evidence.recordActionError(error);
     this.timeline = new TimelineExecutor(
       engine,
       faults,
       (at, text) => this.recorder.recordAction(at - this.startedAt, text),
       fail,
+      this.evidence.started.start,
     );
-    this.generator = new WorkloadGenerator(engine, parts.random.fork('workload'), fail);
+    this.generator = new WorkloadGenerator(engine, parts.random.fork('workload'), fail, this.evidence.started.start);
     // If any two nodes can exchange datagrams, the lower bounds assume a complete graph.
     const isComplete = isFullyConnected(scenario);
     this.linkHistory = new LinkHistory(isComplete ? new CompleteGraph(engine.names.length) : parts.links);
@@ -176,11 +181,11 @@ export class ScenarioRunner {
   private async finishStartedActions(signal: AbortSignal | undefined): Promise<void> {
     const { engine, timeline, generator, scenario } = this;
     const endedAt = engine.time.now;
-    const listStarted = (): StartedAction[] => [...timeline.started, ...generator.started];
-    const isDecided = () => this.failure !== undefined || !listStarted().some((each) => canStillFail(each, engine));
+    const { started } = this.evidence;
+    const isDecided = () => this.failure !== undefined || !started.canStillFail;
     const hasDecided = isDecided() || (await engine.time.until(isDecided, MAX_OVERTIME_MS, signal));
     // An action that was due at the very moment of the timeout counts as executed.
-    const unfinished = timeline.pending + generator.pending - listStarted().filter(({ at }) => at >= endedAt).length;
+    const unfinished = timeline.pending + generator.pending - started.countSince(endedAt);
     if (!hasDecided || (scenario.end.kind === 'converged' && unfinished > 0)) this.evidence.recordUnfinishedSchedule();
   }
 
@@ -273,7 +278,7 @@ export class ScenarioRunner {
       seed: engine.seed,
       ms: Math.round(engine.time.now - this.startedAt),
       upNodes: this.upNodes(),
-      unsentCount: this.evidence.listUnsent().length,
+      unsentCount: engine.names.length === 1 ? 0 : this.evidence.listUnsent().length,
       linkHistory,
       minDelay: this.minLinkDelay,
       warmUpTraffic: this.warmUpTraffic,
@@ -299,11 +304,11 @@ export class ScenarioRunner {
     const misses = assertions.map((each, at) =>
       isVirtual || assertionResults[at]?.passed ? 0 : measureMiss(each, run),
     );
-    return { report, assertionResults, misses };
+    return { report, assertionResults, misses, violationCount: this.violations.length };
   }
 
   private async formVerdict(measurements: Measurements, failures: readonly string[] = []): Promise<CheckedReport> {
-    const { report, assertionResults: checked, misses } = measurements;
+    const { report, assertionResults: checked, misses, violationCount } = measurements;
     const { observers, strategyFailure } = this.parts;
     const recorded = this.evidence.findings();
     const findings = {
@@ -315,7 +320,7 @@ export class ScenarioRunner {
     const isExplained = findings.crashes.length + findings.failures.length > 0;
     const assertionResults = isExplained ? checked : withFailedRequests(checked, this.engine);
     const limits = this.scenario.programs.flatMap(({ program }) => [program.limits.start, program.limits.client]);
-    const result = computeResult(assertionResults, await observers?.observations(), findings, {
+    const result = computeResult(assertionResults, await observers?.observations(violationCount), findings, {
       failures: limits.length === 0 ? 0 : Math.min(...limits),
       assertions: misses,
     });
@@ -451,18 +456,6 @@ export class ScenarioRunner {
   private upNodes(): number[] {
     return this.engine.names.map((_, node) => node).filter((node) => this.engine.state(node) === 'up');
   }
-}
-
-/**
- * Reports whether an action that is in progress at the end of a run can still reveal a program that fails or hangs.
- * That excludes a message that waits for the network, because the faults that are active at the end are never healed.
- */
-function canStillFail({ publisher }: StartedAction, engine: Engine): boolean {
-  // In virtual time, the other actions take effect immediately.
-  if (publisher === undefined) return !engine.time.isVirtual;
-  const state = engine.externalNode?.(publisher)?.inferredState;
-  if (state === undefined) return false;
-  return state.hasUnsent ? !state.mayHoldMessages : engine.state(publisher) !== 'paused';
 }
 
 /** Maximum number of failed requests to quote. The nodes of a network usually fail in the same way. */

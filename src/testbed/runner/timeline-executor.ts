@@ -29,19 +29,13 @@ export interface TimedCommand {
   readonly action: TimelineAction | 'settle';
 }
 
-/** An action that has started but not finished. */
-export interface StartedAction {
-  /** Start time, in milliseconds of network time. */
-  readonly at: number;
-  /** Index of the publishing node, if the action publishes a message. */
-  readonly publisher: number | undefined;
-}
+/** Called when an action starts, with the index of the node if it publishes. Returns the callback for its end. */
+type ActionTracker = (publisher: number | undefined) => () => void;
 
 /** Schedules timeline actions and applies them to an engine. */
 export class TimelineExecutor {
   /** Number of scheduled entries that have not finished. */
   pending = 0;
-  readonly started = new Set<StartedAction>();
   /** Number of messages that have been submitted to nodes. */
   submittedCount = 0;
   /** Nodes that are down because of a `crash` action. */
@@ -55,6 +49,7 @@ export class TimelineExecutor {
     private readonly onAction: (at: number, text: string) => void = () => {},
     /** Called with the error if an entry fails. */
     private readonly onFailure: (failure: Error) => void = () => {},
+    private readonly track: ActionTracker = () => () => {},
   ) {}
 
   /**
@@ -220,9 +215,7 @@ export class TimelineExecutor {
     if (this.isOutdated(action)) return void this.pending--;
     const id = action.do === 'fault' ? ` (${action.fault.id})` : '';
     this.onAction(this.engine.time.now, `${describeAction(action)}${id}`);
-    const publisher = action.do === 'publish' ? this.engine.find(action.from) : undefined;
-    const started = { at: this.engine.time.now, publisher };
-    this.started.add(started);
+    const onEnd = this.track(action.do === 'publish' ? this.engine.find(action.from) : undefined);
     try {
       await this.apply(action);
     } catch (error) {
@@ -232,7 +225,7 @@ export class TimelineExecutor {
         }),
       );
     } finally {
-      this.started.delete(started);
+      onEnd();
       this.pending--;
     }
   }
@@ -344,7 +337,6 @@ const FILES_UNSUPPORTED_MESSAGE =
 export class WorkloadGenerator {
   /** Number of senders that still have messages to publish, plus the number of publish calls in progress. */
   pending = 0;
-  readonly started = new Set<StartedAction>();
   /** Number of messages submitted, including messages for nodes that had exited unexpectedly. */
   submittedCount = 0;
   private readonly cancellations = new Set<() => void>();
@@ -355,6 +347,7 @@ export class WorkloadGenerator {
     private readonly random: Random,
     /** Called if a running node rejects a message. */
     private readonly onFailure: (failure: Error) => void,
+    private readonly track: ActionTracker = () => () => {},
   ) {
     this.nodes = new NodePicker(engine);
   }
@@ -413,8 +406,7 @@ export class WorkloadGenerator {
     if (node === undefined || (engine.state(node) !== 'up' && engine.failureOf?.(node) === undefined)) return;
     this.submittedCount++;
     this.pending++;
-    const started = { at: engine.time.now, publisher: node };
-    this.started.add(started);
+    const onEnd = this.track(node);
     try {
       if (sender.workload.files !== true) await engine.publish(node, text, true);
       else if (engine.publishFile === undefined) throw new PeersterError('UNSUPPORTED', FILES_UNSUPPORTED_MESSAGE);
@@ -423,7 +415,7 @@ export class WorkloadGenerator {
       const isDown = error instanceof PeersterError && (error.code === 'INVALID_STATE' || error.code === 'CLOSED');
       if (!isDown) this.onFailure(error instanceof Error ? error : new Error(String(error)));
     } finally {
-      this.started.delete(started);
+      onEnd();
       this.pending--;
     }
   }

@@ -145,7 +145,7 @@ export const ASSERTION_KINDS = {
       'residue',
       'Asserts that the fraction of (rumor, running node) pairs still undelivered at the end of the run is within the given bounds.',
     ),
-    deadline: () => ({ ...FULL_DELIVERY, acceptsGaps: true }),
+    deadline: () => FULL_DELIVERY,
   }),
   packetsPerDelivery: defineBounded(
     'amount',

@@ -41,3 +41,9 @@ export type DiskBehavior = DefinedFieldValues<typeof DISK_FIELDS>;
 
 /** A disk with unlimited capacity that never fails. */
 export const RELIABLE_DISK = defaultFieldValues(DISK_FIELDS) as DiskBehavior;
+
+/** Returns a field in which a disk differs from a reliable disk. Compares values, because workers receive copies. */
+export function findDiskFault(disk: DiskBehavior = RELIABLE_DISK): keyof DiskBehavior | undefined {
+  const keys = Object.keys(DISK_FIELDS) as (keyof DiskBehavior)[];
+  return keys.find((key) => JSON.stringify(disk[key]) !== JSON.stringify(RELIABLE_DISK[key]));
+}

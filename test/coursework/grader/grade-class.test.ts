@@ -109,6 +109,12 @@ describe('network scoring', () => {
     expect(grade(1).total).toBeUndefined();
   });
 
+  test('gradeClass gives no grade if the schedule of a run did not finish', () => {
+    const cut = run({ result: { outcome: 'INVALID', scheduleProblems: ['the run timed out'] } });
+    const reviewNotes = ['network ring is undecided because the run timed out'];
+    expect(gradeOf(RING, withRuns(cut))).toMatchObject({ total: undefined, reviewNotes });
+  });
+
   test('gradeClass gives no grade if an assertion could not be evaluated', () => {
     const unknown = { ...assertion('few hops', false), isInconclusive: true };
     const reviewNotes = [expect.stringContaining('assertion "few hops" could not be evaluated in network ring')];

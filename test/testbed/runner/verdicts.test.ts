@@ -299,6 +299,14 @@ assert: [noneLost, { residue: { atMost: 0 } }, { coverage: { at: 9 s, atLeast: 1
     expect(await runFile(file)).toMatchObject({ report: { rumors: 4 }, result: { outcome: 'PASS' } });
   });
 
+  test('the deadline of a message starts when its node gains a neighbor', async () => {
+    const brief = file
+      .replace('3 s', '700 ms')
+      .replace(/assert.*/, 'assert: { delivered: { within: 2 s, fraction: 50% } }');
+    expect((await runFile(brief)).result.outcome).toBe('PASS');
+    expect((await runFile(brief, 'sends late')).result.outcome).toBe('FAIL');
+  });
+
   test('a pause before the end does not hide a dropped message', async () => {
     const paused = `${NETWORK}${PROGRAMS}\ntimeline: { at: 5 s, pause: n1 }\nend: 6 s\nassert: inOrder`;
     expect((await runFile(paused, 'drops messages')).result.outcome).toBe('FAIL');
@@ -317,6 +325,18 @@ describe('deadlines of stopped nodes', () => {
   test('a node that is down at a deadline does not miss it', async () => {
     const timeline = `${PARTITION}, { at: 1 s, crash: n2 }, { at: 9 s, restart: n2, memory: lost }`;
     expect(await measure('{ delivered: { within: 2 s } }', timeline)).toMatchObject({ passed: true });
+  });
+
+  test('a node that is paused at a deadline does not miss it', async () => {
+    const timeline = '{ at: 0, pause: n2 }, { at: 5 s, resume: n2 }, { at: 9 s, crash: n2 }';
+    expect(await measure('{ delivered: { within: 3 s } }', timeline)).toMatchObject({ passed: true });
+  });
+
+  test('a message that is sent after a recipient has stopped counts once', async () => {
+    const file = `${NETWORK}${PROGRAMS}
+timeline: [{ at: 2800 ms, pause: n2 }, { at: 2900 ms, resume: n2 }]
+assert: { delivered: { within: 2 s } }`;
+    expect((await runFile(file, 'sends late')).assertionResults[0]?.measured).toMatch(/^25%/);
   });
 
   test('a later crash does not change the fraction of deliveries that were in time', async () => {
@@ -366,6 +386,8 @@ describe('assertions without evidence', () => {
     ['{ converged: { by: 2 s } }', LONE_ORIGIN],
     ['{ residue: { atMost: 0 } }', LONE_ORIGIN],
     ['{ coverage: { to: n2, at: 2 s, atMost: 0 } }', LONE_ORIGIN],
+    ['{ coverage: { at: 2 s, atMost: 50% } }', LONE_ORIGIN],
+    ['{ packetsPerDelivery: { atMost: 9 } }', LONE_ORIGIN],
     ['{ maxHops: { atMost: 3 } }', LONE_ORIGIN],
     ['{ conforms: { requirement: G5 } }', `${PROGRAMS}\ntimeline: { at: 0, crash: '*' }`],
   ])('%s is INVALID and cannot be shrunk if it examined nothing (%s)', async (assertion, keys) => {
@@ -375,8 +397,8 @@ describe('assertions without evidence', () => {
     expect(Object.keys(UNSHRINKABLE_REASONS)).toContain(failure?.category);
   });
 
-  test('a network of one node needs no recipient', async () => {
-    expect((await runFile('nodes: 1\nworkload: { once: 0 }\nassert: noneLost')).result.outcome).toBe('PASS');
+  test.each(['', PROGRAMS])('a network of one node needs no recipient (%j)', async (keys) => {
+    expect((await runFile(`nodes: 1\nworkload: { once: 0 }\nassert: noneLost\n${keys}`)).result.outcome).toBe('PASS');
   });
 
   test('a run fails if evidence is missing because a program never sent a message', async () => {

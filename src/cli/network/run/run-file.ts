@@ -212,7 +212,7 @@ export async function checkOutcome(
   const isOverloaded = invalid.runs.some(({ result }) => (result.machine?.overloadReasons.length ?? 0) > 0);
   const explanation = isOverloaded
     ? `the machine was too overloaded for a reliable result; ${adviceForInvalidOutcome(invalid)}`
-    : (invalid.runs.flatMap(({ result }) => result.obstacles ?? [])[0] ??
+    : (invalid.runs.flatMap(({ result }) => result.scheduleProblems ?? [])[0] ??
       'the assertions could not be evaluated in this run');
   io.err(`peerster network: ${nameOf(invalid)}: INVALID: ${explanation}\n`);
   throw new ExitError(INVALID_STATUS);

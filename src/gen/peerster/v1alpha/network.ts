@@ -659,11 +659,11 @@ export enum Outcome {
   OUTCOME_UNSPECIFIED = 0,
   /** OUTCOME_PASS - All assertions held, and no protocol requirement was violated. */
   OUTCOME_PASS = 1,
-  /** OUTCOME_FAIL - An assertion failed, or a node violated a protocol requirement. */
+  /** OUTCOME_FAIL - An assertion or a program failed, or a node violated a protocol requirement. */
   OUTCOME_FAIL = 2,
   /**
-   * OUTCOME_INVALID - The run is inconclusive. Either a check failed while the machine was overloaded, or there was not enough data to
-   * evaluate an assertion.
+   * OUTCOME_INVALID - The run is inconclusive. A check failed while the machine was overloaded, an assertion examined nothing, or a
+   * scheduled action was impossible.
    */
   OUTCOME_INVALID = 3,
   UNRECOGNIZED = -1,

@@ -38,12 +38,6 @@ export type ExternalNodeInit = Pick<
 export type ExternalNodeEnvironment = Pick<ExternalNodeInit, 'directory' | 'clientTimeout' | 'record'>;
 
 /**
- * Time after which an unsent message counts as dropped if the testbed stops its node, in milliseconds. Otherwise, a crash
- * before the client timeout would hide the failure. The protocol requires a node to send a new rumor at once.
- */
-const MAX_SEND_DELAY_MS = 2_000;
-
-/**
  * One instance of an external node, with its inferred state, output and client. Subclasses define how the program is
  * controlled.
  */
@@ -130,13 +124,18 @@ export abstract class ExternalNode {
         record.publishSimple(this.name, text, time.now);
         return 0;
       }
-      submission.acceptedAt = time.now;
-      submission.isAwaited = network.neighbors(this.index).size > 0;
-      return submission.isAwaited ? await this.awaitId(submission, published, cancellation) : 0;
+      this.markAccepted(submission);
+      return submission.dueAt === undefined ? 0 : await this.awaitId(submission, published, cancellation);
     } finally {
       inferredState.discardIfRejected(submission);
       cancellation.abort();
     }
+  }
+
+  /** Records that the program has accepted a message. */
+  protected markAccepted(submission: SubmittedMessage): void {
+    submission.acceptedAt = this.network.time.now;
+    if (this.network.neighbors(this.index).size > 0) submission.dueAt = submission.acceptedAt;
   }
 
   /**
@@ -154,16 +153,15 @@ export abstract class ExternalNode {
     timeout: AbortController,
   ): Promise<number> {
     const { time } = this.network;
-    const startedAt = time.now;
     const stopWaiting = this.beginWait();
     const cancelTimer = time.at(time.now + this.clientTimeout, () => timeout.abort());
     try {
       return await published;
     } catch {
-      const { missingEvidence, mayHoldMessages } = this.inferredState;
-      const waitedMs = Math.min(this.clientTimeout, Math.round(time.now - startedAt));
-      if (this.failure !== undefined || mayHoldMessages || waitedMs < MAX_SEND_DELAY_MS) this.ending.throwIfAborted();
-      submission.error = await this.unpublishedError(`${missingEvidence} within ${waitedMs / 1_000} s`);
+      this.ending.throwIfAborted();
+      submission.error = await this.unpublishedError(
+        `${this.inferredState.missingEvidence} within ${this.clientTimeout / 1_000} s`,
+      );
       throw submission.error;
     } finally {
       cancelTimer();

@@ -7,15 +7,17 @@
 import { textOf } from '../../../core/protocol/content.js';
 import { type Rumor, type Status, type Want, want } from '../../../core/protocol/packet.js';
 
-/** A message that a user has given to an external node, and that the node has not been seen to publish. */
+/** A message that a user has given to an external node. */
 export interface SubmittedMessage {
   readonly text: string;
   /** The state of the instance that received the message. */
   readonly instance: InferredState;
   /** Network time at which the program accepted the message, in milliseconds. Undefined until then. */
   acceptedAt?: number;
-  /** Whether the node had a neighbor when it accepted the message, and is therefore expected to send it at once. */
-  isAwaited?: boolean;
+  /** The first time since `acceptedAt` at which the node had a neighbor, and could therefore send the message. */
+  dueAt?: number;
+  /** The ID under which the node has published the message. */
+  id?: number;
   /** The error of the publication, if the node has exceeded its time limit. */
   error?: Error;
 }
@@ -28,7 +30,7 @@ export type AcceptedMessage = SubmittedMessage & { readonly acceptedAt: number }
  */
 export abstract class InferredState {
   private readonly waiters = new Set<{ readonly text: string; readonly resolve: (id: number) => void }>();
-  /** The submissions of all instances of the node, oldest first. */
+  /** The unpublished messages of all instances of the node, oldest first. */
   private submissions = new Set<SubmittedMessage>();
   /** The part of the error message that explains why a submitted message is considered unpublished. */
   readonly missingEvidence: string = 'the node did not send the message as a rumor with a new ID (1 or higher)';
@@ -71,10 +73,12 @@ export abstract class InferredState {
   }
 
   /** Removes and returns the submission that a newly published payload belongs to. */
-  protected takeSubmission(text: string): SubmittedMessage | undefined {
+  protected takeSubmission(text: string, id: number): SubmittedMessage | undefined {
     const matching = [...this.submissions].filter((each) => each.text === text);
     const submission = matching.find(({ instance }) => instance === this) ?? matching[0];
-    if (submission !== undefined) this.submissions.delete(submission);
+    if (submission === undefined) return undefined;
+    this.submissions.delete(submission);
+    submission.id = id;
     return submission;
   }
 
@@ -157,8 +161,8 @@ export class TrafficInferredState extends InferredState {
     const isFirst = origin === this.name && !this.ownIds.has(id);
     if (isFirst) {
       // The time for which a node holds back a message is part of the message's latency.
-      const { isAwaited, acceptedAt = at } = this.takeSubmission(textOf(rumor)) ?? {};
-      this.received(rumor, { at: isAwaited ? acceptedAt : at, from: -1 });
+      const { dueAt = at } = this.takeSubmission(textOf(rumor), id) ?? {};
+      this.received(rumor, { at: dueAt, from: -1 });
     }
     if (origin === this.name) inferred.advance(id + 1);
     else inferred.forward(id);

@@ -128,8 +128,9 @@ export abstract class SelfReportedState extends InferredState {
     const senders = [...this.senders];
     const from = senders.findLast((sender) => replicas.has(sender)) ?? senders.at(-1) ?? UNKNOWN_SENDER;
     replicas.add(node);
-    if (typeof key === 'string') this.takeSubmission(key);
-    onAccepted(table.find(key) as Rumor, this.arrivals.get(key) ?? { from, at: now });
+    const accepted = table.find(key) as Rumor;
+    if (typeof key === 'string') this.takeSubmission(key, accepted.id);
+    onAccepted(accepted, this.arrivals.get(key) ?? { from, at: now });
   }
 }
 

@@ -6,7 +6,13 @@
 
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
-import { checkAssertion, type ExpectedDelivery, listDeliveries, type RecordedRun } from '../../checker/assertions.js';
+import {
+  checkAssertion,
+  type ExpectedDelivery,
+  hasOverdueMessages,
+  listDeliveries,
+  type RecordedRun,
+} from '../../checker/assertions.js';
 import { InvariantViolationError } from '../../engines/emulated/invariants.js';
 import type { ProgramStarter, StepObserver } from '../../engines/external/stdio-protocol.js';
 import type { NetworkObserver, NodeStateChange, RunObserverFactory } from '../../engines/network-observer.js';
@@ -105,7 +111,7 @@ function classifyFailure(assertion: Assertion, run: RecordedRun, paths: Reachabi
   if (isAboutMembership(assertion))
     return { category: isInconclusive ? NOTHING_DETECTED : 'limit exceeded', reachableMs: 0 };
   const { rumors, deliveries } = run.report();
-  if (run.unsent.length > 0 && deadlineOf(assertion) !== undefined) return { category: 'never sent', reachableMs: 0 };
+  if (hasOverdueMessages(run) && deadlineOf(assertion) !== undefined) return { category: 'never sent', reachableMs: 0 };
   if (rumors === 0) return { category: NOTHING_PUBLISHED, reachableMs: 0 };
   if (isInconclusive) return { category: NOTHING_EXAMINED, reachableMs: 0 };
   if (assertion.kind === 'inOrder') return { category: 'out of order', reachableMs: 0 };

@@ -82,7 +82,7 @@ async function executeSweepRun(
   return {
     seed,
     outcome: result.outcome,
-    failures: [...result.failures, ...failed, ...(result.obstacles ?? [])],
+    failures: [...result.failures, ...failed, ...(result.scheduleProblems ?? [])],
     metrics: Object.fromEntries([...measures, ...measured, ...recorded]) as SweepRun['metrics'],
   };
 }

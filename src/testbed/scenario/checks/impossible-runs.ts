@@ -5,7 +5,7 @@
 
 import { formatMs } from '../assertion.js';
 import type { Churn } from '../churn/churn.js';
-import { DISK_FIELDS, type DiskBehavior, RELIABLE_DISK } from '../disk-behavior.js';
+import { findDiskFault } from '../disk-behavior.js';
 import { programForNode } from '../external/external-program.js';
 import { hasPercentages, matchesPatterns, type NodePatterns } from '../node-patterns.js';
 import { addedNodes, type Scenario } from '../scenario.js';
@@ -40,7 +40,7 @@ export function listRestarts({ timeline, churn }: Pick<Scenario, 'timeline' | 'c
   ];
 }
 
-/** Parts that start only at the timeout or later, churn traces and scripted movements get a note instead. */
+/** Reports the parts that start before the timeout and end after it. `checkScenario` covers those that start later. */
 function* timeoutProblems(scenario: Scenario, planned: readonly TimelineEntry[]): Generator<ScenarioProblem> {
   const { end, workload, timeline, churn, mobility } = scenario;
   if (end.kind !== 'converged') return;
@@ -95,8 +95,7 @@ function* diskProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const { storage, nodes, programs } = scenario;
   if (storage === undefined) return;
   if ([...nodes, ...addedNodes(scenario)].some((node) => programForNode(node, programs) === undefined)) return;
-  const keys = Object.keys(DISK_FIELDS) as (keyof DiskBehavior)[];
-  const fault = keys.find((key) => JSON.stringify(storage[key]) !== JSON.stringify(RELIABLE_DISK[key]));
+  const fault = findDiskFault(storage);
   if (fault !== undefined)
     yield {
       where: storage,

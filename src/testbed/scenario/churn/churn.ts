@@ -25,7 +25,7 @@ export const CHURN_FIELDS = {
   },
   memory: {
     unit: 'memory',
-    description: 'Whether a node keeps or loses its in-memory state when it restarts.',
+    description: 'Whether a node keeps or loses its in-memory state when it restarts. A process requires `lost`.',
     default: 'kept',
   },
 } as const satisfies FieldDefinitions;

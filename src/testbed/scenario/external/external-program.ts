@@ -11,7 +11,11 @@ import { COURSE_SINCE_2021 } from './courses/since-2021.js';
 export const PROGRAM_LIMIT_FIELDS = {
   build: { unit: 'duration', description: 'Timeout for each build command.', default: 120_000 },
   start: { unit: 'duration', description: 'Time allowed for a node to become ready.', default: 15_000 },
-  client: { unit: 'duration', description: 'Timeout for each run of the client command.', default: 10_000 },
+  client: {
+    unit: 'duration',
+    description: 'Timeout for each run of the client command, and for the node to send a message that it has accepted.',
+    default: 10_000,
+  },
   memory: {
     unit: 'size',
     description: 'Maximum memory use of a node, including its child processes.',

@@ -50,7 +50,7 @@ export const ACTION_KINDS = {
       memory: {
         unit: 'memory',
         description:
-          'Whether a restarted node keeps or loses its in-memory state. Applies only to the `restart` action.',
+          'Whether a restarted node keeps or loses its in-memory state. A process requires `lost`. Applies only to the `restart` action.',
         default: 'kept',
       },
     },

@@ -757,7 +757,9 @@ def _is_plain_best_effort(request: node_pb2.SendMessageRequest) -> bool:
 
 def _is_met(result: object) -> bool:
     """Returns the truth value of a condition's result. Raises TypeError if the result has yet to be evaluated."""
-    if inspect.isroutine(result) or any(hasattr(type(result), name) for name in ("__next__", "__anext__", "__await__")):
+    is_lazy = any(hasattr(type(result), name) for name in ("__next__", "__anext__", "__await__"))
+    lacks_all = isinstance(result, list) and {type(each) for each in result} == {bool} and not all(result)
+    if inspect.isroutine(result) or is_lazy or lacks_all:
         raise TypeError(
             f"the condition returned {result!r}, which is always true: return a bool, "
             "for example [each.value for each in counters.values()] == [9, 9, 9] or task.done()"

@@ -546,6 +546,7 @@ class Network:
 
         Raises:
             PeersterError: TIMED_OUT if the network does not converge. The message describes what has not settled.
+                PROGRAM_FAILED while a node is down because its program exited by itself.
                 INVALID_STATE if nodes of a network in the course mode have different messages under one ID, or if
                 the call would skip the applications of an event loop, as described for ``advance``.
         """

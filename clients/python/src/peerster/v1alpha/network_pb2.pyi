@@ -413,10 +413,10 @@ class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTy
     OUTCOME_PASS: _Outcome.ValueType  # 1
     """All assertions held, and no protocol requirement was violated."""
     OUTCOME_FAIL: _Outcome.ValueType  # 2
-    """An assertion failed, or a node violated a protocol requirement."""
+    """An assertion or a program failed, or a node violated a protocol requirement."""
     OUTCOME_INVALID: _Outcome.ValueType  # 3
-    """The run is inconclusive. Either a check failed while the machine was overloaded, or there was not enough data to
-    evaluate an assertion.
+    """The run is inconclusive. A check failed while the machine was overloaded, an assertion examined nothing, or a
+    scheduled action was impossible.
     """
 
 class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
@@ -427,10 +427,10 @@ OUTCOME_UNSPECIFIED: Outcome.ValueType  # 0
 OUTCOME_PASS: Outcome.ValueType  # 1
 """All assertions held, and no protocol requirement was violated."""
 OUTCOME_FAIL: Outcome.ValueType  # 2
-"""An assertion failed, or a node violated a protocol requirement."""
+"""An assertion or a program failed, or a node violated a protocol requirement."""
 OUTCOME_INVALID: Outcome.ValueType  # 3
-"""The run is inconclusive. Either a check failed while the machine was overloaded, or there was not enough data to
-evaluate an assertion.
+"""The run is inconclusive. A check failed while the machine was overloaded, an assertion examined nothing, or a
+scheduled action was impossible.
 """
 global___Outcome = Outcome
 

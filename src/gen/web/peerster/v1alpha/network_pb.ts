@@ -6276,15 +6276,15 @@ export enum Outcome {
   PASS = 1,
 
   /**
-   * An assertion failed, or a node violated a protocol requirement.
+   * An assertion or a program failed, or a node violated a protocol requirement.
    *
    * @generated from enum value: OUTCOME_FAIL = 2;
    */
   FAIL = 2,
 
   /**
-   * The run is inconclusive. Either a check failed while the machine was overloaded, or there was not enough data to
-   * evaluate an assertion.
+   * The run is inconclusive. A check failed while the machine was overloaded, an assertion examined nothing, or a
+   * scheduled action was impossible.
    *
    * @generated from enum value: OUTCOME_INVALID = 3;
    */
