@@ -25,6 +25,7 @@ const VARIANTS = {
   'exits slowly at its second start': ifLocked('time.sleep(2); sys.exit("already running")'),
   'drops messages': 'Gossiper.on_send = lambda self, text, to: self.rumors or self.publish(text)',
   'has a client that hangs': 'if "-msg=2 " in " ".join(sys.argv): time.sleep(99)',
+  'has a slow client': 'if "-msg=2 " in " ".join(sys.argv): time.sleep(2)',
   'exits on a rumor': 'Gossiper.on_rumor = lambda *args: os._exit(7)',
 };
 
@@ -43,6 +44,7 @@ const RESTART = 'timeline: [{ at: 3 s, crash: n2 }, { at: 3 s, restart: n2, memo
 describe('external programs on sockets', requires('python'), () => {
   test.for([
     ['correct', RESTART, /outcome {2}PASS/],
+    ['has a slow client', 'timeline: [{ at: 1900 ms, pause: n1 }, { at: 8 s, crash: n1 }]', /outcome {2}PASS/],
     ['exits at its second start', RESTART, /outcome {2}FAIL.*already running/s],
     ['exits slowly at its second start', `${RESTART}\nend: 4 s`, /outcome {2}FAIL.*already running/s],
     ['exits on a rumor', 'timeline: { at: 3 s, remove: n2 }', /outcome {2}FAIL.*n2 exited/s],

@@ -1,11 +1,13 @@
 // Base class for external nodes that run as supervised processes. It handles waiting for readiness, signals, output and
 // process exit. An instance covers one process lifetime, so restarting a node creates a new instance.
+
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import type { NodeEvent } from '../../core/protocol/events.js';
 import type { Want } from '../../core/protocol/packet.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { ExternalNode, type ExternalNodeInit } from '../engines/external/external-node.js';
+import type { SubmittedMessage } from '../engines/external/inferred-state.js';
 import type { NodeInit, NodeInstance } from '../engines/sockets/node-instance.js';
 import {
   describeExited,
@@ -123,6 +125,11 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
 
   async printed(): Promise<readonly OutputLine[]> {
     return (await this.process?.output()) ?? [];
+  }
+
+  /** A client that gets no confirmation can exit successfully although its paused node has never seen the message. */
+  protected override markAccepted(submission: SubmittedMessage): void {
+    if (this.init.network.state(this.index) !== 'paused') super.markAccepted(submission);
   }
 
   protected onEvent(event: NodeEvent): void {
