@@ -160,6 +160,31 @@ describe('holding packets', () => {
     ]);
   });
 
+  /** Discovers a path through `c`, and lets the next discovery fail. Returns the ID of an unanswered request. */
+  function breakDiscoveredRoute(node: NodeHarness, destination: string): number {
+    const discover = (): number => {
+      node.clear().run(({ services }) => services.router.findRoute(destination, () => {}));
+      return node.takePackets('routeRequest')[0]?.packet.id as number;
+    };
+    node.receive(c, routeReply(discover())).wait(1_000);
+    const unanswered = discover();
+    expect(node.wait(10_000).takeEvents('route-repair').at(-1)).toMatchObject({ step: 'not-found' });
+    return unanswered;
+  }
+
+  test('a failed path gives way to the route from a rumor', () => {
+    const node = relay();
+    breakDiscoveredRoute(node, 'Bob');
+    expect(node.node.routes.nextHop('Bob')).toBe(b);
+  });
+
+  test('a failed path remains if it is the only route, until a late reply replaces it', () => {
+    const node = relay();
+    const unanswered = breakDiscoveredRoute(node, 'Eve');
+    expect(node.node.routes.nextHop('Eve')).toBe(c);
+    expect(node.receive(a, routeReply(unanswered)).node.routes.nextHop('Eve')).toBe(a);
+  });
+
   test('a node reports a private message that it gives up on, and then stays silent', () => {
     const node = relay();
     node.run(({ services }) => services.sendPrivate('hi', 'Bob'));

@@ -737,14 +737,14 @@ export class RouteRepair implements PacketRouter, Timer {
     if (isAwaited && this.flooding.isConfirmed) return this.startRound(destination, discovery);
     // On a long or lossy path, a flood takes longer than its round.
     if (this.flooding.isSpreading(discovery.floodId)) return this.extend(discovery, NEARBY_TIMEOUTS);
-    this.routes.forgetDiscovered(destination);
+    this.routes.fallBack(destination);
     this.emit(destination, 'not-found');
     this.endDiscovery(destination, false);
   }
 
   /** Installs a discovered route. A reply that arrives after its discovery has ended still serves later packets. */
   private onFound(destination: string, nextHop: Peer, path: number, requestedAt: number): void {
-    if (!this.discoveries.has(destination) && this.routes.pathTo(destination) !== 0) return;
+    if (!this.discoveries.has(destination) && this.routes.hasPathSince(destination, requestedAt)) return;
     // Without an estimate, the first packet on a long path would time out and cause another discovery.
     if (this.flooding.isConfirmed) {
       const roundTrip = Math.min(this.parts.context.now - requestedAt, MAX_RESPONSE_DELAY_MS);

@@ -4,7 +4,7 @@
 // The next hop to a node is the neighbor that delivered the node's newest rumor. If no rumor has established a route,
 // the table falls back to a return route, which is learned from the node's other packets. Return routes let replies
 // reach nodes that have never published. A route that route repair has discovered takes precedence over both, until a
-// newer rumor arrives.
+// newer rumor arrives or the route fails.
 //
 // With membership, the route to a member is a shortest path in the member graph, and rumors and return routes serve
 // only the other nodes. A discovered route to a member bridges the time until the graph reflects a change.
@@ -142,8 +142,15 @@ export class RoutingTable {
     setBounded(this.discovered, destination, { nextHop, path, foundAt: this.parts.context.now }, LIMITS.routePaths);
   }
 
-  forgetDiscovered(destination: string): void {
-    this.discovered?.delete(destination);
+  /** Gives up a discovered route that has failed, unless it is the only route. Without a route, every send would wait. */
+  fallBack(destination: string): void {
+    const other = this.memberStateOf(destination) ?? this.learnedNextHop(destination);
+    if (other !== undefined) this.discovered?.delete(destination);
+  }
+
+  /** Returns whether a usable path was discovered at the monotonic time `since` or later. */
+  hasPathSince(destination: string, since: number): boolean {
+    return this.pathTo(destination) !== 0 && (this.discovered?.get(destination)?.foundAt ?? 0) >= since;
   }
 
   /** Returns the ID of the discovered path that starts at `nextHop(destination)`, or 0 if there is none. */
@@ -163,6 +170,10 @@ export class RoutingTable {
     if (this.pathTo(destination) !== 0) return this.discovered?.get(destination)?.nextHop;
     // Routes from rumors go stale whenever members change neighbors, and could form loops with the graph's routes.
     if (this.memberStateOf(destination) !== undefined) return this.node.membership?.nextHopTo(destination);
+    return this.learnedNextHop(destination);
+  }
+
+  private learnedNextHop(destination: string): Peer | undefined {
     const learned = this.nextHopByRumor(destination) ?? this.returnRoutes?.nextHop(destination);
     return learned && this.parts.peers.currentAddress(learned);
   }
@@ -216,7 +227,7 @@ export class RoutingTable {
     entry.nextHop = from;
     entry.freshness = freshness;
     if (this.parts.rumors.findLatest(destination) !== entry) return;
-    this.forgetDiscovered(destination);
+    this.discovered?.delete(destination);
     if (this.parts.context.outbox.wants('route'))
       this.parts.context.outbox.emit({ kind: 'route', rumor, nextHop: from });
   }

@@ -29,3 +29,17 @@ test('a private message to an unreachable node looks for a route until its timeo
   await expect(send()).rejects.toThrow(/no route to "n3".*packet loss/);
   await expect(send(30_000)).resolves.toMatchObject({ origin: 'n1' });
 });
+
+test('a discovered route outlasts an outage, so that sends do not wait and arrive again afterward', async () => {
+  const { networks, node } = await startTestNetwork('line', 3);
+  const send = async (text: string, timeoutMs: number) => {
+    await node('n1').sendMessage({ text, destination: 'n3', timeout: toDuration(timeoutMs) });
+    await networks.advance({ duration: toDuration(60_000) });
+  };
+  await send('before', 10_000);
+  await networks.crashNodes({ nodes: { names: ['n3'] } });
+  for (const text of ['lost', 'also lost']) await send(text, 1);
+  await networks.restartNodes({ nodes: { names: ['n2', 'n3'] } });
+  await send('after', 1);
+  expect((await node('n3').listMessages({})).messages).toMatchObject([{ text: 'after' }]);
+});
