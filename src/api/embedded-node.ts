@@ -500,9 +500,9 @@ export class EmbeddedNode implements AsyncDisposable {
    * has, leaves its cluster and closes its sockets. The handover takes at most the `drainTimeout` setting. Resolves when
    * all resources have been released. Safe to call repeatedly.
    *
-   * @throws {PeersterError} `HANDOVER_FAILED` if the node has the last copy of messages that are not on disk, and a peer
-   *   that has not announced its own stop did not take them in time. The node is closed nevertheless. If messages may be
-   *   lost for another reason, the node reports a warning through `onDiagnostic`.
+   * @throws {PeersterError} `HANDOVER_FAILED` if a message is left only in memory, and either no other node has ever
+   *   confirmed it or a responding neighbor is missing it. The node is closed nevertheless. If no peer remains, or if
+   *   messages may be lost for another reason, the node only reports a warning through `onDiagnostic`.
    */
   close(): Promise<void> {
     return withPublicErrors(async () => {

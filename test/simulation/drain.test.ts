@@ -176,9 +176,13 @@ function isolate(network: MemoryNetwork, index: number, ms = Number.POSITIVE_INF
   };
 }
 
-/** Publishes a burst and stops the node. Unlike `stop`, lets no time pass afterward. */
 function handOverBurst(network: MemoryNetwork, source: MemoryNode): void {
   for (let id = 1; id <= LONG_MESSAGES; id++) source.publish(`${id} ${'x'.repeat(900)}`);
+  handOver(network, source);
+}
+
+/** Stops a node and expects a complete handover. Unlike `stop`, lets no time pass afterward. */
+function handOver(network: MemoryNetwork, source: MemoryNode): void {
   source.command((node) => node.drain());
   network.runUntil(() => source.node.drainReport !== undefined, 2_000);
   source.stop();
@@ -246,7 +250,7 @@ describe.each(SETUPS.filter((setup) => setup !== 'course'))('a graceful stop in 
     });
   });
 
-  test.each([2, 3])('does not fail or wait longer for a crashed peer that had every message (%i nodes)', (count) => {
+  test.each([2, 3])('succeeds within the stall timeout if a crashed peer had every message (%i nodes)', (count) => {
     const { network, nodes } = start(setup, count);
     for (const node of nodes) publish(node, 7);
     network.run(1_000);
@@ -254,7 +258,41 @@ describe.each(SETUPS.filter((setup) => setup !== 'course'))('a graceful stop in 
     const { reports, duration } = stop(network, ...nodes.slice(1));
     expect(reports.map((report) => report?.isFailure)).toEqual(Array(count - 1).fill(false));
     // A member waits until the crashed member is reported as failed.
-    expect(duration).toBeLessThanOrEqual(setup === 'membership' ? 4_000 : 1_100);
+    expect(duration).toBeLessThanOrEqual(setup === 'membership' ? 4_000 : 5_000);
+  });
+
+  test('does not wait for an unreachable peer if another node has confirmed every message', () => {
+    const { network, nodes } = start(setup, 3);
+    nodes[0].stop();
+    publish(nodes[1], 1);
+    network.run(20_000);
+    stop(network, nodes[2]);
+    const { reports, duration } = stop(network, nodes[1]);
+    expect(reports).toEqual([{ remainingMessages: 1, messagesOnDisk: 0, isFailure: false }]);
+    expect(duration).toBeLessThan(300);
+  });
+
+  test('succeeds on both survivors of a crash if one of them publishes and they stop in turn', () => {
+    for (const seed of seeds(4)) {
+      const { network, nodes } = start(setup, 3, { seed });
+      for (const node of nodes) publish(node, 1);
+      network.run(4_000);
+      nodes[0].stop();
+      nodes[1].publish('last');
+      handOver(network, nodes[1]);
+      expect(nodes[2].texts(), replayHint(seed)).toContain('last');
+      expect(stop(network, nodes[2]).reports, replayHint(seed)).toMatchObject([{ isFailure: false }]);
+    }
+  });
+
+  test('fails on a relay if a responding neighbor is missing a message, although its silent source had it', () => {
+    const { network, nodes } = start(setup, 3);
+    const send = network.send.bind(network);
+    network.send = (bytes, from, to) => void ((to !== network.peer(0) || bytes.length < 500) && send(bytes, from, to));
+    nodes[2].publish('x'.repeat(900));
+    network.run(500);
+    nodes[2].stop();
+    expect(stop(network, nodes[1]).reports).toEqual([{ remainingMessages: 1, messagesOnDisk: 0, isFailure: true }]);
   });
 });
 
@@ -267,13 +305,30 @@ test('a new node hands over its messages to a peer that has not had time to resp
   expect(hub.texts()).toHaveLength(50);
 });
 
-test('a plain relay fails if its source has stopped and its other neighbor stays silent', () => {
+test('a plain relay waits and then warns if its source has stopped and its other neighbor stays silent', () => {
   const { network, nodes } = start('plain', 3);
   isolate(network, 0);
   handOverBurst(network, nodes[2]);
-  expect(stop(network, nodes[1]).reports).toEqual([
-    { remainingMessages: LONG_MESSAGES, messagesOnDisk: 0, isFailure: true },
-  ]);
+  expect(stop(network, nodes[1])).toEqual({
+    reports: [{ remainingMessages: LONG_MESSAGES, messagesOnDisk: 0, isFailure: false }],
+    duration: 5_000,
+  });
+});
+
+test('a plain relay outlasts a short outage of a hub that rarely contacts it', () => {
+  const network = new MemoryNetwork(1, { delay: { min: 20, max: 30 } }, PLAIN_MODE);
+  const settings = { antiEntropy: 60_000 };
+  const hub = network.spawn({ name: 'hub', index: 0, peers: [1], settings });
+  const relay = network.spawn({ name: 'relay', index: 1, peers: [0], settings });
+  const job = network.spawn({ name: 'job', index: 2, peers: [1] });
+  job.publish('first');
+  network.run(30_000);
+  expect(relay.node.peers.find(hub.address)?.heardAt).toBeLessThan(network.now - 15_000);
+  isolate(network, 0, 2_000);
+  job.publish('last');
+  handOver(network, job);
+  expect(stop(network, relay).reports).toEqual([COMPLETE]);
+  expect(hub.texts()).toEqual(['first', 'last']);
 });
 
 test('a plain relay only warns about a message that its source had delivered before it stopped', () => {
@@ -292,9 +347,7 @@ test('a plain relay waits for a briefly silent neighbor if the source has delive
   isolate(network, 0, 4_000);
   publish(nodes[2], 1);
   network.run(500);
-  nodes[2].command((node) => node.drain());
-  network.runUntil(() => nodes[2].node.drainReport !== undefined, 500);
-  nodes[2].stop();
+  handOver(network, nodes[2]);
   expect(stop(network, nodes[1]).reports).toEqual([COMPLETE]);
   expect(nodes[0].texts()).toHaveLength(1);
 });

@@ -451,8 +451,9 @@ type NodeServiceClient interface {
 	//
 	// Errors:
 	//
-	//   - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
-	//     announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
+	//   - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
+	//     responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
+	//     Metadata: `remainingMessages`.
 	Shutdown(ctx context.Context, in *ShutdownRequest, opts ...grpc.CallOption) (*ShutdownResponse, error)
 }
 
@@ -1154,8 +1155,9 @@ type NodeServiceServer interface {
 	//
 	// Errors:
 	//
-	//   - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
-	//     announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
+	//   - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
+	//     responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
+	//     Metadata: `remainingMessages`.
 	Shutdown(context.Context, *ShutdownRequest) (*ShutdownResponse, error)
 	mustEmbedUnimplementedNodeServiceServer()
 }

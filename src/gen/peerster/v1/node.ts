@@ -12983,8 +12983,9 @@ export const NodeServiceDefinition = {
      *
      * Errors:
      *
-     * - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
-     *   announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
+     * - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
+     *   responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
+     *   Metadata: `remainingMessages`.
      */
     shutdown: {
       name: "Shutdown",
@@ -13462,8 +13463,9 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *
    * Errors:
    *
-   * - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
-   *   announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
+   * - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
+   *   responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
+   *   Metadata: `remainingMessages`.
    */
   shutdown(request: ShutdownRequest, context: CallContext & CallContextExt): Promise<DeepPartial<ShutdownResponse>>;
 }
@@ -13933,8 +13935,9 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *
    * Errors:
    *
-   * - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
-   *   announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
+   * - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
+   *   responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
+   *   Metadata: `remainingMessages`.
    */
   shutdown(request: DeepPartial<ShutdownRequest>, options?: CallOptions & CallOptionsExt): Promise<ShutdownResponse>;
 }

@@ -665,8 +665,9 @@ class NodeServiceServicer(object):
 
         Errors:
 
-        - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
-        announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
+        - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
+        responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
+        Metadata: `remainingMessages`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

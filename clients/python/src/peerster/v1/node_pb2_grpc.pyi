@@ -548,8 +548,9 @@ class NodeServiceStub:
 
     Errors:
 
-    - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
-      announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
+    - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
+      responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
+      Metadata: `remainingMessages`.
     """
 
 class NodeServiceAsyncStub:
@@ -1043,8 +1044,9 @@ class NodeServiceAsyncStub:
 
     Errors:
 
-    - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
-      announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
+    - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
+      responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
+      Metadata: `remainingMessages`.
     """
 
 class NodeServiceServicer(metaclass=abc.ABCMeta):
@@ -1592,8 +1594,9 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
 
         Errors:
 
-        - DATA_LOSS (HANDOVER_FAILED): The node has the last copy of messages that are not on disk, and a peer that has not
-          announced its own stop did not take them in time. Not in the course mode. Metadata: `remainingMessages`.
+        - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
+          responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
+          Metadata: `remainingMessages`.
         """
 
 def add_NodeServiceServicer_to_server(servicer: NodeServiceServicer, server: typing.Union[grpc.Server, grpc.aio.Server]) -> None: ...
