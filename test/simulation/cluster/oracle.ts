@@ -106,6 +106,8 @@ interface Log {
   readonly node: number;
   readonly name: string;
   readonly mayDecline: boolean;
+  /** Whether the log began as an outdated copy of another log, for example a backup. */
+  readonly isRestored: boolean;
   readonly entries: Entry[];
   /** The log of the running node, or undefined if the node is not running. */
   live: MessageLog | undefined;
@@ -172,6 +174,7 @@ export class Oracle {
         node,
         name: `${name} (log of ${formatTime(this.network.now)})`,
         mayDecline: settings.joinHistory < this.features.settings.joinHistory,
+        isRestored: entries.length > 0,
         entries: entries.map((entry) => ({ ...entry })),
         live,
         evictedCount: live.oldest,
@@ -197,10 +200,10 @@ export class Oracle {
     const append = live.append.bind(live);
     live.append = (entry) => {
       const isOwn = summarize(entry).origin === origin && entry.receivedFrom === undefined;
-      if (isOwn && needsPredecessor && summarize(entry).kind === 'rumor') {
+      if (isOwn && needsPredecessor && entry.kind !== 'gap' && entry.message.kind === 'rumor') {
         needsPredecessor = false;
         this.checkEarlierRuns(node, startedAt);
-        this.findPredecessor(node, toEpochName(origin));
+        this.findPredecessor(node, toEpochName(origin), entry.message.cluster?.previous?.epoch);
       }
       this.onAppended(node, entry, isOwn);
       return append(entry);
@@ -232,16 +235,25 @@ export class Oracle {
     return DELAYING_FEATURES.some((feature) => this.features.has(feature)) || this.delays.maxRoundTripMs >= ms;
   }
 
-  /** Requires a run's first message to follow the newest message of the same node that is in the node's own log. */
-  private findPredecessor(node: number, epoch: EpochName): void {
+  /**
+   * Requires a run's first message to follow the newest message of the same node that is in the node's own log.
+   *
+   * @param namedEpoch The epoch that the first message names as its predecessor.
+   */
+  private findPredecessor(node: number, epoch: EpochName, namedEpoch: string | undefined): void {
     const entries = this.logOf(node).entries.filter(({ message, gap }) => (message ?? gap)?.origin === epoch.origin);
     const messages = entries.flatMap(({ message }) => message ?? []);
     const newest = messages.toSorted((a, b) => a.publishedAt - b.publishedAt).at(-1);
     if (newest === undefined || this.mayExpire(newest)) return;
     // The node cannot order several runs if a clock has jumped, and the oracle does not know the age of a gap.
     const hasOneRun = entries.every(({ message, gap }) => (message ?? gap)?.epoch === newest.epoch);
-    if (hasOneRun || (messages.length === entries.length && !this.features.has('clock steps')))
-      this.checker.onEpochStarted(epoch, newest);
+    if (!hasOneRun && (messages.length < entries.length || this.features.has('clock steps'))) return;
+    // Messages that were published after a backup can follow newer ones. A node cannot tell an evicted route rumor from
+    // an evicted message, so it can name a run that has left only route rumors instead of the run that it fetched back.
+    const namesEmptyRun = namedEpoch !== undefined && messages.every((message) => message.epoch !== namedEpoch);
+    const isExcused = namesEmptyRun && this.logOf(node).isRestored && this.features.has('route rumors');
+    if (this.report.exempts('run with only route rumors after a backup', isExcused)) return;
+    this.checker.onEpochStarted(epoch, newest);
   }
 
   /** Checks that a restarted node assigns an offset that clients have seen only in a new incarnation. */
