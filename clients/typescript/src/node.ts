@@ -596,7 +596,9 @@ export class Node implements AsyncDisposable {
    * Stops the node gracefully, like SIGTERM, and waits until it has handed over its messages. {@link Node.close} does not
    * wait for a handover.
    *
-   * @throws {PeersterError} `HANDOVER_FAILED` if messages may be lost.
+   * @throws {PeersterError} `HANDOVER_FAILED` if messages may be lost. Their acknowledgments may only be late, even
+   *   after `awaitConverged`, so publishing them again can create duplicates. To avoid the failure, send with
+   *   `minReplicas: 2`, which waits for an acknowledgment.
    */
   async shutdown(options: CallOptions = {}): Promise<void> {
     await this.rpc.shutdown({}, options);

@@ -21,7 +21,7 @@ export function checkDrainReport(report: DrainReport | undefined): void {
   if (report?.isFailure !== true) return;
   throw new PeersterError(
     'HANDOVER_FAILED',
-    `${describeRemainingMessages(report)}, so publish them again on another node; check that this node could reach its peers, and consider --data or a higher drainTimeout`,
+    `${describeRemainingMessages(report)}; publishing them again can create duplicates, so first check which messages the other nodes have; to prevent this failure, check that the node can reach its peers, and consider min_replicas=2, --data or a higher drainTimeout`,
     { remainingMessages: String(report.remainingMessages) },
   );
 }

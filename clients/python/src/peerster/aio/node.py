@@ -780,7 +780,9 @@ class Node:
         ``close`` does not wait for a handover.
 
         Raises:
-            PeersterError: With reason HANDOVER_FAILED if messages may be lost.
+            PeersterError: With reason HANDOVER_FAILED if messages may be lost. Their acknowledgments may only be
+                late, even after ``await_converged``, so publishing them again can create duplicates. To avoid the
+                failure, send with ``min_replicas=2``, which waits for an acknowledgment.
         """
         await self._call(self.rpc.Shutdown, pb.ShutdownRequest(), timeout=None)  # drainTimeout limits the wait.
 
