@@ -1,9 +1,15 @@
 // Tests topics and binary payloads in the codec, the core and the log (T11 to T13 in docs/reference/protocol.md).
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { rangeDigest } from '../../src/core/delivery/progress-reporter.js';
+import { fingerprint } from '../../src/core/hashing/fingerprint.js';
+import { RetryFilter } from '../../src/core/modes/retry-filter.js';
 import {
+  ATTRIBUTE_NAMES,
+  contentKey,
   createBinaryContents,
   createContent,
+  isSameContent,
   NO_ATTRIBUTES,
   toPublicContent,
 } from '../../src/core/protocol/content.js';
@@ -16,6 +22,8 @@ import { GossipPacket } from '../../src/gen/peerster/v1/gossip.js';
 import { readEntry, scanLog } from '../../src/node/log-reader.js';
 import { LineFormatter } from '../../src/node/logging/line-formatter.js';
 import { decode, encode, encodedSize } from '../../src/wire/codec.js';
+import { fromHex } from '../wire/support/hex.js';
+import { contentVectors } from '../wire/support/vectors.js';
 import { dropsOf, NodeHarness, peer } from './node-harness.js';
 
 const ALL_BYTES = Uint8Array.from({ length: 256 }, (_, byte) => byte);
@@ -53,6 +61,28 @@ describe('the encoding of content', () => {
   test('a printed line summarizes a binary payload', () => {
     const event = { kind: 'rumor', rumor: message(Uint8Array.of(0x1b, 0x9b, 0xff)), from: a, isNew: true } as const;
     expect(new LineFormatter(() => []).format(event)).toContain('contents [binary, 3 bytes: 1b9bff]\n');
+  });
+});
+
+describe.each(contentVectors)('the content hash $hash', ({ text, data = '', topic, hash, digest }) => {
+  const original = message(text ?? fromHex(data), topic, { requestId: 'r' });
+
+  test('the hash and the range digest match the published test vector', () => {
+    expect(fingerprint(contentKey(original.content))).toBe(hash);
+    expect(rangeDigest(createContent(contentVectors[0]?.text ?? ''), original.content)).toBe(digest);
+  });
+
+  test.each(['', 'value'])('a new attribute with the value "%s" affects no hash and causes no conflict', (added) => {
+    const filter = new RetryFilter(7);
+    const requestKey = filter.keyOf(original);
+    const names = ATTRIBUTE_NAMES as string[];
+    names.push('added');
+    onTestFinished(() => void names.pop());
+    const attributes = { ...original.content.attributes, added };
+    const content = createContent(original.content.payload, attributes);
+    expect(fingerprint(contentKey(content))).toBe(hash);
+    expect(filter.keyOf({ ...original, content })).toBe(requestKey);
+    expect(isSameContent(content, original.content)).toBe(true);
   });
 });
 

@@ -4,7 +4,7 @@
 // Both copies are ordinary rumors, which nodes store and forward. Each node hides the copy that it accepts second.
 
 import { fingerprint, fingerprintBytes } from '../hashing/fingerprint.js';
-import { ATTRIBUTE_NAMES, type Content, NO_ATTRIBUTES } from '../protocol/content.js';
+import type { Content } from '../protocol/content.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { ClusterFields, MessageRumor } from '../protocol/packet.js';
@@ -42,12 +42,9 @@ export class RetryFilter {
   }
 }
 
-/** Returns a 53-bit hash of a content, seeded with an earlier hash. The payload is not copied. */
-export function fingerprintContent({ payload, attributes }: Content, seed: number): number {
-  let hash = seed;
-  if (attributes !== NO_ATTRIBUTES)
-    for (const name of ATTRIBUTE_NAMES)
-      if (attributes[name] !== '') hash = fingerprint(`${name}=${attributes[name]}`, hash / 2 ** 32, hash);
+/** Hashes a content (T13) without copying it, seeded with an earlier hash. Logs store the result, so never change it. */
+export function fingerprintContent({ payload, attributes: { topic } }: Content, seed: number): number {
+  const hash = topic === '' ? seed : fingerprint(`topic=${topic}`, seed / 2 ** 32, seed);
   return typeof payload === 'string'
     ? fingerprint(payload, hash / 2 ** 32, hash)
     : fingerprintBytes(payload, hash / 2 ** 32, hash);

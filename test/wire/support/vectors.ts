@@ -17,6 +17,14 @@ interface DecodeVector extends TestVector {
   readonly go_codec: { readonly error: string; readonly value: object };
 }
 
+interface ContentVector {
+  readonly text?: string;
+  readonly data?: string;
+  readonly topic?: string;
+  readonly hash: number;
+  readonly digest: number;
+}
+
 function read(file: string): unknown {
   return JSON.parse(readFileSync(new URL(`../../../docs/${file}`, import.meta.url), 'utf8'));
 }
@@ -26,11 +34,15 @@ const vectors = read('wire-vectors.json') as {
   readonly encode: readonly EncodeVector[];
   readonly decode: readonly DecodeVector[];
 };
-const extensions = read('extension-vectors.json') as { readonly encode: readonly Omit<EncodeVector, 'dialect'>[] };
+const extensions = read('extension-vectors.json') as {
+  readonly encode: readonly Omit<EncodeVector, 'dialect'>[];
+  readonly contents: readonly ContentVector[];
+};
 
 export const encodeVectors = vectors.encode;
 export const decodeVectors = vectors.decode;
 export const extensionVectors = extensions.encode;
+export const contentVectors = extensions.contents;
 
 export function dialectOf(vector: TestVector): Dialect {
   return vector.dialect === 'reference' ? 'reference' : 'course';
