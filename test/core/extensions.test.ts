@@ -40,6 +40,14 @@ describe('capabilities', () => {
     expect(sent?.status.capabilities).toBe(DEFAULT_CAPABILITIES);
   });
 
+  test('a node assumes only the capabilities of protocol version 1, whatever it announces itself', () => {
+    // N6 fixes this value. Do not update it for a new capability.
+    const assumed = 0x69;
+    expect(new NodeHarness({ peers: [a] }).receive(a, status([])).node.peers.find(a)?.capabilities).toBe(assumed);
+    const courseNode = nodeWithRumors().receive(b, { kind: 'checkpoint', number: 1, entries: [] });
+    expect(courseNode.node.peers.find(b)?.capabilities).toBe(assumed);
+  });
+
   test("a Status packet announces the node's capabilities unless extensions are disabled", () => {
     const announced = (extensions: number) =>
       new CourseHarness({ settings: { extensions } }).receive(a, rumor('Ann', 1, 'x')).takeStatuses()[0]?.status;

@@ -27,10 +27,10 @@ import type { QueuedPacket } from '../protocol/context.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
+  ASSUMED_CAPABILITIES,
   type BulkPacket,
   Capability,
   type Checkpoint,
-  STANDARD_CAPABILITIES,
   type Status,
   type StatusContent,
   type StatusPacket,
@@ -149,7 +149,7 @@ export class Broadcast {
       for (const { origin, nextId } of packet.entries) this.progressTracker?.record(from, origin, nextId);
       return this.delivery.onCheckpointReport(packet, from);
     }
-    peers.addCapability(from, STANDARD_CAPABILITIES);
+    peers.addCapability(from, ASSUMED_CAPABILITIES);
     if (peers.isUnvalidated(from)) {
       challengeIfUnvalidated(this.parts, from);
       return 'unsolicited';

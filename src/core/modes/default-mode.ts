@@ -18,11 +18,11 @@ import {
 } from '../protocol/epoch.js';
 import type { DropReason } from '../protocol/events.js';
 import {
+  ASSUMED_CAPABILITIES,
   type Dialect,
   type Packet,
   type PreviousEpoch,
   type Rumor,
-  STANDARD_CAPABILITIES,
   type Status,
   type StatusContent,
 } from '../protocol/packet.js';
@@ -48,7 +48,7 @@ export class DefaultMode implements Mode {
   readonly mayRecoverOwnRumors = false;
   readonly needsPublicationTimes = true;
   readonly requiresHandover = true;
-  readonly assumedCapabilities = STANDARD_CAPABILITIES;
+  readonly assumedCapabilities = ASSUMED_CAPABILITIES;
   readonly detectsDepartures = true;
   readonly confirmsFloods = true;
   earlierRuns: EarlierRuns | undefined;
