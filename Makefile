@@ -102,6 +102,8 @@ endif
 
 .PHONY: release
 release: dev-build venv ## Build the npm, Python and Go packages into release/ and test that they install
+# The extended tests also build the packages between releases, when the API baseline may be stale.
+	@node scripts/check/breaking-changes.mjs $(if $(EXTENDED),,--release)
 	@node scripts/release/main.mjs
 
 .PHONY: clean

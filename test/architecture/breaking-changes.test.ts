@@ -68,6 +68,26 @@ describe('breaking change check', () => {
     },
   );
 
+  test.for([
+    ['v1/node.proto', 'message ShutdownRequest {', 'string added = 99;'],
+    ['v1/node.proto', 'service NodeService {', 'rpc Added(ShutdownRequest) returns (ShutdownResponse);'],
+    ['v1/gossip.proto', 'message ClusterFields {', 'optional string added = 99;'],
+  ] as const)('--release rejects an addition to %s after "%s"', { tags: ['slow'] }, ([file, start, addition]) => {
+    replaceInProto(file, start, start + addition);
+    expect(runCheck('--release')).toEqual({
+      status: 1,
+      output: expect.stringMatching(/is stale.*"added".*--update/is),
+    });
+  });
+
+  test('--release accepts an updated baseline, whatever the comments and the order', { tags: ['slow'] }, () => {
+    const added = 'message A { bool x = 1; bool y = 2; } message B {}';
+    replaceInProto('v1/node.proto', 'service NodeService {', `${added} service NodeService {`);
+    runCheck('--update');
+    replaceInProto('v1/node.proto', added, 'message B {} /* Comment. */ message A { bool y = 2; bool x = 1; }');
+    expect(runCheck('--release')).toEqual({ status: 0, output: '' });
+  });
+
   test('the breaking change check fails if the baseline is missing', () => {
     rmSync(join(directory, BASELINE));
     expect(runCheck()).toEqual({ status: 1, output: expect.stringContaining(`${BASELINE} is missing`) });
