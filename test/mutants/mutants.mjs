@@ -118,6 +118,13 @@ export const MUTANTS = [
 
   // Durability.
   {
+    name: 'stored-entry-kinds-are-renumbered',
+    file: 'src/core/rumors/log-entry.ts',
+    find: "['rumor', 'simple', 'private', 'gap']",
+    replace: "['rumor', 'private', 'simple', 'gap']",
+    testFile: 'test/node/storage/golden-directory.test.ts',
+  },
+  {
     name: 'confirmation-precedes-sync',
     file: 'src/core/delivery/progress-reporter.ts',
     find: 'durable.persistedEnd >= next',
