@@ -123,6 +123,12 @@ verify-soak:
 verify-large-log:
 	@node scripts/verify/large-log.mjs $(ARGS)
 
+## Upgrades three real nodes under load from another release to this build, and downgrades them again.
+## Duration: 4 minutes
+## ARGS: [PROGRAM], the other release's dist/peerster.cjs (default: this build)
+verify-upgrade:
+	@node scripts/verify/upgrade.mjs $(ARGS)
+
 ## Checks that examples/board counts each delivery once while its processes are killed at random.
 ## Duration: 10 minutes
 ## Requires: Python

@@ -80,6 +80,7 @@ describe('task arguments', () => {
     ['soak', '--minutes=0'],
     ['studies', 'misspelled'],
     ['sweep-resume', '--shards=0'],
+    ['upgrade', 'misspelled'],
   ])('%s rejects the argument %s instead of running nothing', { tags: ['slow'] }, (name, argument) => {
     const args = [...findScript(name), argument];
     const { status, stderr } = spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8', timeout: 30_000 });

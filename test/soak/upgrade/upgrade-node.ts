@@ -1,0 +1,145 @@
+// One node of the upgrade check. It keeps its data directory, its publisher and its watcher while its program changes.
+
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Connection, connect } from '../../../clients/typescript/src/connect.js';
+import type { NodeMessage, SendMessageRequest, SendMessageResponse } from '../../../src/gen/peerster/v1/node.js';
+
+/** Pause between the requests of a node's publisher. */
+const PUBLISH_INTERVAL_MS = 5;
+
+type Request = Partial<SendMessageRequest>;
+
+interface Run {
+  readonly child: ChildProcess;
+  readonly connection: Connection;
+  /** Whether the check has begun to stop the process. From then on, calls may fail. */
+  isStopping: boolean;
+}
+
+export class UpgradeNode {
+  /** The entries that the watcher has received in all runs. The raw RPC is used, because the client hides duplicates. */
+  readonly watched: NodeMessage[] = [];
+  readonly acknowledged: { readonly request: Request; readonly response: SendMessageResponse }[] = [];
+  private run: Run | undefined;
+  private watching: Promise<void> | undefined;
+  private publishing: Promise<void> | undefined;
+  private isPublishing = false;
+  /** The publisher's unacknowledged request. If a stop interrupts the request, the next program receives the retry. */
+  private pending: Request | undefined;
+  private requestCount = 0;
+  private resumeToken = '';
+
+  /** @param onFailure Called if the process, the publisher or the watcher fails. */
+  constructor(
+    readonly name: string,
+    private readonly directory: string,
+    private readonly flags: readonly string[],
+    private readonly onFailure: (problem: string) => void,
+  ) {}
+
+  get api(): Connection['node'] {
+    return (this.run as Run).connection.node;
+  }
+
+  /** Starts a program on the node's data directory, and resumes the watch. */
+  async start(program: string): Promise<void> {
+    const { name, directory } = this;
+    const flags = [`--name=${name}`, `--data=${name}`, '--ui-port=0', '--ready', ...this.flags];
+    const child = spawn(process.execPath, [program, 'node', ...flags], { cwd: directory });
+    const kill = (): void => void child.kill('SIGKILL');
+    process.once('exit', kill);
+    let lastLine = '';
+    createInterface(child.stderr).on('line', (line) => {
+      appendFileSync(join(directory, `${name}.log`), `${line}\n`);
+      lastLine = line;
+      // A node repairs an unreadable record from its peers, which would hide an incompatible format from clients.
+      if (/damaged|data loss/.test(line)) this.onFailure(`${name} logged: ${line}`);
+    });
+    child.once('close', (status, signal) => {
+      process.off('exit', kill);
+      if (status !== 0) this.onFailure(`${name} exited with ${signal ?? `status ${status}`}: ${lastLine}`);
+    });
+    const [line] = (await once(createInterface(child.stdout), 'line')) as [string];
+    this.run = { child, connection: connect((JSON.parse(line) as { uiAddress: string }).uiAddress), isStopping: false };
+    this.watching = this.supervise('watcher', this.watch());
+  }
+
+  /** Stops the process while its publisher and its watcher are still active. */
+  async stop(): Promise<void> {
+    const run = this.run as Run;
+    run.isStopping = true;
+    run.child.kill('SIGTERM');
+    await Promise.all([once(run.child, 'close'), this.watching, this.publishing]);
+    run.connection.close();
+  }
+
+  kill(): void {
+    this.run?.child.kill('SIGKILL');
+  }
+
+  startPublishing(): void {
+    this.isPublishing = true;
+    this.publishing = this.supervise('publisher', this.publish());
+  }
+
+  async stopPublishing(): Promise<void> {
+    this.isPublishing = false;
+    await this.publishing;
+  }
+
+  /** Returns a new request with each form of content that has its own hash (T13). */
+  createRequests(): Request[] {
+    return [false, true].flatMap((isBinary) =>
+      ['', 'news'].map((topic) => {
+        const requestId = `${this.name}-${++this.requestCount}`;
+        return { requestId, topic, ...(isBinary ? { data: Buffer.from(requestId) } : { text: requestId }) };
+      }),
+    );
+  }
+
+  async send(request: Request, minReplicas: number): Promise<void> {
+    this.acknowledged.push({ request, response: await this.api.sendMessage({ ...request, minReplicas }) });
+  }
+
+  async list(): Promise<NodeMessage[]> {
+    const entries: NodeMessage[] = [];
+    let pageToken = '';
+    do {
+      const page = await this.api.listMessages({ pageSize: 1_000, pageToken });
+      entries.push(...page.messages);
+      pageToken = page.nextPageToken;
+    } while (pageToken !== '');
+    return entries;
+  }
+
+  private async publish(): Promise<void> {
+    while (this.isPublishing)
+      for (const request of this.pending === undefined ? this.createRequests() : [this.pending]) {
+        this.pending = request;
+        await this.send(request, 2);
+        this.pending = undefined;
+        await sleep(PUBLISH_INTERVAL_MS);
+      }
+  }
+
+  private async watch(): Promise<void> {
+    const start = { resumeToken: this.resumeToken, fromBeginning: true };
+    for await (const { event, resumeToken } of this.api.watchRumors(start)) {
+      if (event?.$case === 'subscribed') assert.ok(!event.value.logReset, 'the resume token is no longer valid');
+      if (event?.$case === 'batch') this.watched.push(...event.value.messages);
+      this.resumeToken = resumeToken;
+    }
+  }
+
+  private supervise(role: string, task: Promise<void>): Promise<void> {
+    return task.catch((error: unknown) => {
+      if (!this.run?.isStopping) this.onFailure(`the ${role} of ${this.name} failed: ${String(error)}`);
+    });
+  }
+}
