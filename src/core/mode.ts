@@ -62,6 +62,8 @@ export interface Mode extends OriginPolicy {
   readonly needsPublicationTimes: boolean;
   /** Whether peers can have rumors of this node's origin that this node is missing. */
   readonly mayRecoverOwnRumors: boolean;
+  /** Whether a node without neighbors waits for a neighbor before it reports a damaged record as a gap. */
+  readonly awaitsFirstNeighbor: boolean;
   /** Returns whether the operator has admitted a peer, whose reports may therefore cause gaps once it is validated. */
   isAuthorized(peer: Peer): boolean;
 

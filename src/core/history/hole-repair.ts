@@ -186,14 +186,14 @@ export class HoleRepair implements Timer {
 
   /** Returns whether to give up on a request, because no node supplies any of its IDs below `to`. */
   private hasFailed(repair: Repair, request: Request, to: number, neighbors: readonly Peer[]): boolean {
-    const { context, peers, rumors, settings } = this.parts;
+    const { context, mode, peers, rumors, settings } = this.parts;
     const { id, isUrgent, openedAt, starts } = request;
     const { membership } = this.node;
     const hasPassed = (factor: number, since = openedAt): boolean =>
       context.now - since >= factor * settings.historyTimeout;
     if (hasPassed(MAX_TIMEOUT_FACTOR)) return true;
-    // A member that has just restarted has no links yet. This includes a seed, which waits for the others to dial it.
-    if (neighbors.length === 0) return membership === undefined || hasPassed(SILENCE_TIMEOUT_FACTOR, this.aloneSince);
+    // A node that has just restarted may have no neighbor until another node contacts it.
+    if (neighbors.length === 0) return !mode.awaitsFirstNeighbor || hasPassed(SILENCE_TIMEOUT_FACTOR, this.aloneSince);
     const isAwaited = (peer: Peer): boolean =>
       !starts.has(peer) && (isUrgent || peers.hasCapability(peer, Capability.history));
     if (neighbors.some((peer) => starts.get(peer) === id)) return false;
@@ -227,7 +227,7 @@ const MAX_ASKED_NEIGHBORS = 64;
 const MIN_RETRY_MS = 100;
 const MAX_RETRY_MS = 1_000;
 
-/** Time to wait for a first link or for a neighbor's answer, as a multiple of `historyTimeout`. */
+/** Time to wait for a first neighbor or for a neighbor's answer, as a multiple of `historyTimeout`. */
 const SILENCE_TIMEOUT_FACTOR = 2;
 
 /** Maximum duration of a request, even if a member offers the rumor, as a multiple of `historyTimeout`. */

@@ -48,6 +48,7 @@ export class CourseMode implements Mode {
   readonly kind = 'course';
   readonly mayRecoverOwnRumors = true;
   readonly needsPublicationTimes = false;
+  readonly awaitsFirstNeighbor = false;
   readonly assumedCapabilities = 0;
   readonly detectsDepartures = false;
   readonly confirmsFloods = false;

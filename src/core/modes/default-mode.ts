@@ -49,6 +49,7 @@ export class DefaultMode implements Mode {
   readonly needsPublicationTimes = true;
   readonly requiresHandover = true;
   readonly assumedCapabilities = ASSUMED_CAPABILITIES;
+  readonly awaitsFirstNeighbor = true;
   readonly detectsDepartures = true;
   readonly confirmsFloods = true;
   earlierRuns: EarlierRuns | undefined;

@@ -153,10 +153,20 @@ describe('a node with a damaged log', () => {
     },
   );
 
+  test('readers of a node without peers wait for a copy from its first neighbor', () => {
+    const star = new Star(flip(fillDisk(), 5));
+    read(star.ann.node);
+    star.run(9);
+    expect(read(star.ann.node)[4]).toBe('waiting');
+    star.add(3);
+    star.run(3);
+    expect(read(star.ann.node)).toEqual(TEXTS);
+  });
+
   test.each(MODES)('readers get a gap until a peer with the message returns ($name mode)', (mode) => {
     const star = new Star(flip(fillDisk(rumorsOfBob(mode), mode), 5, 9), mode);
     read(star.ann.node);
-    star.run(0.2);
+    star.run(mode === COURSE ? 0.2 : 11);
     expect(read(star.ann.node)).toEqual(withGaps('damaged', [5, 9]));
     star.run(20);
     star.add(3);
