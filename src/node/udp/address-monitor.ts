@@ -1,6 +1,7 @@
-// Keeps the address that a member publishes correct while the member runs, and warns if that is not possible.
+// Keeps the address that a node reports correct while the node runs. A node without membership only follows the
+// machine's interfaces. A member also warns if it cannot find a working address.
 //
-// The published address has two sources, and the later change wins:
+// The address that a member publishes has two sources, and the later change wins:
 //
 // - The machine. The choice at startup is repeated when the interfaces or the seeds change, and a host name in
 //   --advertise is resolved again.
@@ -17,7 +18,7 @@ import { LogThrottle } from '../logging/log-throttle.js';
 import { type Address, isLoopback, isUnspecified, parseAddress } from './addresses/address.js';
 import type { UdpPeer } from './addresses/address-book.js';
 import {
-  chooseMemberAddress,
+  chooseRoutedAddress,
   localHosts,
   parseNumericAddress,
   resolveAdvertisedAddress,
@@ -40,26 +41,39 @@ type Problem = (typeof PROBLEMS)[number];
 
 const ADVICE = 'set --advertise to the address at which other machines reach this node';
 
-interface AddressMonitorOptions extends AddressEnvironment {
+interface LocalAddressOptions extends Pick<AddressEnvironment, 'bound' | 'control' | 'report'> {
   /** The value of --advertise, if any. */
-  readonly configured: Address | undefined;
-  /** The configured peers at startup. */
-  readonly peers: readonly UdpPeer[];
-  /** The seed addresses at which other members have answered. */
-  readonly sharedSeeds: ReadonlySet<string>;
-  /** Called after the node has published a new address. */
+  readonly configured?: Address | undefined;
+  /** Returns the seeds and configured peers. The route to the first remote one selects the interface. */
+  readonly listPeers: () => readonly UdpPeer[];
+  /** Called with the node's new address. */
   readonly onChange: (address: string) => void;
 }
 
-/** Monitors the published address until the node closes. */
+interface AddressMonitorOptions extends LocalAddressOptions, Pick<AddressEnvironment, 'step'> {
+  /** The seed addresses at which other members have answered. */
+  readonly sharedSeeds: ReadonlySet<string>;
+}
+
+/** Monitors the published address of a member until the node closes. */
 export function watchAddress(options: AddressMonitorOptions): void {
   const { control } = options;
   const monitor = new AddressMonitor(
     options,
     control.query(({ membership }) => membership as Membership),
   );
-  const timer = setInterval(() => monitor.check(), CHECK_INTERVAL_MS).unref();
-  control.closing.addEventListener('abort', () => clearInterval(timer), { once: true });
+  checkPeriodically(() => monitor.check(), control.closing);
+}
+
+/** Keeps the address of a node without membership on the interface that leads to its peers, until the node closes. */
+export function watchInterfaces(options: LocalAddressOptions): void {
+  const local = new LocalAddress(options);
+  checkPeriodically(() => void local.check(), options.control.closing);
+}
+
+function checkPeriodically(check: () => void, closing: AbortSignal): void {
+  const timer = setInterval(check, CHECK_INTERVAL_MS).unref();
+  closing.addEventListener('abort', () => clearInterval(timer), { once: true });
 }
 
 /**
@@ -78,54 +92,41 @@ export function chooseObservedAddress(reports: AddressReports, published: Addres
   });
 }
 
-class AddressMonitor {
-  /** The latest choice that was based on the machine and on --advertise. */
-  private local: Address;
-  /** A summary of the inputs of that choice. */
+/** The choice of an address that is based on the machine and on --advertise. */
+class LocalAddress {
+  current: Address;
+  /** A summary of the inputs of the latest choice. */
   private circumstances: string | undefined;
   private isChoosing = false;
-  private readonly problems = new Map<Problem, { readonly message: string; readonly since: number }>();
-  private readonly throttle: LogThrottle;
 
-  constructor(
-    private readonly options: AddressMonitorOptions,
-    private readonly membership: Membership,
-  ) {
-    this.local = parseAddress(membership.address, 'bind');
-    this.throttle = new LogThrottle(PROBLEMS.length, () => options.control.clock.now(), WARNING_INTERVAL_MS);
+  constructor(private readonly options: LocalAddressOptions) {
+    this.current = parseAddress(options.control.info.gossipAddress, 'bind');
   }
 
-  check(): void {
-    if (this.membership.isLeaving) return;
-    if (!this.isChoosing) void this.followMachine();
-    this.followNeighbors();
-    this.checkSharing();
-    this.checkNeighborCount();
-  }
-
-  private async followMachine(): Promise<void> {
-    const { configured, report } = this.options;
+  async check(): Promise<void> {
+    if (this.isChoosing) return;
+    const { configured, control, onChange, report } = this.options;
     this.isChoosing = true;
     const chosen = await (configured === undefined ? this.chooseInterface() : this.resolveAgain(configured));
     this.isChoosing = false;
     // An interface that is down usually comes back with the same address.
-    if (chosen === undefined || isLoopback(chosen.host) || chosen.host === this.local.host) return;
-    this.local = chosen;
+    if (chosen === undefined || isLoopback(chosen.host) || chosen.host === this.current.host) return;
+    this.current = chosen;
     const address = formatAddress(chosen);
-    report('info', 'the address of this node has changed', { previous: this.membership.address, address });
-    this.publish(address);
+    report('info', 'the address of this node has changed', { previous: control.info.gossipAddress, address });
+    onChange(address);
   }
 
   private async chooseInterface(): Promise<Address | undefined> {
-    const { bound, seeds, peers } = this.options;
+    const { bound, listPeers } = this.options;
     if (!isUnspecified(bound.host)) return undefined;
     const hosts = localHosts();
-    const others = [...seeds.peers, ...peers];
+    const others = listPeers();
     const hasRemote = others.some(({ host, isSelf }) => !isSelf && !isLoopback(host));
     if (!this.updateCircumstances([hasRemote, ...hosts].join())) return undefined;
     // Without a route to follow, a new interface is no better than the current interface.
-    if (!hasRemote && hosts.has(this.local.host) && !isLoopback(this.local.host)) return undefined;
-    return chooseMemberAddress(await resolveAdvertisedAddress(bound, undefined), others);
+    if (!hasRemote && hosts.has(this.current.host) && !isLoopback(this.current.host)) return undefined;
+    return chooseRoutedAddress(await resolveAdvertisedAddress(bound, undefined), others);
   }
 
   private async resolveAgain(configured: Address): Promise<Address | undefined> {
@@ -134,7 +135,7 @@ class AddressMonitor {
     if (configured.family !== 0 || !this.updateCircumstances(`${period}`)) return undefined;
     try {
       const hosts = await resolveHosts(configured, bound, control.closing);
-      return hosts.includes(this.local.host) ? undefined : { ...this.local, host: hosts[0] };
+      return hosts.includes(this.current.host) ? undefined : { ...this.current, host: hosts[0] };
     } catch (error) {
       report('info', `${(error as Error).message}; keeping the published address`);
       return undefined;
@@ -147,6 +148,28 @@ class AddressMonitor {
     this.circumstances = circumstances;
     return hasChanged;
   }
+}
+
+class AddressMonitor {
+  private readonly local: LocalAddress;
+  private readonly problems = new Map<Problem, { readonly message: string; readonly since: number }>();
+  private readonly throttle: LogThrottle;
+
+  constructor(
+    private readonly options: AddressMonitorOptions,
+    private readonly membership: Membership,
+  ) {
+    this.local = new LocalAddress({ ...options, onChange: (address) => this.publish(address) });
+    this.throttle = new LogThrottle(PROBLEMS.length, () => options.control.clock.now(), WARNING_INTERVAL_MS);
+  }
+
+  check(): void {
+    if (this.membership.isLeaving) return;
+    void this.local.check();
+    this.followNeighbors();
+    this.checkSharing();
+    this.checkNeighborCount();
+  }
 
   private followNeighbors(): void {
     const { bound, configured, sharedSeeds, report } = this.options;
@@ -155,7 +178,7 @@ class AddressMonitor {
     const [first] = reports.observed;
     if (first === undefined) return;
     const published = parseAddress(address, 'bind');
-    const mayReplace = configured === undefined || isLoopback(this.local.host);
+    const mayReplace = configured === undefined || isLoopback(this.local.current.host);
     const chosen = mayReplace ? chooseObservedAddress(reports, published, bound) : undefined;
     const problem = `neighbors cannot reach this node at its published address ${address}`;
     if (chosen !== undefined && !sharedSeeds.has(chosen) && this.membership.listNamesAt(chosen).length === 0) {

@@ -41,7 +41,7 @@ import {
 } from './addresses/address.js';
 import { AddressBook, type UdpPeer } from './addresses/address-book.js';
 import {
-  chooseMemberAddress,
+  chooseRoutedAddress,
   OwnAddresses,
   parseNumericAddress,
   resolveAdvertisedAddress,
@@ -242,8 +242,9 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
     const seeds = new SeedList(startupSeeds, report);
     const peers = startupPeers.flatMap(({ resolved }) => (resolved instanceof Error ? [] : resolved));
     pinned = () => [...peers, ...storedPeers.values()];
-    if (options.hasMembership && options.advertised === undefined && isUnspecified(socket.address.host))
-      advertised = await chooseMemberAddress(advertised, [...seeds.peers, ...peers]);
+    const choosesInterface =
+      options.mode.kind !== 'course' && options.advertised === undefined && isUnspecified(socket.address.host);
+    if (choosesInterface) advertised = await chooseRoutedAddress(advertised, [...seeds.peers, ...peers]);
     const info = {
       name: options.isNamedByAddress
         ? formatAddress(advertised)
@@ -268,6 +269,7 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
       peers,
       startupPeers,
       advertisedHost,
+      choosesInterface,
       socket,
       book,
       connections,

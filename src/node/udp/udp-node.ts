@@ -41,7 +41,7 @@ import { type Directories, FileStore } from '../storage/blobs/file-store.js';
 import { MemorySegments } from '../storage/log/memory-segments.js';
 import type { NodeStorage } from '../storage/node-storage.js';
 import type { StorageHost } from '../storage/storage-host.js';
-import { watchAddress } from './address-monitor.js';
+import { watchAddress, watchInterfaces } from './address-monitor.js';
 import { type Address, invalidAddress, isLoopback, parseAddress } from './addresses/address.js';
 import type { AddressBook, UdpPeer } from './addresses/address-book.js';
 import { ConfiguredPeers } from './addresses/configured-peers.js';
@@ -118,6 +118,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     parts.keyFile?.watch((keys) => this.setClusterKeys(keys), this.closing);
     this.path = this.listen();
     if (parts.membership !== undefined) this.startMembershipMonitor();
+    else if (parts.choosesInterface) this.startInterfaceMonitor();
     this.flushScheduler.requestFlush(); // The first flush starts the node's timers.
   }
 
@@ -361,6 +362,18 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     };
   }
 
+  private startInterfaceMonitor(): void {
+    watchInterfaces({
+      control: this,
+      bound: this.socket.address,
+      report: this.parts.report,
+      listPeers: () => [...this.configuredPeers.peers()],
+      onChange: (address) => {
+        this.info.gossipAddress = address;
+      },
+    });
+  }
+
   private startMembershipMonitor(): void {
     const { seeds, report } = this.parts;
     monitorMembership({
@@ -391,7 +404,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       ...environment,
       sharedSeeds,
       configured: this.parts.advertised,
-      peers: this.parts.peers,
+      listPeers: () => [...seeds.peers, ...this.parts.peers],
       onChange: (address) => {
         this.info.gossipAddress = address;
       },
@@ -480,6 +493,8 @@ interface UdpNodeParts {
   readonly advertised: Address | undefined;
   /** The numeric host that the user chose to advertise, if any. */
   readonly advertisedHost: string | undefined;
+  /** Whether the node reports the address of the interface that leads to its seeds or peers. */
+  readonly choosesInterface: boolean;
   readonly socket: UdpSocket;
   readonly wrapSocket: ((socket: UdpSocket) => DatagramTransport) | undefined;
   readonly book: AddressBook;

@@ -136,12 +136,12 @@ export async function resolveAdvertisedAddress(bound: Address, configured: Addre
 }
 
 /**
- * Returns the address to publish in the member list if the socket is bound to all interfaces. A machine can have
+ * Returns the address to report to other nodes if the socket is bound to all interfaces. A machine can have
  * interfaces that other machines cannot reach, such as a container bridge, so the route to a seed or peer decides.
  *
  * @param fallback The result of `resolveAdvertisedAddress`.
  */
-export async function chooseMemberAddress(fallback: Address, others: readonly UdpPeer[]): Promise<Address> {
+export async function chooseRoutedAddress(fallback: Address, others: readonly UdpPeer[]): Promise<Address> {
   const remote = others.find(({ host, isSelf }) => !isSelf && !isLoopback(host));
   const routed = remote && (await findSourceHost(remote));
   // A socket that is bound to `::` also receives IPv4 datagrams, but members with IPv4 sockets cannot send IPv6.
