@@ -45,7 +45,10 @@ import type { GrpcServer } from './serve-node.js';
 
 /** Options for {@link EmbeddedNode.open}. */
 export interface EmbeddedNodeOptions
-  extends Omit<UdpNodeOptions, 'connections' | 'gossipAddress' | 'join' | 'limits' | 'peers' | 'strategy'> {
+  extends Omit<
+    UdpNodeOptions,
+    'connections' | 'gossipAddress' | 'isReplacement' | 'join' | 'limits' | 'peers' | 'strategy'
+  > {
   /** Initial peers, as nodes or as `host:port`. Host names that do not resolve yet are retried. */
   readonly peers?: readonly NodeOrAddress[] | undefined;
   /**

@@ -93,6 +93,27 @@ test("network run --attach runs a scenario over TLS and restores every node's pr
   for (const { api } of nodes) await using(connect(api, { tls }), expectEmptyNode);
 });
 
+test('attaching logs no warning except that the run does not use the cluster key', async () => {
+  const key = join(directory, 'cluster.key');
+  await runCommand('cluster-key', 'create', key);
+  const flags = ['--allow-attach', '--gossip-addr=0.0.0.0:0', '--advertise=127.0.0.1:0', '--log-level=warn'];
+  const encrypted = await programs.localNode('--name=n1', `--cluster-key=${key}`, ...flags);
+  const plain = await programs.localNode('--name=n2', ...flags);
+  const nodes = [encrypted, plain].map(({ info }) => ({
+    name: info.name,
+    api: info.uiAddress,
+    gossip: info.gossipAddress,
+  }));
+  expect((await runLine(2, nodes)).status).toBe(0);
+  await using(connect(encrypted.info.uiAddress), ({ node }) =>
+    expect.poll(async () => (await node.getNode({})).node?.encrypted).toBe(true),
+  );
+  await Promise.all([encrypted.stop(), plain.stop()]);
+  expect(encrypted.stderr.trim().split('\n')).toEqual([expect.stringContaining('does not use the cluster key')]);
+  // The node without a key has logged this warning at startup.
+  expect(plain.stderr.trim().split('\n')).toEqual([expect.stringContaining('is not encrypted')]);
+});
+
 async function using(connection: Connection, act: (connection: Connection) => Promise<void>): Promise<void> {
   await act(connection).finally(() => connection.close());
 }

@@ -20,6 +20,7 @@ import type { LineWriter } from '../../node/logging/line-writer.js';
 import { formatLogLine } from '../../node/logging/log-line.js';
 import { Logger } from '../../node/logging/logger.js';
 import { describeUnusedSetting, findUnusedSettings } from '../../node/option-checks.js';
+import { isLoopback } from '../../node/udp/addresses/address.js';
 import { openUdpNode, type UdpNodeOptions } from '../../node/udp/open-udp-node.js';
 import type { UdpNode } from '../../node/udp/udp-node.js';
 import { whenAborted } from '../../node/when-aborted.js';
@@ -142,6 +143,11 @@ class NodeRunner {
   private async runNextInstance(): Promise<boolean> {
     const { attachable, options, outputs } = this;
     const isAttached = attachable?.isAttached === true;
+    if (isAttached && this.node?.info.isEncrypted && !isLoopback(attachable.boundAddress.host))
+      outputs.logger.log(
+        'warn',
+        'an attached run does not use the cluster key, so gossip is unencrypted until the run ends',
+      );
     const failed = new AbortController();
     try {
       const opening = startNode(attachable?.takeOptions(options) ?? options, outputs.logger, (failure) =>
@@ -225,6 +231,7 @@ class NodeRunner {
       ...options,
       gossipAddress: formatAddress(attachable.boundAddress),
       name: node.info.name,
+      isReplacement: true,
       metrics: options.metrics && metrics && { ...options.metrics, port: metrics.port },
     };
   }
@@ -334,7 +341,8 @@ async function startNode(
   try {
     checkBindHost(options.ui);
     const strategy = await findStrategy(options.strategy, onFailure);
-    warnAboutUnusedSettings(options, logger);
+    // An attached run passes every setting, including those that the user has not changed.
+    if (!options.isReplacement) warnAboutUnusedSettings(options, logger);
     return await openUdpNode({
       ...options,
       strategy,

@@ -117,6 +117,8 @@ export interface UdpNodeOptions extends ClusterOptions {
   readonly onDiagnostic?: DiagnosticReporter | undefined;
   /** Monitor for the limits that the node reaches. By default, the node reports them to `onDiagnostic`. */
   readonly limits?: LimitMonitor | undefined;
+  /** Whether the node replaces an instance in the same process, which has already warned about a missing key. */
+  readonly isReplacement?: boolean | undefined;
   /** Wraps each of the node's sockets, for example to inject faults into the traffic. */
   readonly wrapSocket?: ((socket: UdpSocket) => DatagramTransport) | undefined;
 }
@@ -171,6 +173,7 @@ function checkOptions(options: UdpNodeOptions) {
     forgetPeers: options.forgetPeers === true,
     connections: options.connections,
     wrapSocket: options.wrapSocket,
+    isReplacement: options.isReplacement === true,
     advertised: advertise === undefined ? undefined : parseAddress(advertise, 'bind'),
     report,
     limits: options.limits ?? new LimitMonitor(report),
@@ -277,7 +280,7 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
       seeds,
       membership: initialMembership(options, seeds),
     });
-    if (options.keyFile === undefined && !isLoopback(canonicalHost(socket.address.host)))
+    if (options.keyFile === undefined && !options.isReplacement && !isLoopback(canonicalHost(socket.address.host)))
       report(
         'warn',
         `gossip on ${formatAddress(socket.address)} is not encrypted: anyone who can reach this address can read all messages and files and send forged packets; create a key with "peerster cluster-key create" and start every node with --cluster-key`,
