@@ -133,7 +133,15 @@ func toError(err error) *Error {
 			e.Reason, e.Metadata = info.Reason, info.Metadata
 		}
 	}
+	if e.Code == codes.Unavailable && e.Reason == "" && isRefused(e.Message) {
+		e.Message += "; check that the server is running; to accept connections from other machines, a node needs --ui-addr and a network server needs --host"
+	}
 	return e
+}
+
+// isRefused reports whether a gRPC status message describes a refused connection on Unix or on Windows.
+func isRefused(message string) bool {
+	return strings.Contains(message, "connection refused") || strings.Contains(message, "actively refused")
 }
 
 // explainDeadline is a unary interceptor. If the context's deadline expires before the response arrives, it returns an

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/peerster/peerster/clients/go"
+	"github.com/peerster/peerster/clients/go/peerstertest"
 )
 
 func TestErrorConvertsToGRPCStatus(t *testing.T) {
@@ -109,5 +110,33 @@ func TestStartNodeReportsMissingProgram(t *testing.T) {
 	t.Setenv("PEERSTER_PROGRAM", "/nowhere/peerster")
 	if _, err := peerster.StartNode(context.Background(), "alice"); peerster.ReasonOf(err) != "NOT_STARTED" || !errors.Is(err, fs.ErrNotExist) {
 		t.Fatalf("got %v", err)
+	}
+}
+
+func TestRefusedConnectionNamesUIAddr(t *testing.T) {
+	t.Parallel()
+	node, err := peerster.Connect("127.0.0.1:1")
+	check(t, err)
+	defer node.Close()
+	if _, err := node.Info(testContext(t)); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "--ui-addr") {
+		t.Fatalf("got %v", err)
+	}
+}
+
+func TestAddPeerRejectsLoopbackAddressOfAnotherHost(t *testing.T) {
+	t.Parallel()
+	alice := peerstertest.StartNode(t, "alice")
+	sameHost := strings.Replace(alice.Address(), "127.0.0.1", "localhost", 1)
+	for address, want := range map[string]string{
+		"node1.example.org:10000": "other machines cannot reach: start it with --gossip-addr",
+		sameHost:                  "this node's own address",
+	} {
+		node, err := peerster.Connect(address)
+		check(t, err)
+		defer node.Close()
+		_, err = node.AddPeer(testContext(t), alice)
+		if peerster.ReasonOf(err) != peerster.ReasonInvalidAddress || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", address, err, want)
+		}
 	}
 }

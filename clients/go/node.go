@@ -7,10 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"net"
 	"regexp"
+	"strings"
 	"sync"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
@@ -197,8 +200,9 @@ type PeerAddress string
 func (a PeerAddress) resolveGossipAddress(context.Context) (string, error) { return string(a), nil }
 
 // AddPeer adds peer to this node's configured peers and returns the new entry. A discovered peer becomes a configured
-// peer. AddPeer fails with reason INVALID_ADDRESS if the address is malformed or is this node's own address, and with
-// TOO_MANY_PEERS if the peer limit is reached.
+// peer. AddPeer fails with reason INVALID_ADDRESS if the address is malformed or is this node's own address, or if
+// peer is a [Node] on another host that gossips on a loopback address. It fails with TOO_MANY_PEERS if the peer limit is
+// reached.
 //
 // In a network, AddPeer also links the two nodes, and faults apply to the new link.
 func (n *Node) AddPeer(ctx context.Context, peer Peer) (*pb.Peer, error) {
@@ -206,8 +210,23 @@ func (n *Node) AddPeer(ctx context.Context, peer Peer) (*pb.Peer, error) {
 	if err != nil {
 		return nil, err
 	}
+	if other, ok := peer.(*Node); ok && isLocal(address) && hostOf(other.address) != hostOf(n.address) {
+		message := fmt.Sprintf("the node at %s gossips on %s, which other machines cannot reach: "+
+			"start it with --gossip-addr=0.0.0.0:PORT, or pass a PeerAddress if both nodes run on one machine", other.address, address)
+		return nil, &Error{Code: codes.InvalidArgument, Reason: ReasonInvalidAddress, Message: message}
+	}
 	added, err := n.RPC.AddPeer(ctx, &pb.AddPeerRequest{Address: address})
 	return added.GetPeer(), wrap(err)
+}
+
+// hostOf returns the host of a gRPC target, or "localhost" for every spelling of the local machine. It resolves no names.
+func hostOf(target string) string {
+	address := target[strings.LastIndex(target, "/")+1:]
+	if isLocal(target) || isLocal(address) {
+		return "localhost"
+	}
+	host, _, _ := net.SplitHostPort(address)
+	return strings.ToLower(host)
 }
 
 // RemovePeer removes peer from this node's peers. Removing an unknown peer is not an error. The node discovers the peer

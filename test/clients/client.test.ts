@@ -55,6 +55,30 @@ test('isUnreachable returns true for the error from a call to a closed port', as
   expect(isUnreachable(error as PeersterError)).toBe(true);
 });
 
+test('the error for a refused connection names --ui-addr', async () => {
+  const node = Node.connect('127.0.0.1:1');
+  onTestFinished(() => node.close());
+  await expect(node.info()).rejects.toThrow(/ECONNREFUSED.* --ui-addr/);
+});
+
+test.each([
+  ['a:1', 'b:1', '127.0.0.1:5001', '--gossip-addr'],
+  ['a:1', '127.0.0.1:1', '[::1]:5001', '--gossip-addr'],
+  ['a:1', 'b:1', '10.0.0.2:5001', 'accepted'],
+  ['a:1', 'A:2', '127.0.0.1:5001', 'accepted'],
+  ['localhost:1', '0.0.0.0:2', '127.0.0.1:5001', 'accepted'],
+])(
+  "addPeer and join reject only another host's loopback address (%s adds %s on %s)",
+  async (own, other, gossipAddress, outcome) => {
+    const rpc = { addPeer: async () => ({}), join: async () => ({}) };
+    const open = (address: string) => new Node({ address, node: rpc as never, close: () => {} }, { gossipAddress });
+    for (const method of ['addPeer', 'join'] as const) {
+      const call = open(own)[method](open(other));
+      expect(await call.then(() => 'accepted', String)).toContain(outcome);
+    }
+  },
+);
+
 test('the error of a timed-out call states whether a retry is safe', async () => {
   const network = await Network.open((await startTestServer()).address, '', { nodes: 3 });
   const signal = AbortSignal.timeout(0);

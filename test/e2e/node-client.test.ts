@@ -61,7 +61,7 @@ describe('node client commands', () => {
     expect([itself.status, itself.lines, itself.errorLines]).toEqual([
       1,
       [],
-      [expect.stringContaining("as a peer: it is this node's own address")],
+      [expect.stringMatching(/as a peer: it is this node's own address; .* --gossip-addr=/)],
     ]);
     expect((await runCommand('peers', '--json', ...at)).lines.map((line) => JSON.parse(line))).toMatchObject([
       { address: '127.0.0.1:9', configured: true },

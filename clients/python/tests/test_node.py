@@ -134,7 +134,18 @@ def test_unreachable_address_fails_instead_of_hanging() -> None:
     with pytest.raises(PeersterError) as refused:
         node.info()
     assert refused.value.code == grpc.StatusCode.UNAVAILABLE
+    assert "--ui-addr" in str(refused.value)
     node.close()
+
+
+def test_loopback_address_of_a_node_on_another_host_is_rejected(alice: Node) -> None:
+    with Node("node1.example.org:10000") as remote:
+        for call in (remote.add_peer, remote.join):
+            with pytest.raises(PeersterError, match="other machines cannot reach: start it with --gossip-addr"):
+                call(alice)
+    port = alice.address.rpartition(":")[2]
+    with Node(f"localhost:{port}") as local, pytest.raises(PeersterError, match="this node's own address"):
+        local.add_peer(alice)
 
 
 def test_new_client_does_not_inherit_the_backoff_of_another_client(alice: Node) -> None:

@@ -147,6 +147,15 @@ export function invalidRequestError(message: string): PeersterError {
   return new PeersterError(Status.INVALID_ARGUMENT, 'INVALID_REQUEST', message);
 }
 
+/** Returns the error for a peer on another machine that gossips on a loopback address. */
+export function loopbackPeerError(apiAddress: string, gossipAddress: string): PeersterError {
+  return new PeersterError(
+    Status.INVALID_ARGUMENT,
+    'INVALID_ADDRESS',
+    `the node at ${apiAddress} gossips on ${gossipAddress}, which other machines cannot reach; start it with --gossip-addr=0.0.0.0:PORT, or pass its gossip address if both nodes run on one machine`,
+  );
+}
+
 /** Throws `UNSUPPORTED` if fake timers have replaced `process.nextTick`, without which Node.js streams hang. */
 export function requireRealNextTick(): void {
   if (typeof process !== 'undefined' && 'clock' in Reflect.get(process, 'nextTick'))
@@ -224,6 +233,11 @@ export const errorMiddleware: ClientMiddleware = async function* errorMiddleware
 export async function fromGrpcError(error: ClientError, trailer: Metadata | undefined): Promise<PeersterError> {
   const tlsFailure = explainConnectionFailure(error);
   if (tlsFailure !== undefined) return tlsFailure;
+  if (isUnreachable(error) && error.details.includes('ECONNREFUSED')) {
+    // grpc-js appends this label even if it has no note.
+    const details = error.details.replace(/\.? Resolution note: $/, '');
+    return new PeersterError(error.code, '', `${details}; check that the server is running; ${REMOTE_ACCESS_HINT}`);
+  }
   const { errorDetailsClientMiddleware, RichClientError } = await import('nice-grpc-error-details');
   // The library exposes its decoder only as middleware, so replay the failure through it.
   const failedCall = {
@@ -242,6 +256,10 @@ export async function fromGrpcError(error: ClientError, trailer: Metadata | unde
   }
   return new PeersterError(error.code, '', error.details);
 }
+
+/** Advice for a refused connection. Servers listen only on the loopback interface by default. */
+export const REMOTE_ACCESS_HINT =
+  'to accept connections from other machines, a node needs --ui-addr and a network server needs --host';
 
 /** OpenSSL error texts and their explanations. grpc-js passes on only the text, not the error code. */
 const TLS_FAILURES: readonly (readonly [pattern: RegExp, message: string])[] = [

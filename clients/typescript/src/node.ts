@@ -19,7 +19,7 @@ import type {
 import type { Connection, ConnectOptions, NodeTarget, ServerConnection } from './connect.js';
 import { createNotices } from './deduplicator.js';
 import { toDuration } from './durations.js';
-import { invalidRequestError, invalidStateError } from './errors.js';
+import { invalidRequestError, invalidStateError, loopbackPeerError } from './errors.js';
 import { Download, type FileContent, Search, shareContent, sharePath } from './files.js';
 import { formatObject, INSPECT, withInspect, withMessageInspect } from './inspect.js';
 import { connectLazily } from './lazy-connection.js';
@@ -334,10 +334,12 @@ export class Node implements AsyncDisposable {
    *
    * @param peer - A node, or its gossip address as `host:port`.
    * @returns The peer's entry in the peer list.
-   * @throws {PeersterError} `INVALID_ADDRESS` or `TOO_MANY_PEERS`.
+   * @throws {PeersterError} `TOO_MANY_PEERS` or `INVALID_ADDRESS`, for example if `peer` is a node on another host that
+   *   gossips on a loopback address.
    */
   async addPeer(peer: NodeOrAddress, options: CallOptions = {}): Promise<Peer> {
-    return (await this.rpc.addPeer({ address: await Node.gossipAddressOf(peer, options) }, options)).peer as Peer;
+    const address = await Node.reachableAddressOf(peer, this.address, options);
+    return (await this.rpc.addPeer({ address }, options)).peer as Peer;
   }
 
   /**
@@ -351,8 +353,16 @@ export class Node implements AsyncDisposable {
     await this.rpc.removePeer({ address: await Node.gossipAddressOf(peer, options) }, options);
   }
 
-  /** @internal Returns the gossip address of a peer, fetching the address if the client has not learned it yet. */
-  static async gossipAddressOf(peer: NodeOrAddress, options: CallOptions = {}): Promise<string> {
+  /** @internal Returns a peer's gossip address for the node whose API is at `from`. Rejects another host's loopback. */
+  static async reachableAddressOf(peer: NodeOrAddress, from: string, options: CallOptions = {}): Promise<string> {
+    const address = await Node.gossipAddressOf(peer, options);
+    if (peer instanceof Node && hostOf(address) === 'localhost' && hostOf(peer.address) !== hostOf(from))
+      throw loopbackPeerError(peer.address, address);
+    return address;
+  }
+
+  /** Returns the gossip address of a peer, fetching the address if the client has not learned it yet. */
+  private static async gossipAddressOf(peer: NodeOrAddress, options: CallOptions): Promise<string> {
     if (typeof peer === 'string') return peer;
     if (peer instanceof Node && !peer.identity.gossipAddress) await peer.info(options);
     return peer.gossipAddress;
@@ -414,7 +424,9 @@ export class Node implements AsyncDisposable {
     seeds: NodeOrAddress | readonly NodeOrAddress[],
     { timeout, ...options }: WaitOptions = {},
   ): Promise<readonly string[]> {
-    const addresses = await Promise.all([seeds].flat().map((seed) => Node.gossipAddressOf(seed, options)));
+    const addresses = await Promise.all(
+      [seeds].flat().map((seed) => Node.reachableAddressOf(seed, this.address, options)),
+    );
     const request = { addresses, timeout: timeout === undefined ? undefined : toDuration(timeout) };
     return (await this.rpc.join(request, options)).reachedAddresses;
   }
@@ -637,4 +649,10 @@ export class Node implements AsyncDisposable {
   private formatWatch(): string {
     return formatObject('Watch', { node: this.identity.name, address: this.address });
   }
+}
+
+/** Returns the host of an address, or `localhost` for every spelling of the local machine. Resolves no names. */
+function hostOf(address: string): string {
+  const host = address.replace(/^dns:\/*|:\d+$/g, '').toLowerCase();
+  return /^(unix:.*|127\.[\d.]+|0\.0\.0\.0|\[::1?\])$/.test(host) ? 'localhost' : host;
 }

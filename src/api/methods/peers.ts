@@ -10,14 +10,21 @@ import { stringToEnum } from '../messages/enums.js';
 import { paginate } from '../messages/pages.js';
 import type { NodeHandler, ReadonlyServiceContext, ServiceContext } from '../service-context.js';
 
+const LOOPBACK_ADDRESS = /^(127\.[\d.]+|\[::1\]|localhost):/;
+
 /**
  * Adds a configured peer. Throws TOO_MANY_PEERS if the peer list is full, and INVALID_ADDRESS if the address is invalid
  * or belongs to this node.
  */
 export const addPeer: NodeHandler<'addPeer'> = async (context, { address }) => {
   const added = await context.control.addPeer(await prepareChange(context, 'add', address));
-  if (added === undefined)
-    throw new PeersterError('INVALID_ADDRESS', `cannot add ${address} as a peer: it is this node's own address`);
+  if (added === undefined) {
+    // Nodes on different machines report the same loopback address by default.
+    const hint = LOOPBACK_ADDRESS.test(address)
+      ? "; if the peer runs on another machine, start both nodes with --gossip-addr=0.0.0.0:PORT and add that machine's address"
+      : '';
+    throw new PeersterError('INVALID_ADDRESS', `cannot add ${address} as a peer: it is this node's own address${hint}`);
+  }
   await savePeers(context);
   return { peer: toPeer(context, added) };
 };

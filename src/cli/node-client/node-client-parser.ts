@@ -2,7 +2,7 @@
 
 import { Command as Parser } from 'commander';
 import { Status } from 'nice-grpc';
-import { isUnreachable, PeersterError } from '../../../clients/typescript/src/errors.js';
+import { isUnreachable, PeersterError, REMOTE_ACCESS_HINT } from '../../../clients/typescript/src/errors.js';
 import { Node } from '../../../clients/typescript/src/node.js';
 import type { WatchOptions } from '../../../clients/typescript/src/watch.js';
 import {
@@ -91,5 +91,5 @@ function describeFailure(error: PeersterError, { address, node }: ConnectionFlag
   if (!isUnreachable(error) && !isNodeDown) return (metadata['commandLine'] ?? message) || Status[code];
   const [target, command] =
     node === undefined ? ['node', 'peerster node'] : ['network server', 'peerster network serve'];
-  return `cannot reach a ${target} at ${address}; start one with "${command}" or specify a different --address`;
+  return `cannot reach a ${target} at ${address}; start one with "${command}" or specify a different --address; ${REMOTE_ACCESS_HINT}`;
 }

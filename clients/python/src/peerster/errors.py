@@ -199,6 +199,13 @@ def describe_timeout(method: str, seconds: float | None) -> str:
     return f"{summary}; the call may still take effect: {advice}"
 
 
+_REFUSED = re.compile("connection refused|actively refused", re.IGNORECASE)
+"""The descriptions of a refused connection on Unix and on Windows."""
+_REMOTE_ACCESS_HINT = (
+    "to accept connections from other machines, a node needs --ui-addr and a network server needs --host"
+)
+
+
 def _from_rpc(error: grpc.RpcError, timeout_message: str) -> PeersterError:
     if not isinstance(error, (grpc.Call, grpc.aio.AioRpcError)):
         return PeersterError(grpc.StatusCode.UNKNOWN, str(error))
@@ -209,6 +216,8 @@ def _from_rpc(error: grpc.RpcError, timeout_message: str) -> PeersterError:
     info = _error_info(error)
     is_client_timeout = error.code() == grpc.StatusCode.DEADLINE_EXCEEDED and info.reason == ""
     message = (is_client_timeout and timeout_message) or error.details() or ""
+    if error.code() == grpc.StatusCode.UNAVAILABLE and info.reason == "" and _REFUSED.search(message):
+        message += f"; check that the server is running; {_REMOTE_ACCESS_HINT}"
     return PeersterError(error.code(), message, cast(ErrorReason, info.reason), dict(info.metadata))
 
 

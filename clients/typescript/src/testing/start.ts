@@ -94,8 +94,10 @@ export type Started<Client> = Client & {
 export async function startNode(options: StartNodeOptions = {}): Promise<Started<Node>> {
   const { name, peers = [], strategy, cluster, clusterKey, membership, data, tls } = options;
   const [tags, flags] = [requireTags(options.tags), requireArray('flags', options.flags ?? [])];
-  const peerAddresses = await Promise.all(peers.map((peer) => Node.gossipAddressOf(peer)));
-  const seedAddresses = await Promise.all((options.join ?? []).map((seed) => Node.gossipAddressOf(seed)));
+  const peerAddresses = await Promise.all(peers.map((peer) => Node.reachableAddressOf(peer, 'localhost')));
+  const seedAddresses = await Promise.all(
+    (options.join ?? []).map((seed) => Node.reachableAddressOf(seed, 'localhost')),
+  );
   const directory = makeDirectory();
   const values = {
     'ui-port': '0',

@@ -86,7 +86,7 @@ export async function callServer(
 function describeFailure(error: PeersterError, { address }: NetworkClientFlags): string {
   const { code, message, reason, metadata } = error;
   if (isUnreachable(error))
-    return `cannot connect to a network server at ${address}; start one with "peerster network serve", or use --address if it is running elsewhere`;
+    return `cannot connect to a network server at ${address}; start one with "peerster network serve", or use --address if it is running elsewhere; to accept connections from other machines, the server needs --host`;
   if (code === Status.UNIMPLEMENTED && reason === '')
     return `${address} is a single node, not a network server; start a server with "peerster network serve", or use --address to connect to a running server`;
   return (metadata['commandLine'] ?? message) || Status[code];

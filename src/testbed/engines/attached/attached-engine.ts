@@ -388,7 +388,7 @@ export class AttachedLinks implements SocketLinks {
     const senders = unknownSenders.join(', ');
     const advice =
       senders === ''
-        ? 'check that the UDP port is reachable'
+        ? 'check that the UDP port is reachable; nodes on different machines need --gossip-addr=0.0.0.0:PORT'
         : `datagrams arrived from ${senders}; check whether one of these is the correct address`;
     throw new PeersterError(
       'INVALID_STATE',

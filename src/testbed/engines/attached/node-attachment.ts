@@ -195,7 +195,7 @@ export class NodeAttachment {
     if (error instanceof ApiError && isUnreachable(error))
       return new PeersterError(
         'INVALID_STATE',
-        `no node is responding at ${api}; start ${name} at that address or correct "api" in the node list`,
+        `no node is responding at ${api}; start ${name} at that address or correct "api" in the node list; to accept connections from other machines, the node needs --ui-addr`,
       );
     if (error instanceof ApiError && error.metadata['node'] === name)
       return new PeersterError('INVALID_STATE', error.message);

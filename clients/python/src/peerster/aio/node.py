@@ -10,6 +10,7 @@ A ``Node`` is one of three kinds, which differ only in their lifecycle methods:
 from __future__ import annotations
 
 import os
+import re
 import threading
 from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from pathlib import Path
@@ -173,8 +174,8 @@ class Node:
                 await alice.send("hello")
         """
         flags = to.collection("flags", flags)
-        addresses = [await _peer_address(peer) for peer in ([peers] if isinstance(peers, (str, Node)) else peers)]
-        seeds = [await _peer_address(seed) for seed in ([join] if isinstance(join, (str, Node)) else join)]
+        addresses = [await _reachable_address(peer) for peer in ([peers] if isinstance(peers, (str, Node)) else peers)]
+        seeds = [await _reachable_address(seed) for seed in ([join] if isinstance(join, (str, Node)) else join)]
         options = {
             "name": name,
             "peers": ",".join(addresses) or None,
@@ -496,10 +497,10 @@ class Node:
             The added peer.
 
         Raises:
-            PeersterError: INVALID_ADDRESS if the address is malformed or belongs to this node; TOO_MANY_PEERS if the
-                peer table is full.
+            PeersterError: INVALID_ADDRESS if the address is malformed or belongs to this node, or if ``peer`` is a node
+                on another host that gossips on a loopback address; TOO_MANY_PEERS if the peer table is full.
         """
-        request = pb.AddPeerRequest(address=await _peer_address(peer))
+        request = pb.AddPeerRequest(address=await _reachable_address(peer, self.address))
         return convert(models.Peer, (await self._call(self.rpc.AddPeer, request)).peer)
 
     async def remove_peer(self, peer: Node | models.Peer | str) -> None:
@@ -578,7 +579,7 @@ class Node:
             PeersterError: INVALID_STATE if either side runs without membership; INVALID_ADDRESS; NAME_IN_USE if a live
                 member has this node's name; TIMED_OUT, after which the node keeps trying in the background.
         """
-        addresses = [await _peer_address(seed) for seed in seeds]
+        addresses = [await _reachable_address(seed, self.address) for seed in seeds]
         request = pb.JoinRequest(addresses=addresses, timeout=None if timeout is None else to.duration(timeout))
         return list((await self._call(self.rpc.Join, request, timeout=None)).reached_addresses)
 
@@ -824,6 +825,24 @@ def _send_call_timeout(request: pb.SendMessageRequest | pb.BatchSendMessagesRequ
 
 async def _peer_address(peer: Node | str) -> str:
     return peer if isinstance(peer, str) else peer._gossip_address or (await peer.info()).gossip_address
+
+
+async def _reachable_address(peer: Node | str, source: str = "localhost") -> str:
+    """Returns a peer's gossip address for the node whose API is at ``source``. Rejects another host's loopback."""
+    address = await _peer_address(peer)
+    if isinstance(peer, Node) and _host_of(address) == "localhost" and _host_of(peer.address) != _host_of(source):
+        message = (
+            f"the node at {peer.address} gossips on {address}, which other machines cannot reach: "
+            "start it with --gossip-addr=0.0.0.0:PORT, or pass its gossip address if both nodes run on one machine"
+        )
+        raise PeersterError(grpc.StatusCode.INVALID_ARGUMENT, message, "INVALID_ADDRESS")
+    return address
+
+
+def _host_of(address: str) -> str:
+    """Returns the host of an address, or "localhost" for every spelling of the local machine. Resolves no names."""
+    host = re.sub(r"^dns:/*|:\d+$", "", address).lower()
+    return "localhost" if re.fullmatch(r"unix:.*|127\.[\d.]+|0\.0\.0\.0|\[::1?\]", host) else host
 
 
 def _unsupported(message: str) -> PeersterError:

@@ -11,6 +11,7 @@ A ``Node`` is one of three kinds, which differ only in their lifecycle methods:
 from __future__ import annotations
 
 import os
+import re
 import threading
 from collections.abc import Iterator, Iterable, Mapping, Sequence
 from pathlib import Path
@@ -174,8 +175,8 @@ class Node:
                 alice.send("hello")
         """
         flags = to.collection("flags", flags)
-        addresses = [_peer_address(peer) for peer in ([peers] if isinstance(peers, (str, Node)) else peers)]
-        seeds = [_peer_address(seed) for seed in ([join] if isinstance(join, (str, Node)) else join)]
+        addresses = [_reachable_address(peer) for peer in ([peers] if isinstance(peers, (str, Node)) else peers)]
+        seeds = [_reachable_address(seed) for seed in ([join] if isinstance(join, (str, Node)) else join)]
         options = {
             "name": name,
             "peers": ",".join(addresses) or None,
@@ -497,10 +498,10 @@ class Node:
             The added peer.
 
         Raises:
-            PeersterError: INVALID_ADDRESS if the address is malformed or belongs to this node; TOO_MANY_PEERS if the
-                peer table is full.
+            PeersterError: INVALID_ADDRESS if the address is malformed or belongs to this node, or if ``peer`` is a node
+                on another host that gossips on a loopback address; TOO_MANY_PEERS if the peer table is full.
         """
-        request = pb.AddPeerRequest(address=_peer_address(peer))
+        request = pb.AddPeerRequest(address=_reachable_address(peer, self.address))
         return convert(models.Peer, (self._call(self.rpc.AddPeer, request)).peer)
 
     def remove_peer(self, peer: Node | models.Peer | str) -> None:
@@ -579,7 +580,7 @@ class Node:
             PeersterError: INVALID_STATE if either side runs without membership; INVALID_ADDRESS; NAME_IN_USE if a live
                 member has this node's name; TIMED_OUT, after which the node keeps trying in the background.
         """
-        addresses = [_peer_address(seed) for seed in seeds]
+        addresses = [_reachable_address(seed, self.address) for seed in seeds]
         request = pb.JoinRequest(addresses=addresses, timeout=None if timeout is None else to.duration(timeout))
         return list((self._call(self.rpc.Join, request, timeout=None)).reached_addresses)
 
@@ -825,6 +826,24 @@ def _send_call_timeout(request: pb.SendMessageRequest | pb.BatchSendMessagesRequ
 
 def _peer_address(peer: Node | str) -> str:
     return peer if isinstance(peer, str) else peer._gossip_address or (peer.info()).gossip_address
+
+
+def _reachable_address(peer: Node | str, source: str = "localhost") -> str:
+    """Returns a peer's gossip address for the node whose API is at ``source``. Rejects another host's loopback."""
+    address = _peer_address(peer)
+    if isinstance(peer, Node) and _host_of(address) == "localhost" and _host_of(peer.address) != _host_of(source):
+        message = (
+            f"the node at {peer.address} gossips on {address}, which other machines cannot reach: "
+            "start it with --gossip-addr=0.0.0.0:PORT, or pass its gossip address if both nodes run on one machine"
+        )
+        raise PeersterError(grpc.StatusCode.INVALID_ARGUMENT, message, "INVALID_ADDRESS")
+    return address
+
+
+def _host_of(address: str) -> str:
+    """Returns the host of an address, or "localhost" for every spelling of the local machine. Resolves no names."""
+    host = re.sub(r"^dns:/*|:\d+$", "", address).lower()
+    return "localhost" if re.fullmatch(r"unix:.*|127\.[\d.]+|0\.0\.0\.0|\[::1?\]", host) else host
 
 
 def _unsupported(message: str) -> PeersterError:
