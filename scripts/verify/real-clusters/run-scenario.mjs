@@ -3,9 +3,9 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { checkTool } from '../../lib/tools.mjs';
+import { UNSHARE_FLAGS } from './namespaces.mjs';
 
 const SCENARIOS_PATH = fileURLToPath(new URL('scenarios.mjs', import.meta.url));
-const UNSHARE_FLAGS = ['--map-root-user', '--net', '--pid', '--kill-child', '--mount-proc'];
 
 /**
  * Exits with an error if a tool that the scenarios need is missing.

@@ -13,6 +13,7 @@ import {
   startMembers,
   waitFor,
 } from './cluster.mjs';
+import { createHosts, prepareNamespaces, run } from './namespaces.mjs';
 
 const LOOPBACK_HOSTS = Array.from({ length: 12 }, () => ({ ip: '127.0.0.1' }));
 /** Time for a cluster to finish choosing neighbors and retransmitting, in milliseconds. */
@@ -253,28 +254,15 @@ function readMemoryKiB(pid, field) {
  * them are lost silently, as they are out of radio range. A missing route would return an error to the sender instead.
  */
 function createChain() {
-  const hosts = Array.from({ length: CHAIN_LENGTH }, (_, at) => ({ ip: `10.0.0.${at + 1}`, namespace: `host${at}` }));
-  run('ip link add name switch up type bridge');
-  for (const [index, { ip, namespace }] of hosts.entries()) {
-    run(`ip netns add ${namespace}`);
-    run(`ip link add name ${namespace} master switch up type veth peer name eth0 netns ${namespace}`);
-    run(`ip -n ${namespace} address add ${ip}/24 dev eth0`);
-    for (const device of ['lo', 'eth0']) run(`ip -n ${namespace} link set ${device} up`);
+  const hosts = createHosts(Array.from({ length: CHAIN_LENGTH }, (_, at) => `host${at}`));
+  for (const [index, { namespace }] of hosts.entries()) {
     for (const distant of hosts.filter((_, at) => Math.abs(at - index) > 1))
       run(`ip -n ${namespace} neighbor add ${distant.ip} lladdr 02:00:00:00:00:01 dev eth0 nud permanent`);
   }
   return hosts;
 }
 
-/** @param {string} command */
-function run(command) {
-  const [program, ...args] = command.split(' ');
-  execFileSync(program, args);
-}
-
-// A private /run holds the key files and the names of the hosts' namespaces.
-run('mount -t tmpfs tmpfs /run');
-run('ip link set lo up');
+prepareNamespaces();
 const [scenario, program, ...flags] = process.argv.slice(2);
 console.log(JSON.stringify(await SCENARIOS[scenario]({ program, flags })));
 // This is the first process of its PID namespace, so the kernel now kills all members.
