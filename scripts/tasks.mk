@@ -84,6 +84,13 @@ verify-membership:
 verify-real-clusters:
 	@node scripts/verify/real-clusters/main.mjs $(ARGS)
 
+## Runs the commands of docs/guides/several-hosts.md on three hosts, which are network namespaces.
+## Duration: 1 minute
+## Requires: Linux with user namespaces, iproute2, Python
+verify-several-hosts: venv
+	$(call reject-args)
+	@node scripts/verify/several-hosts.mjs
+
 ## Checks that 200 random sequences of API calls have the same outcomes on three engines, or replays one.
 ## Duration: 15 minutes
 ## ARGS: [--seeds=200 | --seed=N]

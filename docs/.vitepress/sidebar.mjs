@@ -14,7 +14,7 @@ const SECTIONS = {
   ),
   'Run nodes': inDirectory(
     'guides',
-    'run-a-cluster tune-failure-detection use-the-api generate-stubs embed persistence secure-api monitoring containers troubleshooting',
+    'several-hosts run-a-cluster tune-failure-detection use-the-api generate-stubs embed persistence secure-api monitoring containers troubleshooting',
   ),
   'Test networks': inDirectory(
     'guides',
