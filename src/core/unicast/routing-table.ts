@@ -142,10 +142,10 @@ export class RoutingTable {
     setBounded(this.discovered, destination, { nextHop, path, foundAt: this.parts.context.now }, LIMITS.routePaths);
   }
 
-  /** Gives up a discovered route that has failed, unless it is the only route. Without a route, every send would wait. */
+  /** Gives up a failed path if the member graph or another route can replace it. Without a route, every send would wait. */
   fallBack(destination: string): void {
-    const other = this.memberStateOf(destination) ?? this.learnedNextHop(destination);
-    if (other !== undefined) this.discovered?.delete(destination);
+    const isMember = this.memberStateOf(destination) !== undefined;
+    if (isMember || this.learnedNextHop(destination) !== undefined) this.discovered?.delete(destination);
   }
 
   /** Returns whether a usable path was discovered at the monotonic time `since` or later. */
