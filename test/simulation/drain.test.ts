@@ -315,14 +315,17 @@ test('a plain relay waits and then warns if its source has stopped and its other
   });
 });
 
-test('a plain relay outlasts a short outage of a hub that rarely contacts it', () => {
+test.each([
+  ['rarely', 60_000, 30_000],
+  ['never', 0, 120_000],
+])('a plain relay outlasts a short outage of a hub that %s contacts it', (_, antiEntropy, idleMs) => {
   const network = new MemoryNetwork(1, { delay: { min: 20, max: 30 } }, PLAIN_MODE);
-  const settings = { antiEntropy: 60_000 };
+  const settings = { antiEntropy };
   const hub = network.spawn({ name: 'hub', index: 0, peers: [1], settings });
   const relay = network.spawn({ name: 'relay', index: 1, peers: [0], settings });
   const job = network.spawn({ name: 'job', index: 2, peers: [1] });
   job.publish('first');
-  network.run(30_000);
+  network.run(idleMs);
   expect(relay.node.peers.find(hub.address)?.heardAt).toBeLessThan(network.now - 15_000);
   isolate(network, 0, 2_000);
   job.publish('last');
