@@ -1,10 +1,10 @@
 // Keeps the address that a node reports correct while the node runs. A node without membership only follows the
-// machine's interfaces. A member also warns if it cannot find a working address.
+// machine's interfaces and its peers. A member also warns if it cannot find a working address.
 //
 // The address that a member publishes has two sources, and the later change wins:
 //
-// - The machine. The choice at startup is repeated when the interfaces or the seeds change, and a host name in
-//   --advertise is resolved again.
+// - The machine. The choice at startup is repeated when the interfaces change or the node gets its first remote seed or
+//   peer, and a host name in --advertise is resolved again.
 // - The neighbors. They report the source address that they observe if the published address does not work
 //   (core/membership/address-probes.ts).
 //
@@ -19,6 +19,7 @@ import { type Address, isLoopback, isUnspecified, parseAddress } from './address
 import type { UdpPeer } from './addresses/address-book.js';
 import {
   chooseRoutedAddress,
+  isRemote,
   localHosts,
   parseNumericAddress,
   resolveAdvertisedAddress,
@@ -44,7 +45,7 @@ const ADVICE = 'set --advertise to the address at which other machines reach thi
 interface LocalAddressOptions extends Pick<AddressEnvironment, 'bound' | 'control' | 'report'> {
   /** The value of --advertise, if any. */
   readonly configured?: Address | undefined;
-  /** Returns the seeds and configured peers. The route to the first remote one selects the interface. */
+  /** Returns the seeds and configured peers. The first remote one that has a route selects the interface. */
   readonly listPeers: () => readonly UdpPeer[];
   /** Called with the node's new address. */
   readonly onChange: (address: string) => void;
@@ -67,7 +68,7 @@ export function watchAddress(options: AddressMonitorOptions): void {
 
 /** Keeps the address of a node without membership on the interface that leads to its peers, until the node closes. */
 export function watchInterfaces(options: LocalAddressOptions): void {
-  const local = new LocalAddress(options);
+  const local = new LocalAddress(options, true);
   checkPeriodically(() => void local.check(), options.control.closing);
 }
 
@@ -99,7 +100,14 @@ class LocalAddress {
   private circumstances: string | undefined;
   private isChoosing = false;
 
-  constructor(private readonly options: LocalAddressOptions) {
+  constructor(
+    private readonly options: LocalAddressOptions,
+    /**
+     * Whether every change of the remote peers repeats the choice. This is false for a member, because each DNS response
+     * can reorder or replace its seeds, which would make its published address flap.
+     */
+    private readonly followsPeers = false,
+  ) {
     this.current = parseAddress(options.control.info.gossipAddress, 'bind');
   }
 
@@ -122,8 +130,9 @@ class LocalAddress {
     if (!isUnspecified(bound.host)) return undefined;
     const hosts = localHosts();
     const others = listPeers();
-    const hasRemote = others.some(({ host, isSelf }) => !isSelf && !isLoopback(host));
-    if (!this.updateCircumstances([hasRemote, ...hosts].join())) return undefined;
+    const remoteHosts = others.filter(isRemote).map(({ host }) => host);
+    const hasRemote = remoteHosts.length > 0;
+    if (!this.updateCircumstances([this.followsPeers ? remoteHosts : hasRemote, ...hosts].join(' '))) return undefined;
     // Without a route to follow, a new interface is no better than the current interface.
     if (!hasRemote && hosts.has(this.current.host) && !isLoopback(this.current.host)) return undefined;
     return chooseRoutedAddress(await resolveAdvertisedAddress(bound, undefined), others);

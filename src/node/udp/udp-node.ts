@@ -404,7 +404,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       ...environment,
       sharedSeeds,
       configured: this.parts.advertised,
-      listPeers: () => [...seeds.peers, ...this.parts.peers],
+      listPeers: () => [...seeds.peers, ...this.configuredPeers.peers()],
       onChange: (address) => {
         this.info.gossipAddress = address;
       },

@@ -142,12 +142,26 @@ export async function resolveAdvertisedAddress(bound: Address, configured: Addre
  * @param fallback The result of `resolveAdvertisedAddress`.
  */
 export async function chooseRoutedAddress(fallback: Address, others: readonly UdpPeer[]): Promise<Address> {
-  const remote = others.find(({ host, isSelf }) => !isSelf && !isLoopback(host));
-  const routed = remote && (await findSourceHost(remote));
+  const routed = await findRoutedHost(others);
   // A socket that is bound to `::` also receives IPv4 datagrams, but members with IPv4 sockets cannot send IPv6.
   const prefersIpv4 = isLoopback(fallback.host) || others.some(({ host }) => !host.includes(':'));
   const host = routed ?? (prefersIpv4 ? routableHost(4) : fallback.host);
   return isLoopback(host) ? fallback : { host, port: fallback.port, family: host.includes(':') ? 6 : 4 };
+}
+
+/** Returns the source address of datagrams to the first remote peer that has a route. */
+async function findRoutedHost(peers: readonly UdpPeer[]): Promise<string | undefined> {
+  for (const peer of peers.filter(isRemote)) {
+    const host = await findSourceHost(peer);
+    // A link-local address needs a zone, which has no meaning on other machines.
+    if (host !== undefined && !host.startsWith('fe80:')) return host;
+  }
+  return undefined;
+}
+
+/** Returns whether a peer may be on another machine. */
+export function isRemote({ host, isSelf }: UdpPeer): boolean {
+  return !isSelf && !isLoopback(host);
 }
 
 /** Returns the source address of datagrams to a peer, or undefined if there is no route. Sends no datagram. */
