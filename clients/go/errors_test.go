@@ -128,8 +128,8 @@ func TestAddPeerRejectsLoopbackAddressOfAnotherHost(t *testing.T) {
 	alice := peerstertest.StartNode(t, "alice")
 	sameHost := strings.Replace(alice.Address(), "127.0.0.1", "localhost", 1)
 	for address, want := range map[string]string{
-		"node1.example.org:10000": "other machines cannot reach: start it with --gossip-addr",
-		sameHost:                  "this node's own address",
+		"203.0.113.1:10000": "other machines cannot reach: start it with --gossip-addr",
+		sameHost:            "this node's own address",
 	} {
 		node, err := peerster.Connect(address)
 		check(t, err)

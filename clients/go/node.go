@@ -7,10 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"net"
 	"regexp"
-	"strings"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -73,9 +72,9 @@ func (n *Node) Name() string {
 
 // GossipAddress returns the address at which peers reach the node: ip:port, or "virtual:N" on the emulated engine.
 //
-// Unless the node comes from [StartNode], GossipAddress makes an RPC that takes at most 30 seconds, because a restart
-// can change the address. If the RPC fails, GossipAddress returns the last known address, or "" if there is none. If an
-// emulated node is down and its address is unknown, the node's name is returned instead.
+// GossipAddress makes an RPC, because the address can change. The RPC takes at most 30 seconds, or one second for a
+// standalone node whose earlier address is known. If the RPC fails, GossipAddress returns the last known address, or ""
+// if there is none. If an emulated node is down and its address is unknown, the node's name is returned instead.
 func (n *Node) GossipAddress() string {
 	ctx, cancel := context.WithTimeout(context.Background(), responseTimeout)
 	defer cancel()
@@ -83,11 +82,17 @@ func (n *Node) GossipAddress() string {
 	return address
 }
 
+// addressRefreshTimeout is the maximum wait for a standalone node's gossip address if an earlier address is known.
+const addressRefreshTimeout = time.Second
+
 // resolveGossipAddress returns the node's current gossip address, or the last known address if the lookup fails.
 func (n *Node) resolveGossipAddress(ctx context.Context) (string, error) {
 	var err error
-	switch {
-	case n.process != nil: // The address was reported at startup and survives restarts.
+	switch _, known := n.identity(); {
+	case n.network == nil && known != "":
+		ctx, cancel := context.WithTimeout(ctx, addressRefreshTimeout)
+		defer cancel()
+		_, err = n.Info(ctx)
 	case n.network != nil && !n.network.isEmulated:
 		// Ask the server instead of the node, because the server also responds while the node is down or paused.
 		var state *npb.NetworkNode
@@ -210,23 +215,13 @@ func (n *Node) AddPeer(ctx context.Context, peer Peer) (*pb.Peer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if other, ok := peer.(*Node); ok && isLocal(address) && hostOf(other.address) != hostOf(n.address) {
+	if other, ok := peer.(*Node); ok && isLocal(address) && areDifferentMachines(ctx, other.address, n.address) {
 		message := fmt.Sprintf("the node at %s gossips on %s, which other machines cannot reach: "+
 			"start it with --gossip-addr=0.0.0.0:PORT, or pass a PeerAddress if both nodes run on one machine", other.address, address)
 		return nil, &Error{Code: codes.InvalidArgument, Reason: ReasonInvalidAddress, Message: message}
 	}
 	added, err := n.RPC.AddPeer(ctx, &pb.AddPeerRequest{Address: address})
 	return added.GetPeer(), wrap(err)
-}
-
-// hostOf returns the host of a gRPC target, or "localhost" for every spelling of the local machine. It resolves no names.
-func hostOf(target string) string {
-	address := target[strings.LastIndex(target, "/")+1:]
-	if isLocal(target) || isLocal(address) {
-		return "localhost"
-	}
-	host, _, _ := net.SplitHostPort(address)
-	return strings.ToLower(host)
 }
 
 // RemovePeer removes peer from this node's peers. Removing an unknown peer is not an error. The node discovers the peer

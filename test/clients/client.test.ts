@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { networkInterfaces, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { ClientError, Status } from 'nice-grpc';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -61,16 +61,30 @@ test('the error for a refused connection names --ui-addr', async () => {
   await expect(node.info()).rejects.toThrow(/ECONNREFUSED.* --ui-addr/);
 });
 
+const OWN_HOST = Object.values(networkInterfaces())
+  .flat()
+  .findLast((entry) => entry?.family === 'IPv4')?.address;
+
 test.each([
-  ['a:1', 'b:1', '127.0.0.1:5001', '--gossip-addr'],
-  ['a:1', '127.0.0.1:1', '[::1]:5001', '--gossip-addr'],
-  ['a:1', 'b:1', '10.0.0.2:5001', 'accepted'],
+  ['203.0.113.1:1', 'ipv4:203.0.113.2:1', '127.0.0.1:5001', '--gossip-addr'],
+  ['203.0.113.1:1', 'localhost.:1', '[::1]:5001', '--gossip-addr'],
+  ['203.0.113.1:1', ':1', '127.0.0.1:5001', '--gossip-addr'],
+  ['localhost:1', 'ipv4:127.0.0.1:1', '127.0.0.1:5001', 'accepted'],
+  ['localhost:1', `${OWN_HOST}:1`, '127.0.0.1:5001', 'accepted'],
+  ['[2001:db8::1]:1', 'dns:///[2001:db8:0::1]:2', '127.0.0.1:5001', 'accepted'],
+  ['203.0.113.1:1', 'unix:/run/peerster', '127.0.0.1:5001', 'accepted'],
+  ['203.0.113.1:1', 'invalid..name:1', '127.0.0.1:5001', 'accepted'],
+  ['203.0.113.1:1', '203.0.113.2:1', '10.0.0.2:5001', 'accepted'],
   ['a:1', 'A:2', '127.0.0.1:5001', 'accepted'],
   ['localhost:1', '0.0.0.0:2', '127.0.0.1:5001', 'accepted'],
 ])(
   "addPeer and join reject only another host's loopback address (%s adds %s on %s)",
   async (own, other, gossipAddress, outcome) => {
-    const rpc = { addPeer: async () => ({}), join: async () => ({}) };
+    const rpc = {
+      addPeer: async () => ({}),
+      join: async () => ({}),
+      getNode: async () => ({ node: { gossipAddress } }),
+    };
     const open = (address: string) => new Node({ address, node: rpc as never, close: () => {} }, { gossipAddress });
     for (const method of ['addPeer', 'join'] as const) {
       const call = open(own)[method](open(other));
@@ -78,6 +92,18 @@ test.each([
     }
   },
 );
+
+test('addPeer uses the last known address only if the node is down', { tags: ['slow'] }, async () => {
+  const getNode = vi
+    .fn<(request: unknown, options: { signal: AbortSignal }) => Promise<unknown>>()
+    .mockResolvedValueOnce({ node: { gossipAddress: '10.0.0.3:5000' } })
+    .mockRejectedValueOnce(new Error('killed'))
+    .mockImplementationOnce((_, { signal }) => once(signal, 'abort').then(() => signal.throwIfAborted()));
+  const rpc = { getNode, addPeer: async (peer: unknown) => ({ peer }) };
+  const node = new Node({ address: 'a:1', node: rpc as never, close: () => {} }, { gossipAddress: '10.0.0.2:5000' });
+  for (const state of ['moved', 'killed', 'paused'])
+    expect(await node.addPeer(node), state).toEqual({ address: '10.0.0.3:5000' });
+});
 
 test('the error of a timed-out call states whether a retry is safe', async () => {
   const network = await Network.open((await startTestServer()).address, '', { nodes: 3 });

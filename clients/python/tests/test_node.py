@@ -13,6 +13,7 @@ import grpc
 import pytest
 
 from peerster import Node, PeersterError, SearchEndReason, aio
+from peerster._hosts import are_different_machines, host_of
 from peerster.errors import describe_timeout
 from peerster.testing import StartNetwork, StartNode
 from peerster.v1 import node_pb2 as pb
@@ -139,13 +140,54 @@ def test_unreachable_address_fails_instead_of_hanging() -> None:
 
 
 def test_loopback_address_of_a_node_on_another_host_is_rejected(alice: Node) -> None:
-    with Node("node1.example.org:10000") as remote:
+    with Node("203.0.113.1:10000") as remote:
         for call in (remote.add_peer, remote.join):
             with pytest.raises(PeersterError, match="other machines cannot reach: start it with --gossip-addr"):
                 call(alice)
     port = alice.address.rpartition(":")[2]
     with Node(f"localhost:{port}") as local, pytest.raises(PeersterError, match="this node's own address"):
         local.add_peer(alice)
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "expected"),
+    [
+        ("203.0.113.1:1", "ipv4:203.0.113.2:1", True),
+        ("203.0.113.1:1", "localhost.:1", True),
+        ("203.0.113.1:1", ":1", True),
+        ("localhost:1", "ipv4:127.0.0.1:1", False),
+        ("[2001:db8::1]:1", "dns:///[2001:db8:0::1]:2", False),
+        ("203.0.113.1:1", "unix:/run/peerster", False),
+        ("203.0.113.1:1", "invalid..name:1", False),
+    ],
+)
+def test_targets_are_on_different_machines_only_if_their_addresses_differ(
+    first: str, second: str, expected: bool
+) -> None:
+    assert are_different_machines(host_of(first), host_of(second)) == expected
+
+
+def test_add_peer_accepts_a_node_under_another_name_of_this_machine(
+    alice: Node, peerster_node: StartNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    bob = peerster_node("bob")
+    resolved = socket.getaddrinfo("127.0.0.1", 0, type=socket.SOCK_DGRAM)
+    monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: resolved)
+    with Node("my-host:1", channel=grpc.insecure_channel(bob.address)) as renamed:
+        assert alice.add_peer(renamed).address == bob.gossip_address
+
+
+@pytest.mark.slow
+def test_add_peer_uses_the_last_known_address_only_if_the_node_is_down(alice: Node, peerster_node: StartNode) -> None:
+    bob = peerster_node("bob")
+    with closing(Proxy(bob.address)) as proxy, Node(proxy.address) as moved:
+        moved._gossip_address = "127.0.0.1:9"
+        assert alice.add_peer(moved).address == bob.gossip_address
+        proxy.blackhole()
+        assert alice.add_peer(moved).address == bob.gossip_address
+    for stop in (bob.kill, bob.close):
+        stop()
+        assert alice.add_peer(bob).address == bob.gossip_address
 
 
 def test_new_client_does_not_inherit_the_backoff_of_another_client(alice: Node) -> None:

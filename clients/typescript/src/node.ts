@@ -21,6 +21,7 @@ import { createNotices } from './deduplicator.js';
 import { toDuration } from './durations.js';
 import { invalidRequestError, invalidStateError, loopbackPeerError } from './errors.js';
 import { Download, type FileContent, Search, shareContent, sharePath } from './files.js';
+import { areDifferentMachines, isLoopbackTarget } from './hosts.js';
 import { formatObject, INSPECT, withInspect, withMessageInspect } from './inspect.js';
 import { connectLazily } from './lazy-connection.js';
 import { type NodeIdentity, type NodeLifecycle, networkLifecycle, UNMANAGED_LIFECYCLE } from './lifecycle.js';
@@ -33,6 +34,7 @@ import {
   requireTags,
   type WaitOptions,
 } from './options.js';
+import { ADDRESS_REFRESH_TIMEOUT_MS } from './timeouts.js';
 import { fromVersionVector, pagesOf, readAll, toVersionVector, type VersionVector } from './values.js';
 import { type StartingWatch, toStartingWatch, type WatchOptions, watchMessages } from './watch.js';
 
@@ -355,10 +357,20 @@ export class Node implements AsyncDisposable {
 
   /** @internal Returns a peer's gossip address for the node whose API is at `from`. Rejects another host's loopback. */
   static async reachableAddressOf(peer: NodeOrAddress, from: string, options: CallOptions = {}): Promise<string> {
+    if (peer instanceof Node) await peer.refreshGossipAddress(options);
     const address = await Node.gossipAddressOf(peer, options);
-    if (peer instanceof Node && hostOf(address) === 'localhost' && hostOf(peer.address) !== hostOf(from))
+    if (peer instanceof Node && isLoopbackTarget(address) && (await areDifferentMachines(peer.address, from)))
       throw loopbackPeerError(peer.address, address);
     return address;
+  }
+
+  /** Fetches the gossip address of a standalone node again. Keeps the last known address if the node is down. */
+  private async refreshGossipAddress({ signal }: CallOptions): Promise<void> {
+    if (this.isInNetwork || !this.identity.gossipAddress) return;
+    const timeout = new AbortController();
+    const timer = setTimeout(() => timeout.abort(), ADDRESS_REFRESH_TIMEOUT_MS);
+    await this.info({ signal: signal ? AbortSignal.any([signal, timeout.signal]) : timeout.signal }).catch(() => {});
+    clearTimeout(timer);
   }
 
   /** Returns the gossip address of a peer, fetching the address if the client has not learned it yet. */
@@ -649,10 +661,4 @@ export class Node implements AsyncDisposable {
   private formatWatch(): string {
     return formatObject('Watch', { node: this.identity.name, address: this.address });
   }
-}
-
-/** Returns the host of an address, or `localhost` for every spelling of the local machine. Resolves no names. */
-function hostOf(address: string): string {
-  const host = address.replace(/^dns:\/*|:\d+$/g, '').toLowerCase();
-  return /^(unix:.*|127\.[\d.]+|0\.0\.0\.0|\[::1?\])$/.test(host) ? 'localhost' : host;
 }

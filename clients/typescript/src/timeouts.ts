@@ -20,6 +20,9 @@ export const RESUBSCRIBE_TIMEOUT_MS = 10_000;
 /** Maximum wait for the call that fetches the explanation after a read has timed out. */
 export const EXPLAIN_TIMEOUT_MS = 1_000;
 
+/** Maximum wait for a node's current gossip address if an earlier address is known. */
+export const ADDRESS_REFRESH_TIMEOUT_MS = 1_000;
+
 /** Time after which a background reader fails if its next message needs a virtual clock that is not advancing. */
 export const STALL_TIMEOUT_MS = 20_000;
 

@@ -94,9 +94,9 @@ export type Started<Client> = Client & {
 export async function startNode(options: StartNodeOptions = {}): Promise<Started<Node>> {
   const { name, peers = [], strategy, cluster, clusterKey, membership, data, tls } = options;
   const [tags, flags] = [requireTags(options.tags), requireArray('flags', options.flags ?? [])];
-  const peerAddresses = await Promise.all(peers.map((peer) => Node.reachableAddressOf(peer, 'localhost')));
+  const peerAddresses = await Promise.all(peers.map((peer) => Node.reachableAddressOf(peer, 'localhost:0')));
   const seedAddresses = await Promise.all(
-    (options.join ?? []).map((seed) => Node.reachableAddressOf(seed, 'localhost')),
+    (options.join ?? []).map((seed) => Node.reachableAddressOf(seed, 'localhost:0')),
   );
   const directory = makeDirectory();
   const values = {

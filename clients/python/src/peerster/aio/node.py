@@ -10,9 +10,9 @@ A ``Node`` is one of three kinds, which differ only in their lifecycle methods:
 from __future__ import annotations
 
 import os
-import re
 import threading
 from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING
@@ -25,6 +25,7 @@ from peerster._content import Content, open_content, upload_requests
 from peerster._credentials import Directory, choose_credentials
 from peerster._deadline import Deadline
 from peerster._fork import is_inherited, track
+from peerster._hosts import LOCAL_HOST, are_different_machines, host_of
 from peerster._program import Process, find_program, pin_node_flags, private_node_paths
 from peerster._requests import NodeRef, Seconds
 from peerster._responses import convert
@@ -55,6 +56,8 @@ if TYPE_CHECKING:
     from peerster.aio._grpc import UnaryUnaryMultiCallable
 
 _RECONNECT_INTERVAL_SECONDS = 0.02
+_ADDRESS_REFRESH_TIMEOUT_SECONDS = 1.0
+"""Maximum wait for a node's current gossip address if an earlier address is known."""
 _MEMBER_PAGE_SIZE = 10_000
 """The largest page of ListMembers. A single page is a consistent view of the cluster."""
 
@@ -827,22 +830,28 @@ async def _peer_address(peer: Node | str) -> str:
     return peer if isinstance(peer, str) else peer._gossip_address or (await peer.info()).gossip_address
 
 
-async def _reachable_address(peer: Node | str, source: str = "localhost") -> str:
+async def _reachable_address(peer: Node | str, source: str = "localhost:0") -> str:
     """Returns a peer's gossip address for the node whose API is at ``source``. Rejects another host's loopback."""
+    if not isinstance(peer, Node):
+        return await _peer_address(peer)
+    if peer._network_name is None and peer._gossip_address:
+        # A standalone node can change its address. If the node is down, the last known address applies.
+        with suppress(PeersterError):
+            response = await peer._call(peer.rpc.GetNode, pb.GetNodeRequest(), _ADDRESS_REFRESH_TIMEOUT_SECONDS)
+            peer._gossip_address = response.node.gossip_address
     address = await _peer_address(peer)
-    if isinstance(peer, Node) and _host_of(address) == "localhost" and _host_of(peer.address) != _host_of(source):
+    own, other = host_of(source), host_of(peer.address)
+    if (
+        host_of(address) == LOCAL_HOST
+        and own != other
+        and await run_blocking(lambda: are_different_machines(own, other))
+    ):
         message = (
             f"the node at {peer.address} gossips on {address}, which other machines cannot reach: "
             "start it with --gossip-addr=0.0.0.0:PORT, or pass its gossip address if both nodes run on one machine"
         )
         raise PeersterError(grpc.StatusCode.INVALID_ARGUMENT, message, "INVALID_ADDRESS")
     return address
-
-
-def _host_of(address: str) -> str:
-    """Returns the host of an address, or "localhost" for every spelling of the local machine. Resolves no names."""
-    host = re.sub(r"^dns:/*|:\d+$", "", address).lower()
-    return "localhost" if re.fullmatch(r"unix:.*|127\.[\d.]+|0\.0\.0\.0|\[::1?\]", host) else host
 
 
 def _unsupported(message: str) -> PeersterError:
