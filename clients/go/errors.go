@@ -134,7 +134,10 @@ func toError(err error) *Error {
 		}
 	}
 	if e.Code == codes.Unavailable && e.Reason == "" && isRefused(e.Message) {
-		e.Message += "; check that the server is running; to accept connections from other machines, a node needs --ui-addr and a network server needs --host"
+		e.Message += "; check that the server is running"
+		if !strings.Contains(e.Message, "dial tcp 127.") && !strings.Contains(e.Message, "dial tcp [::1]") {
+			e.Message += "; to accept connections from other machines, a node needs --ui-addr and a network server needs --host"
+		}
 	}
 	return e
 }

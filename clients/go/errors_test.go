@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"net"
 	"regexp"
 	"strings"
 	"testing"
@@ -113,9 +114,22 @@ func TestStartNodeReportsMissingProgram(t *testing.T) {
 	}
 }
 
-func TestRefusedConnectionNamesUIAddr(t *testing.T) {
+func TestRefusedLoopbackConnectionOmitsUIAddr(t *testing.T) {
 	t.Parallel()
 	node, err := peerster.Connect("127.0.0.1:1")
+	check(t, err)
+	defer node.Close()
+	if _, err := node.Info(testContext(t)); status.Code(err) != codes.Unavailable || !strings.HasSuffix(err.Error(), "check that the server is running") {
+		t.Fatalf("got %v", err)
+	}
+}
+
+func TestRefusedRemoteConnectionNamesUIAddr(t *testing.T) {
+	t.Parallel()
+	refuse := grpc.WithContextDialer(func(_ context.Context, address string) (net.Conn, error) {
+		return nil, errors.New("dial tcp " + address + ": connect: connection refused")
+	})
+	node, err := peerster.Connect("203.0.113.1:1", peerster.WithDialOptions(refuse))
 	check(t, err)
 	defer node.Close()
 	if _, err := node.Info(testContext(t)); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "--ui-addr") {

@@ -5,7 +5,8 @@ import { ChannelCredentials, Client, Metadata, type ServiceError, status } from 
 import { loadFileDescriptorSetFromBuffer, type MethodDefinition, type ServiceDefinition } from '@grpc/proto-loader';
 import { ClientError, Status, Metadata as Trailer } from 'nice-grpc-common';
 import { openChannel } from '../../clients/typescript/src/channel.js';
-import { fromGrpcError, REMOTE_ACCESS_HINT } from '../../clients/typescript/src/errors.js';
+import { fromGrpcError } from '../../clients/typescript/src/errors.js';
+import { remoteAccessHint } from '../../clients/typescript/src/hosts.js';
 import { parseJsonRequest } from '../api/gateway/json.js';
 import { API_REGISTRY } from '../api/registry.js';
 import { STATUS_DETAILS_KEY } from '../api/status.js';
@@ -141,7 +142,7 @@ async function describeFailure(
   if (error.code === Status.DEADLINE_EXCEEDED)
     return `DEADLINE_EXCEEDED: the call did not finish within --timeout ${timeout}`;
   if (error.code === Status.UNAVAILABLE)
-    return `UNAVAILABLE: cannot reach a node at ${address}; use --address to specify a different address; ${REMOTE_ACCESS_HINT}`;
+    return `UNAVAILABLE: cannot reach a node at ${address}; use --address to specify a different address${remoteAccessHint(address, 'node')}`;
   return `${Status[error.code]}: ${message}`;
 }
 

@@ -6,6 +6,7 @@
 
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { Option, Command as Parser } from 'commander';
+import { remoteAccessHint } from '../../clients/typescript/src/hosts.js';
 import * as api from '../gen/peerster/v1/node.js';
 import {
   addCredentialOptions,
@@ -61,7 +62,7 @@ function reportFailure(error: ServiceError, address: string, flags: ClientFlags,
   if (error.code === status.UNAVAILABLE && isFromNode) return warn(error.details, flags, io);
   if (error.code === status.DEADLINE_EXCEEDED || error.code === status.UNAVAILABLE) {
     return warn(
-      `cannot reach a node at ${address}; the request was probably not delivered; to accept connections from other machines, the node needs --ui-addr`,
+      `cannot reach a node at ${address}; the request was probably not delivered${remoteAccessHint(address, 'node')}`,
       flags,
       io,
     );

@@ -119,7 +119,7 @@ describe('peerster', () => {
     const env = { PEERSTER_ADDRESS: '127.0.0.1:1', PEERSTER_DECODE_DIALECT: 'reference', PEERSTER_DECODE_PORT: '' };
     const [variable, given, private_] = [new FakeIo(env), new FakeIo(env), new FakeIo(env)];
     await main(['peers'], variable);
-    expect(variable.stderr).toMatch(/cannot reach a node at 127.0.0.1:1;.* --ui-addr/);
+    expect(variable.stderr).toMatch(/cannot reach a node at 127.0.0.1:1;.* a different --address$/m);
     await main(['peers', '--address', '127.0.0.1:2'], given);
     expect(given.stderr).toContain('cannot reach a node at 127.0.0.1:2;');
     await main(['decode', '220e0a014110011a014222024869280a'], private_);

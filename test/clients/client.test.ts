@@ -7,7 +7,8 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Connection, connect, type ServerConnection } from '../../clients/typescript/src/connect.js';
 import { readToken } from '../../clients/typescript/src/credentials.js';
 import { Deduplicator } from '../../clients/typescript/src/deduplicator.js';
-import { isUnreachable, type PeersterError } from '../../clients/typescript/src/errors.js';
+import { fromGrpcError, isUnreachable, type PeersterError } from '../../clients/typescript/src/errors.js';
+import { remoteAccessHint } from '../../clients/typescript/src/hosts.js';
 import { Network } from '../../clients/typescript/src/network.js';
 import { Node } from '../../clients/typescript/src/node.js';
 import { RunResult } from '../../clients/typescript/src/run-result.js';
@@ -55,10 +56,21 @@ test('isUnreachable returns true for the error from a call to a closed port', as
   expect(isUnreachable(error as PeersterError)).toBe(true);
 });
 
-test('the error for a refused connection names --ui-addr', async () => {
+test('the error for a refused connection names --ui-addr only for another machine', async () => {
   const node = Node.connect('127.0.0.1:1');
   onTestFinished(() => node.close());
-  await expect(node.info()).rejects.toThrow(/ECONNREFUSED.* --ui-addr/);
+  await expect(node.info()).rejects.toThrow(/ECONNREFUSED.* check that the server is running$/);
+  const remote = new ClientError(
+    '',
+    Status.UNAVAILABLE,
+    'No connection established. Last error: connect ECONNREFUSED 203.0.113.1:1',
+  );
+  expect((await fromGrpcError(remote, undefined)).message).toContain('--ui-addr');
+});
+
+test('remoteAccessHint names the flag of the kind of server', () => {
+  expect(remoteAccessHint('node1:1', 'node')).toMatch(/, the node needs --ui-addr$/);
+  expect(remoteAccessHint('node1:1', 'network server')).toMatch(/, the network server needs --host$/);
 });
 
 const OWN_HOST = Object.values(networkInterfaces())

@@ -14,7 +14,7 @@ import pytest
 
 from peerster import Node, PeersterError, SearchEndReason, aio
 from peerster._hosts import are_different_machines, host_of
-from peerster.errors import describe_timeout
+from peerster.errors import describe_timeout, translate_errors
 from peerster.testing import StartNetwork, StartNode
 from peerster.v1 import node_pb2 as pb
 
@@ -135,8 +135,14 @@ def test_unreachable_address_fails_instead_of_hanging() -> None:
     with pytest.raises(PeersterError) as refused:
         node.info()
     assert refused.value.code == grpc.StatusCode.UNAVAILABLE
-    assert "--ui-addr" in str(refused.value)
+    assert str(refused.value).endswith("check that the server is running")
     node.close()
+
+
+def test_refused_connection_to_another_machine_names_ui_addr() -> None:
+    details, empty = "ipv4:203.0.113.1:1: Connection refused", grpc.aio.Metadata()
+    with pytest.raises(PeersterError, match="--ui-addr"), translate_errors():
+        raise grpc.aio.AioRpcError(grpc.StatusCode.UNAVAILABLE, empty, empty, details, None)
 
 
 def test_loopback_address_of_a_node_on_another_host_is_rejected(alice: Node) -> None:

@@ -236,7 +236,8 @@ export async function fromGrpcError(error: ClientError, trailer: Metadata | unde
   if (isUnreachable(error) && error.details.includes('ECONNREFUSED')) {
     // grpc-js appends this label even if it has no note.
     const details = error.details.replace(/\.? Resolution note: $/, '');
-    return new PeersterError(error.code, '', `${details}; check that the server is running; ${REMOTE_ACCESS_HINT}`);
+    const hint = /ECONNREFUSED (127\.|::1:)/.test(details) ? '' : `; ${REMOTE_ACCESS_HINT}`;
+    return new PeersterError(error.code, '', `${details}; check that the server is running${hint}`);
   }
   const { errorDetailsClientMiddleware, RichClientError } = await import('nice-grpc-error-details');
   // The library exposes its decoder only as middleware, so replay the failure through it.
@@ -258,7 +259,7 @@ export async function fromGrpcError(error: ClientError, trailer: Metadata | unde
 }
 
 /** Advice for a refused connection. Servers listen only on the loopback interface by default. */
-export const REMOTE_ACCESS_HINT =
+const REMOTE_ACCESS_HINT =
   'to accept connections from other machines, a node needs --ui-addr and a network server needs --host';
 
 /** OpenSSL error texts and their explanations. grpc-js passes on only the text, not the error code. */

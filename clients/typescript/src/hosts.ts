@@ -12,6 +12,12 @@ export function isLoopbackTarget(target: string): boolean {
   return hostOf(target) === LOCAL_HOST;
 }
 
+/** Returns the suffix for an error about an unreachable server. Servers listen only on loopback by default. */
+export function remoteAccessHint(target: string, server: 'node' | 'network server'): string {
+  if (isLoopbackTarget(target)) return '';
+  return `; to accept connections from other machines, the ${server} needs ${server === 'node' ? '--ui-addr' : '--host'}`;
+}
+
 /** Resolves two gRPC targets, and returns false if both are local, if they share an address, or if a lookup fails. */
 export async function areDifferentMachines(firstTarget: string, secondTarget: string): Promise<boolean> {
   const [first, second] = [firstTarget, secondTarget].map(hostOf);

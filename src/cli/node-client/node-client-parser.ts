@@ -2,7 +2,8 @@
 
 import { Command as Parser } from 'commander';
 import { Status } from 'nice-grpc';
-import { isUnreachable, PeersterError, REMOTE_ACCESS_HINT } from '../../../clients/typescript/src/errors.js';
+import { isUnreachable, PeersterError } from '../../../clients/typescript/src/errors.js';
+import { remoteAccessHint } from '../../../clients/typescript/src/hosts.js';
 import { Node } from '../../../clients/typescript/src/node.js';
 import type { WatchOptions } from '../../../clients/typescript/src/watch.js';
 import {
@@ -89,7 +90,7 @@ function describeFailure(error: PeersterError, { address, node }: ConnectionFlag
   // An error with a reason comes from a server that is still running, for example from a node that is draining.
   const isNodeDown = code === Status.UNAVAILABLE && node === undefined && error.reason === '';
   if (!isUnreachable(error) && !isNodeDown) return (metadata['commandLine'] ?? message) || Status[code];
-  const [target, command] =
-    node === undefined ? ['node', 'peerster node'] : ['network server', 'peerster network serve'];
-  return `cannot reach a ${target} at ${address}; start one with "${command}" or specify a different --address; ${REMOTE_ACCESS_HINT}`;
+  const target = node === undefined ? 'node' : 'network server';
+  const command = node === undefined ? 'peerster node' : 'peerster network serve';
+  return `cannot reach a ${target} at ${address}; start one with "${command}" or specify a different --address${remoteAccessHint(address, target)}`;
 }

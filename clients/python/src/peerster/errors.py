@@ -201,6 +201,7 @@ def describe_timeout(method: str, seconds: float | None) -> str:
 
 _REFUSED = re.compile("connection refused|actively refused", re.IGNORECASE)
 """The descriptions of a refused connection on Unix and on Windows."""
+_LOOPBACK_TARGET = re.compile(r"ipv4:127\.|ipv6:(\[|%5B)::1(\]|%5D)")
 _REMOTE_ACCESS_HINT = (
     "to accept connections from other machines, a node needs --ui-addr and a network server needs --host"
 )
@@ -217,7 +218,9 @@ def _from_rpc(error: grpc.RpcError, timeout_message: str) -> PeersterError:
     is_client_timeout = error.code() == grpc.StatusCode.DEADLINE_EXCEEDED and info.reason == ""
     message = (is_client_timeout and timeout_message) or error.details() or ""
     if error.code() == grpc.StatusCode.UNAVAILABLE and info.reason == "" and _REFUSED.search(message):
-        message += f"; check that the server is running; {_REMOTE_ACCESS_HINT}"
+        message += "; check that the server is running"
+        if not _LOOPBACK_TARGET.search(message):
+            message += f"; {_REMOTE_ACCESS_HINT}"
     return PeersterError(error.code(), message, cast(ErrorReason, info.reason), dict(info.metadata))
 
 

@@ -7,6 +7,7 @@ import { connectToServer, type ServerConnection } from '../../../../clients/type
 import { fromDuration, toDuration } from '../../../../clients/typescript/src/durations.js';
 import { isUnreachable, PeersterError } from '../../../../clients/typescript/src/errors.js';
 import * as faults from '../../../../clients/typescript/src/faults.js';
+import { remoteAccessHint } from '../../../../clients/typescript/src/hosts.js';
 import { selectNodes } from '../../../../clients/typescript/src/selection.js';
 import { fromVersionVector, pagesOf, readAll } from '../../../../clients/typescript/src/values.js';
 import { enumToString, stringToEnum } from '../../../api/messages/enums.js';
@@ -86,7 +87,7 @@ export async function callServer(
 function describeFailure(error: PeersterError, { address }: NetworkClientFlags): string {
   const { code, message, reason, metadata } = error;
   if (isUnreachable(error))
-    return `cannot connect to a network server at ${address}; start one with "peerster network serve", or use --address if it is running elsewhere; to accept connections from other machines, the server needs --host`;
+    return `cannot connect to a network server at ${address}; start one with "peerster network serve", or use --address if it is running elsewhere${remoteAccessHint(address, 'network server')}`;
   if (code === Status.UNIMPLEMENTED && reason === '')
     return `${address} is a single node, not a network server; start a server with "peerster network serve", or use --address to connect to a running server`;
   return (metadata['commandLine'] ?? message) || Status[code];

@@ -8,6 +8,7 @@ import { type Connection, connect, connectToService } from '../../../../clients/
 import { type Credentials, readToken } from '../../../../clients/typescript/src/credentials.js';
 import { fromTimestamp, toDuration } from '../../../../clients/typescript/src/durations.js';
 import { PeersterError as ApiError, isUnreachable } from '../../../../clients/typescript/src/errors.js';
+import { remoteAccessHint } from '../../../../clients/typescript/src/hosts.js';
 import { stringToEnum } from '../../../api/messages/enums.js';
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import type { Node } from '../../../gen/peerster/v1/node.js';
@@ -195,7 +196,7 @@ export class NodeAttachment {
     if (error instanceof ApiError && isUnreachable(error))
       return new PeersterError(
         'INVALID_STATE',
-        `no node is responding at ${api}; start ${name} at that address or correct "api" in the node list; to accept connections from other machines, the node needs --ui-addr`,
+        `no node is responding at ${api}; start ${name} at that address or correct "api" in the node list${remoteAccessHint(api, 'node')}`,
       );
     if (error instanceof ApiError && error.metadata['node'] === name)
       return new PeersterError('INVALID_STATE', error.message);
