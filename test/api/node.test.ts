@@ -61,6 +61,12 @@ test('a peer can be added, listed and removed, and RemovePeer is idempotent', as
   expect(await client.listPeers({})).toEqual({ peers: [], nextPageToken: '' });
 });
 
+test("AddPeer suggests a host name or --advertise for the node's own external address", async () => {
+  const { client, control } = await startTestServer();
+  Object.assign(control.info, { gossipAddress: '172.17.0.1:5000' });
+  await expect(client.addPeer({ address: '172.17.0.1:5000' })).rejects.toThrow(/own address.* host name.* --advertise/);
+});
+
 test.each(['addPeer', 'removePeer'] as const)('%s rejects empty, malformed and very long addresses', async (method) => {
   const { client } = await startTestServer();
   for (const address of ['', 'nonsense', '語'.repeat(500_000)])

@@ -19,11 +19,14 @@ const LOOPBACK_ADDRESS = /^(127\.[\d.]+|\[::1\]|localhost):/;
 export const addPeer: NodeHandler<'addPeer'> = async (context, { address }) => {
   const added = await context.control.addPeer(await prepareChange(context, 'add', address));
   if (added === undefined) {
-    // Nodes on different machines report the same loopback address by default.
-    const hint = LOOPBACK_ADDRESS.test(address)
-      ? "; if the peer runs on another machine, start both nodes with --gossip-addr=0.0.0.0:PORT and add that machine's address"
-      : '';
-    throw new PeersterError('INVALID_ADDRESS', `cannot add ${address} as a peer: it is this node's own address${hint}`);
+    // Nodes on different machines can report the same address, for example that of loopback or of a container bridge.
+    const advice = LOOPBACK_ADDRESS.test(address)
+      ? "start both nodes with --gossip-addr=0.0.0.0:PORT and add that machine's address"
+      : "add it by that machine's host name, or start it with --advertise";
+    throw new PeersterError(
+      'INVALID_ADDRESS',
+      `cannot add ${address} as a peer: it is this node's own address; if the peer runs on another machine, ${advice}`,
+    );
   }
   await savePeers(context);
   return { peer: toPeer(context, added) };

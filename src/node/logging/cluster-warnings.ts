@@ -6,6 +6,7 @@ import type { DropReason, NodeEvent } from '../../core/protocol/events.js';
 import type { NodeMode } from '../../core/protocol/node-mode.js';
 import { hasOtherVersion } from '../../wire/cluster-header.js';
 import { decodeClusterName, encodeClusterName } from '../../wire/cluster-name.js';
+import { EncryptedFormat } from '../../wire/encryption/format.js';
 import { DEFAULT_CLUSTER } from '../option-checks.js';
 import { LogThrottle } from './log-throttle.js';
 import type { DiagnosticReporter } from './logger.js';
@@ -26,6 +27,7 @@ export function createClusterWarner(
   mode: NodeMode,
   report: DiagnosticReporter,
   now: () => number,
+  hasKey = false,
 ): (event: NodeEvent) => void {
   const throttle = new LogThrottle(MAX_WARNED_SENDERS, now);
   return (event) => {
@@ -34,32 +36,37 @@ export function createClusterWarner(
     if (keyMismatch === undefined && event.reason !== 'wrong-cluster' && event.header === undefined) return;
     const peer = formatAddress(event.from);
     if (!throttle.allows(peer)) return;
-    report('warn', `dropping datagrams from ${peer}: ${keyMismatch ?? describeMismatch(mode, event.header)}`, {
+    report('warn', `dropping datagrams from ${peer}: ${keyMismatch ?? describeMismatch(mode, event.header, hasKey)}`, {
       peer,
       reason: event.reason,
     });
   };
 }
 
-function describeMismatch(own: NodeMode, header: ClusterHeader | undefined): string {
+function describeMismatch(own: NodeMode, header: ClusterHeader | undefined, hasKey: boolean): string {
+  const needsKey = hasKey || header?.format === EncryptedFormat.hello;
   const sender = decodeClusterName(header?.cluster);
   if (header === undefined || header.cluster !== encodeClusterName(own))
-    return `the sender is in ${describeMode(sender)} but this node is in ${describeMode(own)}; ${suggestRemedy(own, sender)}, or remove this node's address from the sender's peers`;
+    return `the sender is in ${describeMode(sender)} but this node is in ${describeMode(own)}; ${suggestRemedy(own, sender, needsKey)}, or remove this node's address from the sender's peers`;
   if (hasOtherVersion(header, own)) return `the sender ${describeOtherVersion(header)}`;
   return `the sender uses datagram format ${header.format}, which this version does not support; upgrade this node`;
 }
 
 /** Suggests how two nodes in different modes can gossip with each other. */
-function suggestRemedy(own: NodeMode, sender: NodeMode): string {
-  if (own.kind === 'cluster' && sender.kind === 'cluster') return 'give both nodes the same --cluster';
-  if (own.kind === 'cluster') return `start the sender ${describeJoining(sender, own.name)}`;
-  if (sender.kind === 'cluster') return `start this node ${describeJoining(own, sender.name)}`;
+function suggestRemedy(own: NodeMode, sender: NodeMode, needsKey: boolean): string {
+  if (own.kind === 'cluster' && sender.kind === 'cluster')
+    return `give both nodes the same --cluster${needsKey ? ' and --cluster-key' : ''}`;
+  if (own.kind === 'cluster') return `start the sender ${describeJoining(sender, own.name, needsKey)}`;
+  if (sender.kind === 'cluster') return `start this node ${describeJoining(own, sender.name, needsKey)}`;
   return 'start both nodes with --course or neither (-gossipAddr implies --course, unlike --gossip-addr)';
 }
 
-function describeJoining(from: NodeMode, cluster: string): string {
+function describeJoining(from: NodeMode, cluster: string, needsKey: boolean): string {
   const name = cluster === DEFAULT_CLUSTER ? '' : ` --cluster=${cluster}`;
-  return `with --join=SEED${name}${from.kind === 'course' ? ' and without --course' : ''} (the first member is its own seed)`;
+  const flags = `${name}${from.kind === 'course' ? ' and without --course' : ''}`;
+  return needsKey
+    ? `with --cluster-key=FILE${flags} (both nodes need the same key)`
+    : `with --join=SEED${flags} (the first member is its own seed)`;
 }
 
 /** Describes a peer's unsupported protocol version. The caller supplies the subject of the sentence. */

@@ -109,7 +109,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.stallLogger = new StallLogger((now) => this.node.listStalls(now), parts.report);
     this.onEvent(
       new Set(['dropped']),
-      createClusterWarner(parts.mode, parts.report, () => this.clock.now()),
+      createClusterWarner(parts.mode, parts.report, () => this.clock.now(), parts.keyFile !== undefined),
     );
     // Initialize file sharing eagerly, because peers may immediately request chunks from the previous run.
     if (parts.storedFiles !== undefined) void this.node.files;

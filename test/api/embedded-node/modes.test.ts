@@ -1,10 +1,13 @@
 // Tests plain nodes on real sockets, and the messages for nodes and data directories of different modes.
 
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { createClusterKeyFile } from '../../../src/node/cluster-key-file.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 import { startNode } from './test-nodes.js';
 
 const { path: data } = makeTestDirectory();
+const { path: keys } = makeTestDirectory();
 
 test('a peer receives a message that a restarted plain node published before it had any peer', async () => {
   const bob = await startNode('Bob');
@@ -45,6 +48,19 @@ test.for([
     expect(warnings[0]).not.toContain('--cluster');
   },
 );
+
+test.for([
+  [{}, ['start this node with --cluster-key=FILE (', 'start the sender with --cluster-key=FILE (']],
+  [{ cluster: 'red' }, ['give both nodes the same --cluster and --cluster-key']],
+] as const)('the remedy names the key if a node with %j and an encrypted node meet', async ([options, remedies]) => {
+  const clusterKey = join(keys, 'cluster.key');
+  createClusterKeyFile(clusterKey);
+  const warnings: string[] = [];
+  const onDiagnostic = (_: unknown, message: string): void => void warnings.push(message);
+  const ann = await startNode('Ann', { ...options, onDiagnostic });
+  await ann.addPeer(await startNode('Bob', { clusterKey, peers: [ann], onDiagnostic }));
+  for (const remedy of remedies) await expect.poll(() => warnings.join()).toContain(remedy);
+});
 
 test("a node in the course mode refuses a plain node's data directory", async () => {
   await (await startNode('Ann', { directories: { data } })).close();
