@@ -298,8 +298,8 @@ func (n *Node) AwaitMessage(ctx context.Context, sent *pb.SendMessageResponse, o
 
 // Shutdown stops the node gracefully, as SIGTERM does. It returns when the node has handed over its messages, and fails
 // with reason HANDOVER_FAILED if messages may be lost. Their acknowledgments may only be late, even after
-// [Network.AwaitConverged], so publishing them again can create duplicates. To avoid the failure, send with
-// WithMinReplicas(2), which waits for an acknowledgment.
+// [Network.AwaitConverged], so publishing them again can create duplicates. To avoid the failure for broadcasts, send
+// with WithMinReplicas(2), which waits for an acknowledgment.
 //
 // [Node.Close] does not wait for a handover. To simulate a crash, use [Node.Kill].
 func (n *Node) Shutdown(ctx context.Context) error {

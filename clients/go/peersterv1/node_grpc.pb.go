@@ -453,8 +453,8 @@ type NodeServiceClient interface {
 	//
 	//   - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
 	//     responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
-	//     Publishing the message again can create a duplicate, because its acknowledgment may only be late. To wait for
-	//     the acknowledgment when you send, set `min_replicas` to 2. Metadata: `remainingMessages`.
+	//     Publishing the message again can create a duplicate, because its acknowledgment may only be late. For broadcasts,
+	//     set `min_replicas` to 2 to wait for the acknowledgment when you send. Metadata: `remainingMessages`.
 	Shutdown(ctx context.Context, in *ShutdownRequest, opts ...grpc.CallOption) (*ShutdownResponse, error)
 }
 
@@ -1158,8 +1158,8 @@ type NodeServiceServer interface {
 	//
 	//   - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
 	//     responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
-	//     Publishing the message again can create a duplicate, because its acknowledgment may only be late. To wait for
-	//     the acknowledgment when you send, set `min_replicas` to 2. Metadata: `remainingMessages`.
+	//     Publishing the message again can create a duplicate, because its acknowledgment may only be late. For broadcasts,
+	//     set `min_replicas` to 2 to wait for the acknowledgment when you send. Metadata: `remainingMessages`.
 	Shutdown(context.Context, *ShutdownRequest) (*ShutdownResponse, error)
 	mustEmbedUnimplementedNodeServiceServer()
 }

@@ -621,8 +621,8 @@ export class Node implements AsyncDisposable {
    * wait for a handover.
    *
    * @throws {PeersterError} `HANDOVER_FAILED` if messages may be lost. Their acknowledgments may only be late, even
-   *   after `awaitConverged`, so publishing them again can create duplicates. To avoid the failure, send with
-   *   `minReplicas: 2`, which waits for an acknowledgment.
+   *   after `awaitConverged`, so publishing them again can create duplicates. To avoid the failure for broadcasts,
+   *   send with `minReplicas: 2`, which waits for an acknowledgment.
    */
   async shutdown(options: CallOptions = {}): Promise<void> {
     await this.rpc.shutdown({}, options);

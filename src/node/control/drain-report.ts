@@ -21,7 +21,7 @@ export function checkDrainReport(report: DrainReport | undefined): void {
   if (report?.isFailure !== true) return;
   throw new PeersterError(
     'HANDOVER_FAILED',
-    `${describeRemainingMessages(report)}; publishing them again can create duplicates, so first check which messages the other nodes have; to prevent this failure, check that the node can reach its peers, and consider min_replicas=2, --data or a higher drainTimeout`,
+    `${describeRemainingMessages(report)}; sending an unconfirmed message again can create a duplicate, so first check which messages the other nodes have; to prevent this failure, check that the node can reach its peers, use min_replicas=2 or --data for broadcasts, and use best_effort for private messages that may be lost`,
     { remainingMessages: String(report.remainingMessages) },
   );
 }

@@ -787,7 +787,7 @@ class Node:
         Raises:
             PeersterError: With reason HANDOVER_FAILED if messages may be lost. Their acknowledgments may only be
                 late, even after ``await_converged``, so publishing them again can create duplicates. To avoid the
-                failure, send with ``min_replicas=2``, which waits for an acknowledgment.
+                failure for broadcasts, send with ``min_replicas=2``, which waits for an acknowledgment.
         """
         self._call(self.rpc.Shutdown, pb.ShutdownRequest(), timeout=None)  # drainTimeout limits the wait.
 

@@ -550,8 +550,8 @@ class NodeServiceStub:
 
     - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
       responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
-      Publishing the message again can create a duplicate, because its acknowledgment may only be late. To wait for
-      the acknowledgment when you send, set `min_replicas` to 2. Metadata: `remainingMessages`.
+      Publishing the message again can create a duplicate, because its acknowledgment may only be late. For broadcasts,
+      set `min_replicas` to 2 to wait for the acknowledgment when you send. Metadata: `remainingMessages`.
     """
 
 class NodeServiceAsyncStub:
@@ -1047,8 +1047,8 @@ class NodeServiceAsyncStub:
 
     - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
       responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
-      Publishing the message again can create a duplicate, because its acknowledgment may only be late. To wait for
-      the acknowledgment when you send, set `min_replicas` to 2. Metadata: `remainingMessages`.
+      Publishing the message again can create a duplicate, because its acknowledgment may only be late. For broadcasts,
+      set `min_replicas` to 2 to wait for the acknowledgment when you send. Metadata: `remainingMessages`.
     """
 
 class NodeServiceServicer(metaclass=abc.ABCMeta):
@@ -1598,8 +1598,8 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
 
         - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
           responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
-          Publishing the message again can create a duplicate, because its acknowledgment may only be late. To wait for
-          the acknowledgment when you send, set `min_replicas` to 2. Metadata: `remainingMessages`.
+          Publishing the message again can create a duplicate, because its acknowledgment may only be late. For broadcasts,
+          set `min_replicas` to 2 to wait for the acknowledgment when you send. Metadata: `remainingMessages`.
         """
 
 def add_NodeServiceServicer_to_server(servicer: NodeServiceServicer, server: typing.Union[grpc.Server, grpc.aio.Server]) -> None: ...

@@ -4543,8 +4543,8 @@ export const NodeService: GenService<{
    *
    * - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
    *   responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
-   *   Publishing the message again can create a duplicate, because its acknowledgment may only be late. To wait for
-   *   the acknowledgment when you send, set `min_replicas` to 2. Metadata: `remainingMessages`.
+   *   Publishing the message again can create a duplicate, because its acknowledgment may only be late. For broadcasts,
+   *   set `min_replicas` to 2 to wait for the acknowledgment when you send. Metadata: `remainingMessages`.
    *
    * @generated from rpc peerster.v1.NodeService.Shutdown
    */
