@@ -138,6 +138,8 @@ export class Oracle {
   /** The latest log of each node. */
   private readonly logs: Log[] = [];
   private readonly allLogs: Log[] = [];
+  /** The origins of all runs of all nodes. */
+  private readonly runs = new Set<string>();
   /** The nodes that have ever begun a graceful stop. Their peers may not have noticed a later restart. */
   private readonly announcers = new Set<number>();
   /** The messages that left their publisher's log before any other node had them. */
@@ -169,6 +171,7 @@ export class Oracle {
   onStarted(node: number, entries: readonly Entry[] | undefined): void {
     const { log: live, origin, name, settings } = this.network.node(node);
     this.checkOffsets(node, live);
+    this.runs.add(origin);
     if (entries !== undefined) {
       this.logs[node] = {
         node,
@@ -250,10 +253,18 @@ export class Oracle {
     if (!hasOneRun && (messages.length < entries.length || this.features.has('clock steps'))) return;
     // Messages that were published after a backup can follow newer ones. A node cannot tell an evicted route rumor from
     // an evicted message, so it can name a run that has left only route rumors instead of the run that it fetched back.
-    const namesEmptyRun = namedEpoch !== undefined && messages.every((message) => message.epoch !== namedEpoch);
+    const namesEmptyRun = namedEpoch !== undefined && this.hasOnlyRouteRumors(node, namedEpoch);
     const isExcused = namesEmptyRun && this.logOf(node).isRestored && this.features.has('route rumors');
     if (this.report.exempts('run with only route rumors after a backup', isExcused)) return;
     this.checker.onEpochStarted(epoch, newest);
+  }
+
+  /** Returns whether an epoch is an earlier run of a node that has left rumors on that node, but no message in any log. */
+  private hasOnlyRouteRumors(node: number, epoch: string): boolean {
+    const core = this.network.node(node);
+    const origin = joinOrigin(core.name, epoch);
+    if (!this.runs.has(origin) || origin === core.origin || core.nextId(origin) <= 1) return false;
+    return this.allLogs.every(({ entries }) => entries.every(({ message }) => message?.epoch !== epoch));
   }
 
   /** Checks that a restarted node assigns an offset that clients have seen only in a new incarnation. */
