@@ -70,9 +70,9 @@ export async function checkUpgrade({ current, other, isCluster }: UpgradeOptions
   console.log(`      start all nodes with ${other}`);
   await step('start', (node) => node.start(other));
   await step('share a file', (node) => shareFile(node, directory));
-  for (const node of nodes) node.startPublishing();
-  await exercise();
-  for (const [direction, program] of Object.entries({ upgrade: current, downgrade: other }))
+  for (const [direction, program] of Object.entries({ upgrade: current, downgrade: other })) {
+    for (const node of nodes) node.startPublishing();
+    await exercise();
     for (const node of nodes) {
       console.log(`      ${direction} ${node.name}`);
       await step('stop', () => node.stop(), [node]);
@@ -82,10 +82,12 @@ export async function checkUpgrade({ current, other, isCluster }: UpgradeOptions
       node.startPublishing();
       await exercise();
     }
-  await step('stop publishing', (node) => node.stopPublishing());
-  await step('deliver every message once and in order', (node) => checkDelivery(node, nodes));
+    // Check each direction separately, because a release with a new data format cannot be downgraded.
+    await step('stop publishing', (node) => node.stopPublishing());
+    await step('deliver every message once and in order', (node) => checkDelivery(node, nodes));
+    console.log(`      every watcher received all ${nodes.flatMap((node) => node.acknowledged).length} messages`);
+  }
   await step('stop', (node) => node.stop());
-  console.log(`      every watcher received all ${nodes.flatMap((node) => node.acknowledged).length} messages`);
   rmSync(directory, { recursive: true });
 }
 
