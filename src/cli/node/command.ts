@@ -341,7 +341,6 @@ async function startNode(
   try {
     checkBindHost(options.ui);
     const strategy = await findStrategy(options.strategy, onFailure);
-    // An attached run passes every setting, including those that the user has not changed.
     if (!options.isReplacement) warnAboutUnusedSettings(options, logger);
     return await openUdpNode({
       ...options,

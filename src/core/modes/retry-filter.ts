@@ -42,7 +42,10 @@ export class RetryFilter {
   }
 }
 
-/** Hashes a content (T13) without copying it, seeded with an earlier hash. Logs store the result, so never change it. */
+/**
+ * Hashes a content without copying it, seeded with an earlier hash. Logs store the result, so never change it.
+ * test/node/storage/golden-directory.test.ts pins the value.
+ */
 export function fingerprintContent({ payload, attributes: { topic } }: Content, seed: number): number {
   const hash = topic === '' ? seed : fingerprint(`topic=${topic}`, seed / 2 ** 32, seed);
   return typeof payload === 'string'

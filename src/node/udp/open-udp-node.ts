@@ -117,7 +117,10 @@ export interface UdpNodeOptions extends ClusterOptions {
   readonly onDiagnostic?: DiagnosticReporter | undefined;
   /** Monitor for the limits that the node reaches. By default, the node reports them to `onDiagnostic`. */
   readonly limits?: LimitMonitor | undefined;
-  /** Whether the node replaces an instance in the same process, which has already warned about a missing key. */
+  /**
+   * Whether the node replaces an instance in the same process, during or after an attached run. Only the first instance
+   * warns about a missing key or unused settings, because a run removes the key and passes every setting.
+   */
   readonly isReplacement?: boolean | undefined;
   /** Wraps each of the node's sockets, for example to inject faults into the traffic. */
   readonly wrapSocket?: ((socket: UdpSocket) => DatagramTransport) | undefined;
