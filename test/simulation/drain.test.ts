@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import type { DrainReport } from '../../src/core/broadcast/drain.js';
 import { COURSE_MODE, clusterMode, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
-import { ALL_ORIGINS, Capability, status } from '../../src/core/protocol/packet.js';
+import { ALL_ORIGINS, Capability, type Packet, STANDARD_CAPABILITIES, status } from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { DROP, PASS } from '../../src/testbed/scenario/links/link-rule.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
@@ -383,6 +383,23 @@ describe.each(SETUPS)('a neighbor that has declined the history (%s)', (setup) =
     expect(reports).toEqual([{ remainingMessages: 15, messagesOnDisk: 0, isFailure: false }]);
     expect(duration).toBeLessThan(400);
   });
+});
+
+test.each(['before', 'during'])("a stop covers a stopping neighbor's rumor that was buffered %s the stop", (when) => {
+  const { network, nodes } = start('plain', 3);
+  const [, relay, source] = nodes;
+  isolate(network, 1);
+  publish(relay, 1);
+  publish(source, 2);
+  const receive = (packet: Packet): void => relay.command((node) => node.receive(packet, source.address));
+  const rumorOf = (id: number) => source.node.rumors.find(source.node.origin)?.get(id) as Packet;
+  receive(status([], ALL_ORIGINS, STANDARD_CAPABILITIES | Capability.draining));
+  if (when === 'before') receive(rumorOf(2));
+  relay.command((node) => node.drain());
+  if (when === 'during') receive(rumorOf(2));
+  receive(rumorOf(1));
+  expect(relay.texts()).toHaveLength(3);
+  expect(stop(network, relay).reports).toMatchObject([{ remainingMessages: 3 }]);
 });
 
 test('a relay whose source is silent reports unconfirmed messages without a failure', () => {
