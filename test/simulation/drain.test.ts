@@ -450,6 +450,55 @@ describe('a member that is still joining', () => {
   });
 });
 
+describe('a member whose member list does not contain its seed', () => {
+  const settings = { memberExpiry: 10_000 };
+
+  /** Starts a member, and cuts it off between the handshake with its seed and the arrival of the seed's record. */
+  function interruptJoin(outageMs?: number) {
+    const { network, nodes, spawn } = start('membership', 1, { jitter: 0 });
+    const joiner = spawn(1);
+    const send = network.send.bind(network);
+    network.send = (bytes, from, to) => {
+      send(bytes, from, to);
+      if (!nodes[0].node.membership?.overlay.hasHadLink) return;
+      network.send = send;
+      isolate(network, 0, outageMs);
+    };
+    network.run(10_000);
+    expect(joiner.node.membership?.hasJoined).toBe(true);
+    expect(joiner.node.membership?.find('n0')).toBeUndefined();
+    publish(joiner, 5);
+    return { network, seed: nodes[0], joiner };
+  }
+
+  test("fails to stop if the link broke before the seed's record arrived", () => {
+    const { network, joiner } = interruptJoin();
+    expect(stop(network, joiner).reports).toEqual([{ remainingMessages: 5, messagesOnDisk: 0, isFailure: true }]);
+  });
+
+  test('hands over its messages if the seed becomes reachable during the stop', () => {
+    const { network, seed, joiner } = interruptJoin(12_000);
+    expect(stop(network, joiner).reports).toEqual([COMPLETE]);
+    expect(seed.texts()).toHaveLength(5);
+  });
+
+  test.each([
+    ['fails to stop', 'crashed'],
+    ['stops successfully', 'left'],
+    ['stops successfully', 'been forced to leave'],
+  ])('%s if the seed has %s and its record has expired', (_, fate) => {
+    const { network, nodes } = start('membership', 2, { settings });
+    if (fate === 'left') stop(network, nodes[0]);
+    else nodes[0].stop();
+    network.run(5_000);
+    if (fate === 'been forced to leave') nodes[1].command(({ membership }) => membership?.forceLeave('n0'));
+    network.run(2 * settings.memberExpiry);
+    expect(nodes[1].node.membership?.find('n0')).toBeUndefined();
+    publish(nodes[1], 1);
+    expect(stop(network, nodes[1]).reports).toMatchObject([{ isFailure: fate === 'crashed' }]);
+  });
+});
+
 describe('a member with one configured peer', () => {
   const membership = { seeds: [], tags: {}, isSeed: true };
   const settings = { memberExpiry: 60_000 };

@@ -70,6 +70,8 @@ export class Overlay implements LinkStateListener, Timer {
    * this time, because its entries expire while a configured peer stays in the peer list.
    */
   private leftAt: WeakMap<Neighbor, number> | undefined;
+  /** The epoch of the neighbor whose link ended last, unless that neighbor has announced a stop. */
+  private lastLostEpoch: string | undefined;
   private isJoined = false;
   hasHadLink = false;
   /** Whether a previous run of this node was a member. Any link then counts as reaching a seed. */
@@ -102,6 +104,14 @@ export class Overlay implements LinkStateListener, Timer {
   /** Whether the node has addresses to dial, but has never had a link. */
   get isAwaitingFirstLink(): boolean {
     return !this.hasHadLink && this.table.self.choosesNeighbors;
+  }
+
+  /**
+   * Whether the node cannot reach a seed, and has lost its last neighbor without the announcement of a stop. The member
+   * list does not show such a neighbor if its record has expired or never arrived.
+   */
+  get isCutOff(): boolean {
+    return this.links.count === 0 && this.lastLostEpoch !== undefined && !this.selection.hasReachedAllSeeds;
   }
 
   setSeeds(addresses: readonly string[], isSeed: boolean): void {
@@ -199,6 +209,7 @@ export class Overlay implements LinkStateListener, Timer {
 
   onDeparture(epoch: string): void {
     this.selection.lost.onDeparted(epoch);
+    if (epoch === this.lastLostEpoch) this.lastLostEpoch = undefined;
   }
 
   onLeaving(): void {
@@ -482,6 +493,8 @@ export class Overlay implements LinkStateListener, Timer {
   }
 
   private remove(link: MemberLink, end: LinkEnd): void {
+    const record = this.table.recordOf(link.epoch);
+    this.lastLostEpoch = record?.isDraining || record?.departure ? undefined : link.epoch;
     this.links.delete(link);
     this.selection.onLinkDown(link, end);
     this.table.onLinkDown(link);
