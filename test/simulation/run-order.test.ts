@@ -109,6 +109,20 @@ describe('a node that restarts without a disk', () => {
     expect(network.node(0).log.end).toBeLessThan(500);
   });
 
+  test("fetches a partly evicted run although its downtime has filled its neighbor's congestion window", async () => {
+    const settings = { ...DEFAULT_SETTINGS, maxLogEntries: 100 };
+    const { network, run } = openRing({ links: linksBetween(4, [0, 1]), settings });
+    const { origin } = network.node(0);
+    for (let count = 0; count < 100; count++) await network.publish(0, 'v1');
+    await run(3_000);
+    await network.crash(0);
+    for (let count = 0; count < 20; count++) await network.publish(1, 'x'.repeat(1_000));
+    await run(3_000);
+    await network.restart(0, 'lost');
+    await network.publish(0, 'v2');
+    expect(network.node(0).nextId(origin)).toBe(101);
+  });
+
   test('waits for a slower neighbor if the faster one has restarted too', async () => {
     const { rules, restart, send, listLogs } = openRing();
     await send('v1');
