@@ -44,8 +44,11 @@ const CONFIRMATION_MS = 1_000;
 const MAX_TRANSIT_MS = 100;
 /** Time within which a node that reuses IDs must catch up with a reachable neighbor, in milliseconds. */
 const MAX_RECOVERY_MS = 20_000;
-/** Round-trip time below which answers arrive before the wait for earlier runs ends, in milliseconds. */
-const MAX_TIMELY_ROUND_TRIP_MS = 200;
+/**
+ * Round-trip time below which answers arrive before the wait for earlier runs ends, in milliseconds. The wait ends after
+ * 500 ms without progress, and a neighbor with a full congestion window can take three round trips to make progress.
+ */
+const MAX_TIMELY_ROUND_TRIP_MS = 500 / 3;
 /** The features that can delay the first response of a neighbor beyond `idRecoveryTimeout`. */
 const DELAYING_FEATURES = ['packet loss', 'bandwidth limit', 'slow processors', 'slow disks'] as const;
 
