@@ -645,8 +645,14 @@ export class Oracle {
     // any other node had it.
     const isGivenUp = (message: Message): boolean =>
       message.isReported === true || this.evictions.some((eviction) => eviction.message === message);
+    // A message can wait in the reorder buffer, unacknowledged, until after every node that logged it has crashed.
+    const isLostInCrashes = (message: Message): boolean =>
+      this.allLogs.every((other) => other === log || !hasPassed(other, message) || other.crashedAt !== undefined);
     const isLostBySender = ({ message, at, isHandover }: Copy): boolean =>
-      report.exempts('message given up by its sender', startedAt < at && !isHandover && isGivenUp(message));
+      startedAt < at &&
+      !isHandover &&
+      (report.exempts('message given up by its sender', isGivenUp(message)) ||
+        report.exempts('buffered message of crashed nodes', isLostInCrashes(message)));
     const stranded = this.listRetained(node)
       .filter((copy) => isStranded(copy.message) && !isLostBySender(copy))
       .map(({ message }) => message);

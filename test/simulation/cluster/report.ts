@@ -83,6 +83,7 @@ export const EXEMPTIONS = [
   'neighbor crashed during a stop',
   'neighbor stopped later',
   'message given up by its sender',
+  'buffered message of crashed nodes',
   'all peers have stopped',
   'conflict after a clock was set back',
   'slow transfer through small queues',
