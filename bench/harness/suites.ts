@@ -39,7 +39,8 @@ const PREPARE: Readonly<Record<Language, Prepare>> = {
   go: async (suite, root, cwd) => {
     await run('go', ['mod', 'init', 'suites'], { cwd });
     await run('go', ['mod', 'edit', `-replace=github.com/peerster/peerster/clients/go=${root}/clients/go`], { cwd });
-    await run('go', ['test', '-mod=mod', '-c', '-o', 'suite.test', `${suite}_test.go`, 'helpers_test.go'], { cwd });
+    await run('go', ['mod', 'tidy'], { cwd });
+    await run('go', ['test', '-c', '-o', 'suite.test', `${suite}_test.go`, 'helpers_test.go'], { cwd });
     return ['./suite.test'];
   },
   typescript: async (suite, root, cwd) => {

@@ -297,7 +297,8 @@ test('the Go tests and programs in the documentation run successfully', {
     writeFileSync(join(directory, `${name}_test.go`), text);
     if (text.startsWith('package main')) writeFileSync(join(directory, 'main_test.go'), RUNS_MAIN);
   }
-  const env = { ...process.env, GOFLAGS: '-mod=mod', PEERSTER_PROGRAM: PROGRAM };
+  const env = { ...process.env, PEERSTER_PROGRAM: PROGRAM };
+  await run('go', ['mod', 'tidy'], { cwd: outside });
   await run('go', ['test', '-vet=off', '-timeout=2m', './...'], { cwd: outside, env });
 });
 

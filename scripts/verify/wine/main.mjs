@@ -61,7 +61,8 @@ async function runGoTest() {
   writeFileSync(join(PROJECT, 'gossip_test.go'), readExample('README.md', 'go'));
   await go('mod', 'init', 'harness');
   await go('mod', 'edit', '-replace', 'github.com/peerster/peerster/clients/go=../peerster/clients/go');
-  await go('test', '-mod=mod', '-vet=off', '-c', '-o', 'gossip.exe');
+  await go('mod', 'tidy');
+  await go('test', '-vet=off', '-c', '-o', 'gossip.exe');
   assert.match(await runInVenv('gossip.exe -test.v'), /^--- PASS/m);
 }
 
