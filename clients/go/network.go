@@ -101,6 +101,8 @@ func (n *Network) findOrCreate(ctx context.Context, c *config.Network) (*npb.Net
 	if !exists { // An existing network need not have the default topology.
 		completeTopology(c.Request)
 	}
+	trackDirectory(c.Request.Program.GetDirectory())
+	trackStrategy(c.Request.Strategy)
 	created, err := n.RPC.CreateNetwork(ctx, c.Request)
 	n.logNotes(created.GetNotes())
 	return created.GetNetwork(), wrap(err)

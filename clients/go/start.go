@@ -45,6 +45,7 @@ func StartNode(ctx context.Context, name string, flags ...string) (*Node, error)
 		args = append(args, private.flag("token-file", "token"))
 	}
 	args = append(args, flags...)
+	trackStrategy(lastFlagValue(flags, "strategy"))
 	process, ready, err := program.Start(ctx, Version, args...)
 	if err != nil {
 		private.remove()
