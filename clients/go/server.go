@@ -1,8 +1,8 @@
 // This file manages the network servers that StartNetwork starts.
 //
 // A server is either dedicated to one network or shared by the tests of this process. At most one shared server accepts
-// new networks. It is retired if it fails or if the environment has changed, and stops when its last network closes.
-// Every server exits with this process, which holds the server's standard input.
+// new networks. It is retired if it fails, if the environment has changed or by peerstertest.StopServer, and then stops
+// when its last network closes. Every server exits with this process, which holds the server's standard input.
 
 package peerster
 
@@ -175,6 +175,20 @@ type serverPool struct {
 }
 
 var testServers serverPool
+
+func init() { config.StopSharedServer = testServers.retire }
+
+// retire stops the current server, either now or when its last network closes.
+func (p *serverPool) retire() {
+	p.mutex.Lock()
+	server := p.current
+	p.current = nil
+	isUnused := server != nil && server.networkCount == 0
+	p.mutex.Unlock()
+	if isUnused {
+		server.stop()
+	}
+}
 
 func (p *serverPool) startNetwork(ctx context.Context, c *config.Network) (*Network, error) {
 	server, name, err := p.acquire(ctx)

@@ -82,6 +82,21 @@ func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Net
 	return network
 }
 
+// StopServer stops the server that the tests share, and waits for it to exit. The server also exits with the test
+// process, so you need StopServer only before a check for leaked goroutines, for example with go.uber.org/goleak:
+//
+//	func TestMain(m *testing.M) {
+//		m.Run()
+//		peerstertest.StopServer()
+//		if err := goleak.Find(); err != nil {
+//			log.Fatal(err)
+//		}
+//	}
+//
+// If networks are still open, StopServer returns immediately, and the server stops when the last network closes.
+// StopServer has no effect if no server is running. A later call of [StartNetwork] starts a new server.
+func StopServer() { config.StopSharedServer() }
+
 // describeRun returns the text with which the diagram ends, which shows at most 4,000 characters. The error of the event
 // loop stands in for the test's error, because the testing package does not reveal the arguments of t.Error.
 func describeRun(result *error) string {

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -54,6 +55,29 @@ func isListening(address string) bool {
 		_ = connection.Close()
 	}
 	return err == nil
+}
+
+func TestStopServerKeepsOpenNetworksAndLeavesNoGoroutines(t *testing.T) {
+	skipIfShort(t)
+	peerstertest.StopServer()
+	peerstertest.StopServer()
+	goroutines := runtime.NumGoroutine()
+
+	open := peerstertest.StartNetwork(t)
+	peerstertest.StopServer()
+	check(t, open.AwaitConverged(t.Context()))
+	check(t, open.Close())
+	if isListening(open.Address()) {
+		t.Error("the server outlived its last network")
+	}
+
+	closed := peerstertest.StartNetwork(t)
+	check(t, closed.Close())
+	peerstertest.StopServer()
+	if isListening(closed.Address()) {
+		t.Error("the idle server is still running")
+	}
+	peerstertest.Eventually(t, 20*time.Second, func() bool { return runtime.NumGoroutine() <= goroutines })
 }
 
 func TestFailedServerIsReplaced(t *testing.T) {

@@ -43,3 +43,6 @@ type Option func(*Network) error
 
 // Apply calls the function.
 func (option Option) Apply(network *Network) error { return option(network) }
+
+// StopSharedServer implements peerstertest.StopServer. Package peerster, which owns the server, sets this variable.
+var StopSharedServer func()
