@@ -40,7 +40,8 @@ func Topology(name string, nodes int) peerster.NetworkOption {
 //
 // The server's notes go to t.Log. If the test fails, StartNetwork logs a timeline of faults, member changes and
 // messages, and a command that reproduces the run. It also writes the network's trace to a new directory in
-// [os.TempDir], as a text file and as a Lamport diagram, and logs both paths.
+// [os.TempDir], as a text file and as a Lamport diagram, and logs both paths. Go's own timeout prevents this report, so
+// with "go test -v", StartNetwork also logs the seed as soon as the network has started.
 //
 //	network := peerstertest.StartNetwork(t, peerster.WithTopology("line", 3), peerster.WithLoss(0.1))
 func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Network {
@@ -68,7 +69,7 @@ func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Net
 	if err != nil {
 		t.Fatal(err)
 	}
-	run.addNetwork(network, configured.Request)
+	run.addNetwork(t, network, configured.Request)
 	takeDigest = sync.OnceFunc(run.reserveDigest(network))
 	reportOnce = sync.OnceFunc(func() { report(t, network, configured.ServerOutput, describeRun(lastRun.Load())) })
 	t.Cleanup(func() {

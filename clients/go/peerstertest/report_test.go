@@ -182,6 +182,7 @@ func TestNotesGoToTestLog(t *testing.T) {
 	t.Parallel()
 	failed := &failedTest{TB: t}
 	network := peerstertest.StartNetwork(failed, peerster.WithTopology("line", 1))
+	failed.logged.Reset() // With -v, the log starts with the seed.
 	_, err := network.AddFaults(context.Background(), peerster.Loss(0.5, peerster.At("n1")))
 	check(t, err)
 	if logged := failed.end(); !strings.HasPrefix(logged, "peerster: ") {

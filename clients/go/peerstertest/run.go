@@ -151,7 +151,8 @@ func parseSeed(source, text string) (uint64, error) {
 	return seed, nil
 }
 
-func (r *run) addNetwork(network *peerster.Network, request *pb.CreateNetworkRequest) {
+func (r *run) addNetwork(t testing.TB, network *peerster.Network, request *pb.CreateNetworkRequest) {
+	t.Helper()
 	if r.repetition > 0 && (request.Seed != nil || network.Seed() != request.GetDefaultSeed()) {
 		warnOfFixedSeed()
 	}
@@ -159,6 +160,10 @@ func (r *run) addNetwork(network *peerster.Network, request *pb.CreateNetworkReq
 	defer r.mutex.Unlock()
 	if seed := fmt.Sprint(network.Seed()); !slices.Contains(r.networkSeeds, seed) {
 		r.networkSeeds = append(r.networkSeeds, seed)
+		// When -timeout expires, Go runs no cleanups and discards buffered logs. With -v, it prints each line immediately.
+		if testing.Verbose() {
+			t.Logf("peerster: seed %s", seed)
+		}
 	}
 }
 

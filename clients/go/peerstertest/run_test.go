@@ -145,6 +145,19 @@ func TestPanicLogsSeedTracesAndNodeOutput(t *testing.T) {
 	}
 }
 
+func TestVerboseTestLogsSeedEvenIfNoCleanupRuns(t *testing.T) {
+	if *isChild {
+		peerstertest.StartNetwork(t)
+		go panic("on purpose") // Go's timeout also panics on another goroutine.
+		select {}
+	}
+	skipIfShort(t)
+	output, _ := exec.Command(os.Args[0], "-test.run="+t.Name(), "-test.v", "-child", "--peerster.seed=41").CombinedOutput()
+	if !strings.Contains(string(output), "peerster: seed 41\n") {
+		t.Errorf("output does not contain the seed:\n%s", output)
+	}
+}
+
 func TestFailedCreationLogsSeed(t *testing.T) {
 	setFlag(t, "peerster.seed", "41")
 	failed := &fatalTest{failedTest: failedTest{TB: t}}
