@@ -14,7 +14,11 @@ NOTEBOOK = Path(__file__).parents[3] / "examples/lecture.ipynb"
 
 # An additional cell, which checks the claims of the lecture and runs an application inside the kernel's asyncio loop.
 CHECKS = """
-import asyncio, urllib.request
+import asyncio, socket, urllib.request
+
+host, port = previous_address.split(":")
+with socket.socket() as probe:
+    assert probe.connect_ex((host, int(port))) != 0, "rerunning a cell has leaked a server"
 
 assert runs["tree"].latency.max() < runs["mongering"].latency.max()
 assert (during.time.count(), after.time.count()) == (len(graph) / 2, len(graph))
@@ -42,11 +46,17 @@ def test_notebook_has_no_stored_outputs() -> None:
 @pytest.mark.slow
 def test_notebook_runs_and_draws_its_figures(tmp_path: Path) -> None:
     notebook, copy = json.loads(NOTEBOOK.read_bytes()), tmp_path / NOTEBOOK.name
-    notebook["cells"].append({**notebook["cells"][-1], "id": "checks", "source": CHECKS})
+    saved = notebook["cells"].copy()
+    partition = next(cell for cell in saved if ".partition(" in "".join(cell["source"]))
+    notebook["cells"] += [
+        {**partition, "id": "rerun", "source": ["previous_address = network.address\n", *partition["source"]]},
+        {**partition, "id": "checks", "source": CHECKS},
+    ]
     copy.write_text(json.dumps(notebook), encoding="utf-8")
     # Ignore the user's kernels and settings, which could select another Python or another plotting backend.
     environment = {**os.environ, "JUPYTER_DATA_DIR": str(tmp_path), "IPYTHONDIR": str(tmp_path), "MPLBACKEND": ""}
     command = [str(Path(sys.executable).with_name("jupyter-execute")), "--inplace", "--startup_timeout=300", str(copy)]
     subprocess.run(command, env=environment, check=True)
-    outputs = [output for cell in json.loads(copy.read_bytes())["cells"] for output in cell.get("outputs", [])]
+    executed = json.loads(copy.read_bytes())["cells"][: len(saved)]
+    outputs = [output for cell in executed for output in cell.get("outputs", [])]
     assert sum("image/png" in output.get("data", {}) for output in outputs) == 4
