@@ -231,6 +231,13 @@ figure-demo:
 figure-screenshots:
 	@node scripts/media/screenshots/main.mjs $(ARGS)
 
+## Runs examples/lecture.ipynb and saves its figures, but no other output, in the notebook.
+## Duration: seconds
+## Requires: Python
+figure-notebook: venv
+	$(call reject-args)
+	@PEERSTER_PROGRAM="$(CURDIR)/dist/peerster.cjs" $(VENV)/bin/python scripts/media/notebook.py
+
 ## Monitors five nodes with the dashboard in examples/monitoring and draws docs/media/dashboard.svg.
 ## Duration: 3 minutes
 ## Requires: Prometheus

@@ -7,10 +7,12 @@ import os
 import subprocess
 import sys
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 NOTEBOOK = Path(__file__).parents[3] / "examples/lecture.ipynb"
+REFRESH_HINT = "run `make figures FIGURE=notebook`"
 
 # An additional cell, which checks the claims of the lecture and runs an application inside the kernel's asyncio loop.
 CHECKS = """
@@ -39,8 +41,15 @@ network.close()
 """
 
 
-def test_notebook_has_no_stored_outputs() -> None:
-    assert not any(cell.get("outputs") for cell in json.loads(NOTEBOOK.read_bytes())["cells"])
+def count_figures(cells: list[dict[str, Any]]) -> list[int]:
+    return [sum("image/png" in output.get("data", {}) for output in cell.get("outputs", [])) for cell in cells]
+
+
+def test_notebook_stores_its_figures_and_no_other_output() -> None:
+    cells = json.loads(NOTEBOOK.read_bytes())["cells"]
+    formats = [list(output.get("data", {})) for cell in cells for output in cell.get("outputs", [])]
+    assert formats == [["image/png"]] * 4, REFRESH_HINT
+    assert not any(cell.get("execution_count") or cell["metadata"] for cell in cells), REFRESH_HINT
 
 
 @pytest.mark.slow
@@ -58,5 +67,4 @@ def test_notebook_runs_and_draws_its_figures(tmp_path: Path) -> None:
     command = [str(Path(sys.executable).with_name("jupyter-execute")), "--inplace", "--startup_timeout=300", str(copy)]
     subprocess.run(command, env=environment, check=True)
     executed = json.loads(copy.read_bytes())["cells"][: len(saved)]
-    outputs = [output for cell in executed for output in cell.get("outputs", [])]
-    assert sum("image/png" in output.get("data", {}) for output in outputs) == 4
+    assert count_figures(executed) == count_figures(saved), REFRESH_HINT
