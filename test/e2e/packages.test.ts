@@ -302,6 +302,14 @@ test('the Go tests and programs in the documentation run successfully', {
   await run('go', ['test', '-vet=off', '-timeout=2m', './...'], { cwd: outside, env });
 });
 
+test('the client imports only one of its modules dynamically, because Jest cannot link several concurrently', () => {
+  const directory = join(ROOT, 'clients/typescript/src');
+  const imported = readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.ts'))
+    .flatMap((path) => readFileSync(join(directory, path), 'utf8').match(/(?<=\bimport\('[./]+)\w[^']*/g) ?? []);
+  expect([...new Set(imported)]).toEqual(['connect.js']);
+});
+
 test('the gzipped web UI is at most 200 kB', () => {
   expect(gzipSync(readFileSync(join(ROOT, 'dist/page.html')), { level: 9 }).length).toBeLessThanOrEqual(200_000);
 });

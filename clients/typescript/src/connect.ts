@@ -13,6 +13,10 @@ import { openChannel } from './channel.js';
 import type { Credentials } from './credentials.js';
 import { errorMiddleware } from './errors.js';
 
+// The client loads its deferred code only through this module. On Node.js 20, Jest fails to link concurrent imports of
+// different modules that share a dependency.
+export { readToken, withEnvironment } from './credentials.js';
+
 /** A connection to the API of one node. */
 export interface Connection {
   /** Address of the API, as `host:port`. */

@@ -22,10 +22,7 @@ const SEND_MESSAGE_PATH = `/${NodeServiceDefinition.fullName}/SendMessage`;
 export function connectLazily(address: string, credentials: Credentials = {}): ServerConnection {
   let resolved = credentials;
   const connection = createLazyConnection(address, async () => {
-    const [{ connectToServer }, { withEnvironment }] = await Promise.all([
-      import('./connect.js'),
-      import('./credentials.js'),
-    ]);
+    const { connectToServer, withEnvironment } = await import('./connect.js');
     resolved = withEnvironment(credentials);
     return connectToServer(address, resolved);
   });

@@ -20,16 +20,29 @@ export async function packNpm(directory) {
   return { path: join(directory, filename), paths: files.map(({ path }) => path) };
 }
 
+/** The network with a directory requires a token, so the two networks load the client's deferred code at different points. */
+const JEST_TEST = `
+  import { startNetwork } from 'peerster/testing';
+
+  test.concurrent.each([{}, { directory: '.' }])('a network with the options %j converges', async (options) => {
+    const network = await startNetwork(options);
+    await network.node('n1').send('hello');
+    await network.awaitConverged();
+    await network.close();
+  }, 60_000);`;
+
 /**
- * Installs the tarball in an empty directory and runs the client's README example with an empty PATH.
+ * Installs the tarball in an empty directory, runs the client's README example with an empty PATH, and runs a Jest test.
  */
 export function testNpmPackage(tarball) {
   const commands = `
     npm init -y
     npm install --no-audit --no-fund '${tarball}'
-    PATH=/nonexistent '${process.execPath}' example.mjs`;
-  const files = { 'example.mjs': readExample('clients/typescript/README.md', 'ts') };
-  return runInEmptyDirectory('npm: the package installs and the README example runs', commands, {
+    PATH=/nonexistent '${process.execPath}' example.mjs
+    npm install --no-audit --no-fund jest@30
+    NODE_OPTIONS=--experimental-vm-modules npx jest`;
+  const files = { 'example.mjs': readExample('clients/typescript/README.md', 'ts'), 'network.test.mjs': JEST_TEST };
+  return runInEmptyDirectory('npm: the package installs and works in Node.js and Jest', commands, {
     files,
     env: { PEERSTER_PROGRAM: '' },
   });

@@ -288,6 +288,6 @@ export function connectAndOwn(
  */
 async function credentialsFor({ tls = '', tokenFile }: ReadyLine): Promise<Credentials> {
   if (tokenFile === undefined) return { tls, token: '' };
-  const { readToken } = await import('../credentials.js');
+  const { readToken } = await import('../connect.js');
   return { tls, token: readToken(tokenFile) };
 }
