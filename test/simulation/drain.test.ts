@@ -3,7 +3,14 @@
 import { describe, expect, test } from 'vitest';
 import type { DrainReport } from '../../src/core/broadcast/drain.js';
 import { COURSE_MODE, clusterMode, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
-import { ALL_ORIGINS, Capability, type Packet, STANDARD_CAPABILITIES, status } from '../../src/core/protocol/packet.js';
+import {
+  ALL_ORIGINS,
+  Capability,
+  type Packet,
+  rumor,
+  STANDARD_CAPABILITIES,
+  status,
+} from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { DROP, PASS } from '../../src/testbed/scenario/links/link-rule.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
@@ -390,9 +397,8 @@ test.each(['before', 'during'])("a stop covers a stopping neighbor's rumor that 
   const [, relay, source] = nodes;
   isolate(network, 1);
   publish(relay, 1);
-  publish(source, 2);
   const receive = (packet: Packet): void => relay.command((node) => node.receive(packet, source.address));
-  const rumorOf = (id: number) => source.node.rumors.find(source.node.origin)?.get(id) as Packet;
+  const rumorOf = (id: number) => rumor(source.node.origin, id, `message ${id}`);
   receive(status([], ALL_ORIGINS, STANDARD_CAPABILITIES | Capability.draining));
   if (when === 'before') receive(rumorOf(2));
   relay.command((node) => node.drain());
