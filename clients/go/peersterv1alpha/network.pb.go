@@ -5804,8 +5804,8 @@ type RunEventLoopRequest struct {
 	// Optional. The timers that were canceled since the previous request. The client must ignore any further event for
 	// these timers.
 	CanceledTimerIds []uint32 `protobuf:"varint,3,rep,packed,name=canceled_timer_ids,json=canceledTimerIds,proto3" json:"canceled_timer_ids,omitempty"`
-	// Optional. The best-effort sends and log lines of the handlers since the previous request, in order. The server
-	// applies them at the current network time, before the action.
+	// Optional. The best-effort sends, log lines and errors of the handlers since the previous request, in order. The
+	// server applies them at the current network time, before the action.
 	Outputs []*HandlerOutput `protobuf:"bytes,9,rep,name=outputs,proto3" json:"outputs,omitempty"`
 	// Optional. The operation to perform. If unset, the response reports only the state of the network.
 	//
@@ -6255,6 +6255,7 @@ type HandlerOutput struct {
 	//
 	//	*HandlerOutput_Send
 	//	*HandlerOutput_Log
+	//	*HandlerOutput_Error
 	Output        isHandlerOutput_Output `protobuf_oneof:"output"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6329,6 +6330,15 @@ func (x *HandlerOutput) GetLog() *LogLine {
 	return nil
 }
 
+func (x *HandlerOutput) GetError() string {
+	if x != nil {
+		if x, ok := x.Output.(*HandlerOutput_Error); ok {
+			return x.Error
+		}
+	}
+	return ""
+}
+
 type isHandlerOutput_Output interface {
 	isHandlerOutput_Output()
 }
@@ -6343,9 +6353,16 @@ type HandlerOutput_Log struct {
 	Log *LogLine `protobuf:"bytes,4,opt,name=log,proto3,oneof"`
 }
 
+type HandlerOutput_Error struct {
+	// A one-line description of an error that has ended a handler or a background task, for the timeline and the trace.
+	Error string `protobuf:"bytes,5,opt,name=error,proto3,oneof"`
+}
+
 func (*HandlerOutput_Send) isHandlerOutput_Output() {}
 
 func (*HandlerOutput_Log) isHandlerOutput_Output() {}
+
+func (*HandlerOutput_Error) isHandlerOutput_Output() {}
 
 // The equivalent of a SendMessage call with `best_effort`. If that call would fail, the request fails with its error,
 // unless the node has stopped.
@@ -11443,12 +11460,13 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\atask_id\x18\x02 \x01(\rR\x06taskId\x124\n" +
 	"\bdue_time\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\adueTime\x125\n" +
 	"\binterval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\binterval\x12\x18\n" +
-	"\ahandler\x18\x05 \x01(\tR\ahandler\"\xcb\x01\n" +
+	"\ahandler\x18\x05 \x01(\tR\ahandler\"\xe3\x01\n" +
 	"\rHandlerOutput\x12\x17\n" +
 	"\atask_id\x18\x01 \x01(\rR\x06taskId\x120\n" +
 	"\x14consumed_event_count\x18\x02 \x01(\rR\x12consumedEventCount\x126\n" +
 	"\x04send\x18\x03 \x01(\v2 .peerster.v1alpha.BestEffortSendH\x00R\x04send\x12-\n" +
-	"\x03log\x18\x04 \x01(\v2\x19.peerster.v1alpha.LogLineH\x00R\x03logB\b\n" +
+	"\x03log\x18\x04 \x01(\v2\x19.peerster.v1alpha.LogLineH\x00R\x03log\x12\x16\n" +
+	"\x05error\x18\x05 \x01(\tH\x00R\x05errorB\b\n" +
 	"\x06output\"i\n" +
 	"\x0eBestEffortSend\x12 \n" +
 	"\vdestination\x18\x01 \x01(\tR\vdestination\x12\x14\n" +
@@ -12420,6 +12438,7 @@ func file_peerster_v1alpha_network_proto_init() {
 	file_peerster_v1alpha_network_proto_msgTypes[74].OneofWrappers = []any{
 		(*HandlerOutput_Send)(nil),
 		(*HandlerOutput_Log)(nil),
+		(*HandlerOutput_Error)(nil),
 	}
 	file_peerster_v1alpha_network_proto_msgTypes[75].OneofWrappers = []any{
 		(*BestEffortSend_Text)(nil),

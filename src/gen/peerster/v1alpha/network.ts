@@ -1899,8 +1899,8 @@ export interface RunEventLoopRequest {
    */
   canceledTimerIds: number[];
   /**
-   * Optional. The best-effort sends and log lines of the handlers since the previous request, in order. The server
-   * applies them at the current network time, before the action.
+   * Optional. The best-effort sends, log lines and errors of the handlers since the previous request, in order. The
+   * server applies them at the current network time, before the action.
    */
   outputs: HandlerOutput[];
   /** Optional. The operation to perform. If unset, the response reports only the state of the network. */
@@ -2004,6 +2004,9 @@ export interface HandlerOutput {
     | //
     /** A line for the trace. */
     { $case: "log"; value: LogLine }
+    | //
+    /** A one-line description of an error that has ended a handler or a background task, for the timeline and the trace. */
+    { $case: "error"; value: string }
     | undefined;
 }
 
@@ -12053,6 +12056,9 @@ export const HandlerOutput: MessageFns<HandlerOutput> = {
       case "log":
         LogLine.encode(message.output.value, writer.uint32(34).fork()).join();
         break;
+      case "error":
+        writer.uint32(42).string(message.output.value);
+        break;
     }
     return writer;
   },
@@ -12102,6 +12108,14 @@ export const HandlerOutput: MessageFns<HandlerOutput> = {
             message.output = { $case: "log", value: LogLine.decode(reader, reader.uint32()) };
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.output = { $case: "error", value: reader.string() };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -12130,6 +12144,8 @@ export const HandlerOutput: MessageFns<HandlerOutput> = {
         ? { $case: "send", value: BestEffortSend.fromJSON(object.send) }
         : isSet(object.log)
         ? { $case: "log", value: LogLine.fromJSON(object.log) }
+        : isSet(object.error)
+        ? { $case: "error", value: globalThis.String(object.error) }
         : undefined,
     };
   },
@@ -12146,6 +12162,8 @@ export const HandlerOutput: MessageFns<HandlerOutput> = {
       obj.send = BestEffortSend.toJSON(message.output.value);
     } else if (message.output?.$case === "log") {
       obj.log = LogLine.toJSON(message.output.value);
+    } else if (message.output?.$case === "error") {
+      obj.error = message.output.value;
     }
     return obj;
   },
@@ -12167,6 +12185,12 @@ export const HandlerOutput: MessageFns<HandlerOutput> = {
       case "log": {
         if (object.output?.value !== undefined && object.output?.value !== null) {
           message.output = { $case: "log", value: LogLine.fromPartial(object.output.value) };
+        }
+        break;
+      }
+      case "error": {
+        if (object.output?.value !== undefined && object.output?.value !== null) {
+          message.output = { $case: "error", value: object.output.value };
         }
         break;
       }

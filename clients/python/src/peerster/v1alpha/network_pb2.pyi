@@ -2891,8 +2891,8 @@ class RunEventLoopRequest(google.protobuf.message.Message):
 
     @property
     def outputs(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___HandlerOutput]:
-        """Optional. The best-effort sends and log lines of the handlers since the previous request, in order. The server
-        applies them at the current network time, before the action.
+        """Optional. The best-effort sends, log lines and errors of the handlers since the previous request, in order. The
+        server applies them at the current network time, before the action.
         """
 
     @property
@@ -3071,12 +3071,15 @@ class HandlerOutput(google.protobuf.message.Message):
     CONSUMED_EVENT_COUNT_FIELD_NUMBER: builtins.int
     SEND_FIELD_NUMBER: builtins.int
     LOG_FIELD_NUMBER: builtins.int
+    ERROR_FIELD_NUMBER: builtins.int
     task_id: builtins.int
     """Required. The task of the event that was being handled."""
     consumed_event_count: builtins.int
     """Optional. The part of the request's `consumed_event_count` that the client had taken when the handler did this. The
     trace uses this number to put the output behind its cause.
     """
+    error: builtins.str
+    """A one-line description of an error that has ended a handler or a background task, for the timeline and the trace."""
     @property
     def send(self) -> global___BestEffortSend:
         """A best-effort message from the task's own node."""
@@ -3092,10 +3095,11 @@ class HandlerOutput(google.protobuf.message.Message):
         consumed_event_count: builtins.int = ...,
         send: global___BestEffortSend | None = ...,
         log: global___LogLine | None = ...,
+        error: builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["log", b"log", "output", b"output", "send", b"send"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["consumed_event_count", b"consumed_event_count", "log", b"log", "output", b"output", "send", b"send", "task_id", b"task_id"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["output", b"output"]) -> typing.Literal["send", "log"] | None: ...
+    def HasField(self, field_name: typing.Literal["error", b"error", "log", b"log", "output", b"output", "send", b"send"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["consumed_event_count", b"consumed_event_count", "error", b"error", "log", b"log", "output", b"output", "send", b"send", "task_id", b"task_id"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["output", b"output"]) -> typing.Literal["send", "log", "error"] | None: ...
 
 global___HandlerOutput = HandlerOutput
 
