@@ -184,6 +184,35 @@ describe('the failure of a test', () => {
       'KeyError: 3',
       'app.py:4',
     ],
+    [
+      'pytest with an error from the client',
+      'a.py:9: \n/x/src/peerster/sync/node.py:3: in f\nE   late\n\n/usr/lib/python3.12/contextlib.py:5: PeersterError',
+      'late',
+      'a.py:9',
+    ],
+    [
+      "pytest with an error from a package's task",
+      'E   no\n\nv/lib/python3.12/site-packages/raft.py:5: KeyError\n\nThe above exception was the direct cause\n\na.py:9: ',
+      'no',
+      'v/lib/python3.12/site-packages/raft.py:5',
+    ],
+    [
+      'Vitest with an error from a handler',
+      'PeersterError: no\n ❯ a.test.ts:4:3\n\nCaused by: Error: no\n ❯ f node_modules/b.js:1:1\n ❯ tick app.ts:7:3\n',
+      'PeersterError: no',
+      'app.ts:7',
+    ],
+    [
+      'Go with a panic in a handler',
+      goOutput(
+        'kv_test.go:3: a timer failed: panic: no',
+        ...['/client/loop.go', '/go/runtime/panic.go', '/go/strings/strings.go', '/kv.go'].map(
+          (file) => `\t${file}:7 +0x1`,
+        ),
+      ),
+      'a timer failed: panic: no',
+      '/kv.go:7',
+    ],
     ['a script with a long log', `${'a line of the log\n'.repeat(50_000)}lost a write\n`, 'lost a write', ''],
     ['Vitest', ' FAIL  a\nAssertionError: no\n ❯ a.test.ts:4:3\n', 'AssertionError: no', 'a.test.ts:4'],
     [

@@ -74,7 +74,9 @@ def test_the_printed_command_shrinks_the_failure_as_the_page_shows(
     report = project.runpytest_inprocess("test_counter.py::test_partition", "--peerster-seed=9")
     [command] = [line for line in report.outlines if " network shrink -- " in line]
     shrunk = run(command)
-    summary = re.compile(r"^(?:failure|fault|before|after)  .*", re.M)
+    summary = re.compile(r"^(?:failure|line|fault|before|after)  .*", re.M)
+    timeline = re.compile(r"^ +[\d.]+ s  .*", re.M)
+    assert timeline.findall(report.stdout.str()) == timeline.findall(PAGE)
     assert summary.findall(shrunk) == summary.findall(PAGE) != []
 
     [replay] = re.findall(r"^replay +(.*)", shrunk, re.M)

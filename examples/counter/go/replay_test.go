@@ -51,6 +51,7 @@ func TestFailureIsShrunkAndReplayed(t *testing.T) {
 	}
 	shrunk := shell(find(`shrink with: (.*)`, runFailingTests(t, "^TestPartitionAndRestart$", "-buggy")))
 	find(`(before +\d+ faults\nafter +1 fault )`, shrunk)
+	find(`\nline +(counter_test.go:\d+: \S)`, shrunk)
 	failure, replayed := find(`failure +(got values .*)`, shrunk), shell(find(`\nreplay +(.*)`, shrunk))
 	if failurePattern.FindString(replayed) != failure || strings.Contains(replayed, "differs from the original run") {
 		t.Fatalf("the replay did not reproduce %q:\n%s", failure, replayed)

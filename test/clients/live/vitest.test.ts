@@ -73,6 +73,7 @@ test('the printed command shrinks a failure, and its result replays in a new pro
   const output = await run('npx vitest run shrink');
   const shrunk = await run(`${/to shrink this run: (.*)/.exec(output)?.[1]}`);
   expect(shrunk).toMatch(/^before +\d+ faults\nafter +1 fault /m);
+  expect(shrunk).toMatch(/^line +shrink\.test\.\w+:\d+: \S/m);
   const replay = await run(`${/^replay +(.*)/m.exec(shrunk)?.[1]}`);
   expect(replay).toContain(/^failure +(.*)/m.exec(shrunk)?.[1]);
   expect(replay).toContain("to replay this run: PEERSTER_FAULTS='10/1:");

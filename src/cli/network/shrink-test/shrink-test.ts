@@ -12,6 +12,7 @@ import { parseDurationMs } from '../../commander-command.js';
 import { type Io, UsageError, writeOutput } from '../../io.js';
 import { joinCommand } from './command-line.js';
 import { checkFirstRun, type FailedRun, FaultSearch } from './fault-search.js';
+import { readSourceLine } from './test-failure.js';
 import { runTest } from './test-run.js';
 
 const DEFAULT_MAX_RUNS = 200;
@@ -99,6 +100,7 @@ function formatResult(search: FaultSearch, files: readonly string[], advice: str
   ];
   return [
     `failure  ${escapeUnprintable(best.failure.message)}`,
+    ...formatFailingLine(best),
     ...best.faults.map(
       ({ network, description }) =>
         `fault    ${description}${hasSeveralNetworks ? ` (${describeNetwork(network)})` : ''}`,
@@ -109,6 +111,12 @@ function formatResult(search: FaultSearch, files: readonly string[], advice: str
     `before   ${formatCount(original.faults.length, 'fault')}`,
     `after    ${formatCount(best.faults.length, 'fault')} (found in ${formatCount(runCount, 'run')})`,
   ];
+}
+
+function formatFailingLine({ failure: { location }, networks }: FailedRun): string[] {
+  if (location === '') return [];
+  const source = readSourceLine(location, networks[0]?.directory ?? '.');
+  return [escapeUnprintable(`line     ${location}${source && `: ${source}`}`)];
 }
 
 /** Returns the command of the best run with that run's digests, so that its replay is checked as usual. */

@@ -3,8 +3,8 @@
 // The pytest and Vitest fixtures send the test's error to the server for the diagram. Go's testing package does not reveal
 // the error, and other test runners have no fixtures, so their output is searched instead.
 
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 
 export interface TestFailure {
   /** The first line of the error. */
@@ -19,21 +19,22 @@ const MESSAGE_PATTERNS = [
   /^ +error: (?:\|-\n +)?(.+)/m,
   /^[ \t]*((?:panic|[\w.]*(?:Error|Exception))(?: \[\w+\])?: .*)/m,
 ];
-/** Patterns for the location in the output of pytest, of `pytest --tb=short`, of Vitest and of a JavaScript stack trace. */
-const LOCATION_PATTERNS = [
-  /^(\S+\.py:\d+): \w+$/m,
-  /^(\S+\.py:\d+): in \S+\n(?: .*\n)*E /m,
-  /^ ❯ (?:.* )?((?!\S*node_modules)\S+:\d+):\d+$/m,
-  /^ +(?:at |\S.* \()(?:.* \()?((?!node:|\S*node_modules)\S+\.[cm]?[jt]sx?:\d+):\d+\)?$/m,
+/** Patterns for a frame in the output of Vitest and in a JavaScript stack trace. */
+const JAVASCRIPT_FRAME_PATTERNS = [
+  /^ ❯ (?:.* )?(\S+:\d+):\d+$/gm,
+  /^ +(?:at (?:async )?|\S.* \()(?:.* \()?(\S+\.[cm]?[jt]sx?:\d+):\d+\)?(?: \{)?$/gm,
 ];
+/** Matches the paths of Node.js, of installed packages and of a client that is linked from a clone. */
+const JAVASCRIPT_LIBRARY_PATTERN = /^node:|node_modules|clients[\\/]typescript[\\/]src[\\/]|dist[\\/]library[\\/]/;
 /** Matches the frames and the error of a Python traceback. */
 const TRACEBACK_PATTERN = /^Traceback \(most recent call last\):\n((?: .*\n)*)(.+)/gm;
 /** Matches the text before a traceback whose error was caused by the previous error. */
 const TRACEBACK_LINK_PATTERN = /\n\n(The above exception was|During handling of) .*\n\n$/;
 /** Matches the traceback of the first error in a Python exception group. */
 const GROUP_MEMBER_PATTERN = /^ +\+-\+-+ 1 -+\n( +\| Traceback .*\n(?: +\| .*\n)+)/m;
-const LIBRARY_PATH_PATTERN =
-  /^<frozen |[\\/](lib(64)?[\\/]python[\d.]+|Lib|peerster[\\/](sync|aio))[\\/]|peerster[\\/]_/;
+const PYTHON_LIBRARY_PATTERN = /^<frozen |[\\/](lib(64)?[\\/]python[\d.]+|Lib)[\\/]/;
+/** Matches the paths of the Python client and of the packages that call it or that it calls. */
+const PYTHON_HARNESS_PATTERN = /(src|-packages)[\\/](peerster|pytest_peerster|grpc|_pytest|pluggy)[\\/]/;
 
 /**
  * Finds the failure of a command that has exited with an error.
@@ -52,8 +53,35 @@ export function findFailure(output: string, testError: string, directory: string
   // The message of an exception group is the same for all errors in an asyncio TaskGroup.
   const member = /ExceptionGroup|^ +\+-+$/.test(message ?? '') ? GROUP_MEMBER_PATTERN.exec(output)?.[1] : undefined;
   if (member !== undefined) return findFailure(member.replaceAll(/^ +\| /gm, ''), '', directory);
-  const location = search(LOCATION_PATTERNS) ?? python?.location ?? '';
+  const location = python?.location || (findPytestLocation(output) ?? findJavaScriptLocation(output) ?? '');
   return { message: message || 'the command fails without output', location };
+}
+
+/** Returns the innermost frame of the user's code, or else of a third-party package, for example in its background task. */
+function choosePythonFrame(locations: readonly string[]): string | undefined {
+  const frames = locations.filter((each) => !PYTHON_HARNESS_PATTERN.test(each));
+  return (
+    frames.findLast((each) => !PYTHON_LIBRARY_PATTERN.test(each)) ??
+    frames.findLast((each) => /-packages[\\/]/.test(each))
+  );
+}
+
+/** Prefers the cause of an error, because the event loop wraps the error of a handler. */
+function findPytestLocation(output: string): string | undefined {
+  const [report = ''] = (output.split(/^=+ FAILURES =+$/m).at(-1) ?? '').split(/^-+ Captured /m);
+  const chain = report.split(/^During handling of the above exception/m).at(-1) ?? '';
+  return chain
+    .split(/^The above exception was the direct cause/m)
+    .map((traceback) => choosePythonFrame(traceback.match(/^\S+\.py:\d+(?=:( |$))/gm) ?? []))
+    .find(Boolean);
+}
+
+/** Returns the innermost frame of the user's code, and prefers the cause of an error. */
+function findJavaScriptLocation(output: string): string | undefined {
+  const errors = output.split(/^(?:Caused by| +\[?cause\]?): /m).toReversed();
+  return JAVASCRIPT_FRAME_PATTERNS.flatMap((pattern) => errors.flatMap((error) => [...error.matchAll(pattern)]))
+    .map(([, location = '']) => location)
+    .find((location) => !JAVASCRIPT_LIBRARY_PATTERN.test(location));
 }
 
 /** Reads the last traceback. Its location is the innermost line of the user's code in the first of the chained errors. */
@@ -63,18 +91,16 @@ function findPythonFailure(output: string): TestFailure | undefined {
     ({ index }) => !TRACEBACK_LINK_PATTERN.test(output.slice(Math.max(0, index - 100), index)),
   );
   const frames = [...(cause?.[1] ?? '').matchAll(/^ {2}File "(.+)", line (\d+)/gm)];
-  const frame = frames.findLast(([, path = '']) => !LIBRARY_PATH_PATTERN.test(path));
+  const location = choosePythonFrame(frames.map(([, path, line]) => `${path}:${line}`)) ?? '';
   const message = tracebacks.at(-1)?.[2];
-  return message === undefined ? undefined : { message, location: frame ? `${frame[1]}:${frame[2]}` : '' };
+  return message === undefined ? undefined : { message, location };
 }
 
 /** Go prints errors and log lines alike, so the source line of each entry decides which of them is the failure. */
 function findGoFailure(output: string, directory: string): TestFailure | undefined {
-  const entries = Array.from(output.matchAll(/^ {4,}(([\w.-]+\.go):(\d+)): *(?:\n\s+)?(.*)/gm), (match) => {
-    const [, location = '', file = '', line, message = ''] = match;
-    const path = join(directory, file);
-    const source = existsSync(path) ? (readFileSync(path, 'utf8').split('\n')[Number(line) - 1] ?? '') : '';
-    return { message, location, source };
+  const entries = Array.from(output.matchAll(/^ {4,}([\w.-]+\.go:\d+): *(?:\n\s+)?(.*)/gm), (match) => {
+    const [, location = '', message = ''] = match;
+    return { message, location, source: readSourceLine(location, directory) };
   });
   const isFromFixture = (message: string) =>
     /^(peerster: |timeline\b|links: |race schedule: |random faults: |application clock |last output of |seed .*; reproduce with: |shrink with: )/.test(
@@ -83,9 +109,31 @@ function findGoFailure(output: string, directory: string): TestFailure | undefin
   const candidates = entries.filter(({ message, source }) => !isFromFixture(message) && !/\.Logf?\(/.test(source));
   const error = candidates.find(({ source }) => /\.(Error|Fatal)f?\(|\b(assert|require)\./.test(source));
   const panic = /^panic: .*/m.exec(output)?.[0];
-  if (error === undefined && panic !== undefined) return { message: panic, location: '' };
+  if (error === undefined && panic !== undefined) return { message: panic, location: findPanicLocation(output) ?? '' };
   const entry = error ?? candidates.at(-1);
-  return entry && { message: entry.message, location: entry.location };
+  // The event loop turns the panic of a handler into an error with a stack trace.
+  const panicLocation = entry?.message.includes('panic: ') ? findPanicLocation(output) : undefined;
+  return entry && { message: entry.message, location: panicLocation ?? entry.location };
+}
+
+/** Returns the innermost frame below a panic that is outside Go's standard library. */
+function findPanicLocation(output: string): string | undefined {
+  const frames = Array.from(output.matchAll(/^ *\t(.+\.go:\d+)(?: \+0x\w+)?$/gm), ([, location = '']) => location);
+  const start = frames.findIndex((frame) => frame.includes('runtime/panic.go:'));
+  const root = frames[start]?.split('runtime/panic.go:')[0];
+  // With -trimpath, the paths of the standard library have no common prefix.
+  return root === undefined ? undefined : frames.slice(start).find((frame) => !frame.startsWith(root || 'runtime/'));
+}
+
+/** Returns the code at a location such as `a.py:7`, or an empty string if the file cannot be read. */
+export function readSourceLine(location: string, directory: string): string {
+  const [, file = '', line] = /^(.*):(\d+)$/.exec(location) ?? [];
+  try {
+    const path = file.startsWith('file:') ? new URL(file) : resolve(directory, file);
+    return readFileSync(path, 'utf8').split('\n')[Number(line) - 1]?.trim() ?? '';
+  } catch {
+    return '';
+  }
 }
 
 /** Reports whether two failures have the same location, and the same message apart from numbers. */
