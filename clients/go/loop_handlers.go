@@ -193,6 +193,7 @@ func (l *EventLoop) finish(ctx context.Context, h *invocation) error {
 			return err // The application has crashed together with its node.
 		}
 	}
+	l.traceError(h)
 	return l.failure(ctx, h.description, h.err)
 }
 

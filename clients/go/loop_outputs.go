@@ -1,5 +1,5 @@
-// This file queues the outputs of handlers, which are best-effort sends and log lines. They need no response, so they
-// travel with the loop's next request.
+// This file queues the outputs of handlers, which are best-effort sends, log lines and errors. They need no response, so
+// they travel with the loop's next request.
 //
 // Invariant: the server has all outputs and consumed events before a run ends, and before a handler or a condition makes
 // a call outside the loop's stream.
@@ -8,6 +8,7 @@ package peerster
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"strings"
 	"unicode/utf8"
@@ -32,6 +33,21 @@ func (l *EventLoop) addOutput(output *npb.HandlerOutput) {
 		l.fullRequests = append(l.fullRequests, &loopRequest{ConsumedEventCount: l.consumedCount, Outputs: l.outputs})
 		l.consumedCount, l.outputs = 0, nil
 	}
+}
+
+// traceError queues the first line of the error that has ended a handler.
+func (l *EventLoop) traceError(h *invocation) {
+	if l.network == nil {
+		return
+	}
+	text, _, _ := strings.Cut(fmt.Sprint(h.err), "\n") // Unlike Error, Sprint accepts a nil pointer.
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.addOutput(&npb.HandlerOutput{TaskId: h.taskID, Output: &npb.HandlerOutput_Error{Error: toTraceText(text)}})
+}
+
+func toTraceText(text string) string {
+	return strings.ToValidUTF8(text[:min(len(text), maxLogLineBytes)], "?")
 }
 
 func (l *EventLoop) hasOutputs() bool {
@@ -145,7 +161,7 @@ func (h traceHandler) Handle(ctx context.Context, record slog.Record) error {
 		_, attributes, _ := strings.Cut(line.String(), ` msg=""`)
 		text += strings.TrimSuffix(attributes, "\n")
 	}
-	text = strings.ToValidUTF8(text[:min(len(text), maxLogLineBytes)], "?")
+	text = toTraceText(text)
 	l := h.app.loop
 	l.mutex.Lock()
 	defer l.mutex.Unlock()

@@ -73,4 +73,5 @@ func TestTraceHasOutputsBeforeConditionReadsItAndAfterPanic(t *testing.T) {
 	expectEqual(t, loop.Time().Sub(start), 250*time.Millisecond)
 	expectFailure(t, loop.RunFor(ctx, time.Second), "deliberate failure")
 	expectEqual(t, strings.Contains(readTrace(t, network), "last words"), true)
+	expectEqual(t, strings.Contains(readTrace(t, network), "panic: deliberate failure\n"), true)
 }

@@ -72,6 +72,6 @@ describe('the outputs of handlers', () => {
     await loop.runUntil(async () => /WARN.*tick 3 \{ role: 'leader' \}/.test((await readReport(network)).text));
     expect((await loop.time()) - start).toBe(250);
     await expect(loop.runFor(1_000)).rejects.toThrow('deliberate failure');
-    expect((await readReport(network)).text).toContain('last words');
+    expect((await readReport(network)).text).toMatch(/last words\n.* n1 +error +- +Error: deliberate failure\n/);
   });
 });

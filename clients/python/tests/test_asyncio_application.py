@@ -70,6 +70,23 @@ def test_sleeps_locks_and_timeouts_use_virtual_time(network: Network) -> None:
     assert run(network, main) == pytest.approx([25, 25], abs=0.001)
 
 
+def test_the_trace_has_unhandled_exceptions_at_the_time_when_they_were_raised(network: Network) -> None:
+    async def main(app: Application) -> None:
+        with suppress(KeyError):
+            await asyncio.create_task(fail())
+        task = asyncio.create_task(fail())
+        await asyncio.sleep(5)
+        await task
+
+    with pytest.raises(PeersterError, match="deliberate"), EventLoop(network) as loop:
+        loop.start(asyncio_application(main), "n1")
+        loop.run_for(10)
+    error = f"KeyError: 'deliberate' at test_asyncio_application.py:{fail.__code__.co_firstlineno + 2}"
+    events = re.findall(r"([\d.]+) s +n1 +(?:app|error) +- +(.*)", report(network).text)
+    elapsed = [(round(float(at) - float(events[0][0]), 2), text) for at, text in events]
+    assert elapsed == [(0, "started"), (2, f"{error}, in a background task"), (6, error)]
+
+
 def test_sets_of_tasks_have_a_reproducible_order(network: Network) -> None:
     async def main(app: Application) -> list[int]:
         done, _ = await asyncio.wait([asyncio.create_task(asyncio.sleep(1, number)) for number in range(30)])

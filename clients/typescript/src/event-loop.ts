@@ -17,7 +17,7 @@ import { fromDuration, fromTimestamp, toDuration } from './durations.js';
 import { invalidRequestError, invalidStateError, PeersterError } from './errors.js';
 import { isStartOrStop, loopClosedError, NetworkSource, NodeSource } from './event-sources.js';
 import { fromCallError, handlerContext, Invocation, runningLoops, stateListeners } from './handler-calls.js';
-import { createConsole, toBestEffortSend, UnsentChanges } from './handler-outputs.js';
+import { createConsole, toBestEffortSend, toTraceText, UnsentChanges } from './handler-outputs.js';
 import type { MemberUpdate } from './member-watch.js';
 import { Network } from './network.js';
 import type { Node } from './node.js';
@@ -420,6 +420,8 @@ export class EventLoop implements AsyncDisposable {
     const message = `${handler} failed at ${(this.now / 1_000).toFixed(3)} s${this.seedNote}: ${String(cause)}`;
     const response = cause instanceof PeersterError ? await this.exchange(REFRESH) : undefined;
     if (response?.batch?.events.some(({ taskId, payload }) => taskId === id && payload?.$case === 'stopped')) return;
+    if (this.network !== undefined)
+      this.unsent.addOutput(id, { $case: 'error', value: toTraceText(String(cause).replace(/\n.*/s, '')) });
     throw Object.assign(new PeersterError(Status.ABORTED, 'HANDLER_FAILED', message), { cause });
   }
 

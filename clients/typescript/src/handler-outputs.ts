@@ -1,5 +1,5 @@
-// The outputs of an event loop's handlers, which are best-effort sends and log lines. They need no response, so they
-// travel with the loop's next request.
+// The outputs of an event loop's handlers, which are best-effort sends, log lines and errors. They need no response, so
+// they travel with the loop's next request.
 
 import { Console } from 'node:console';
 import { Writable } from 'node:stream';
@@ -57,13 +57,18 @@ export function toBestEffortSend(request: SendMessageRequest): api.BestEffortSen
   return { destination, payload };
 }
 
+/** Limits the length of a text, and replaces unpaired surrogates. */
+export function toTraceText(text: string): string {
+  return Buffer.from(text.slice(0, MAX_LOG_CHARACTERS)).toString();
+}
+
 /** Returns a console that passes each line to `write`, with the level of the method that has logged it. */
 export function createConsole(write: (line: api.LogLine) => void): Console {
   let level = 'INFO';
   const stdout = new Writable({
     decodeStrings: false,
     write(chunk: string, _encoding, done) {
-      write({ level, text: Buffer.from(chunk.slice(0, -1).slice(0, MAX_LOG_CHARACTERS)).toString() });
+      write({ level, text: toTraceText(chunk.slice(0, -1)) });
       done();
     },
   });

@@ -142,7 +142,7 @@ export class HostedNetwork {
     this.commands = new CommandHistory(engine.time);
     this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));
     faults.onChange((id, isActive) => this.eventLog.recordFault(engine.time.now, id, isActive));
-    this.trace = new Trace(engine, faults, network.recorder);
+    this.trace = new Trace(engine, faults, network.recorder, network.scenario.storage !== undefined);
     this.randomFaults = new RandomFaultInjector(this);
     this.latestOrigins = new LatestOrigins(engine);
     this.streamedPositions = new StreamedPositions(engine);

@@ -3,6 +3,7 @@
 import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
+import { faults } from '../../../clients/typescript/src/index.js';
 import { type NetworkOptions, toCreateRequest } from '../../../clients/typescript/src/network-options.js';
 import { SendMessageRequest } from '../../../src/gen/peerster/v1/node.js';
 import * as api from '../../../src/gen/peerster/v1alpha/network.js';
@@ -156,6 +157,56 @@ describe('the outputs of handlers', () => {
     expect((await send({ outputs: [bestEffort('b', 2)] })).outcome).toBeUndefined();
     await run(100);
     expect(await lines(/#/)).toEqual(['n2 send #1 best-effort to n1: a (failed: n2 is paused)']);
+  });
+});
+
+describe('the timeline', () => {
+  const raise = (value: string, taskId = 2): Output => ({ taskId, output: { $case: 'error', value } });
+
+  test('marks an overtaken message both before and after it arrives', async () => {
+    const { networks, send, run, report } = await startApplications();
+    await networks.addFaults({ faults: [{ ...faults.delay(300), duration: toDuration(10) }] });
+    for (const text of ['first', 'second']) {
+      await send({ outputs: [bestEffort(text)] });
+      await run(50);
+    }
+    expect(await report(SUMMARY)).toContain('first  (in flight; overtaken by "second")\n');
+    await run(500);
+    expect(await report(SUMMARY)).toMatch(/first {2}\(reached n2 at [\d.]+ s, overtaken by "second"\)\n.*: second\n/s);
+  });
+
+  test('does not mark a lost or replayed message as overtaken', async () => {
+    const { networks, node, send, run, report, cut } = await startApplications();
+    await cut(1);
+    await send({ outputs: [bestEffort('lost')] });
+    await run(50);
+    for (const text of ['a', 'b']) await node('n1').sendMessage({ text });
+    await run(500);
+    await networks.restartNodes({ ...N2, memory: api.NodeMemory.NODE_MEMORY_KEPT });
+    await run(500);
+    expect(await report(TRACE)).toContain('replayed');
+    expect(await report(SUMMARY)).not.toContain('overtaken');
+  });
+
+  test('keeps an early error and the message before it in a busy run', async () => {
+    const { send, run, report } = await startApplications();
+    for (let count = 0; count < 50; count++) {
+      await send({ outputs: [bestEffort(`put ${count}`)] });
+      await run(10);
+      await send({ outputs: [count === 9 ? raise('KeyError') : raise(`Timeout ${count}`, 1)] });
+    }
+    expect(await report(SUMMARY)).toMatch(/: put 9\n.* n2 raises KeyError\n/);
+    expect(await report(DIAGRAM)).toMatch(/class="alert"[^>]*>KeyError</);
+  });
+
+  test.each([
+    ['memory lost', startNetwork, false],
+    ['storage kept', startNetwork, true],
+    ['a new application instance', startApplications, false],
+  ])('reports a restart with %s', async (text, start, storage) => {
+    const { networks, report } = await start({ storage });
+    await networks.restartNodes({ ...N2, memory: api.NodeMemory.NODE_MEMORY_LOST });
+    expect(await report(SUMMARY)).toContain(`restarted with ${text}: n2`);
   });
 });
 

@@ -34,7 +34,7 @@ from greenlet import GreenletExit, getcurrent, greenlet
 
 from peerster._asyncio_sockets import IdleServer, SocketView
 from peerster._environment import Environment, switch_environment, use_environment
-from peerster._log_capture import log_sink
+from peerster._log_capture import describe_exception, log_sink
 from peerster.models import Message
 from peerster.sync._channel import current_flush, current_handler
 from peerster.sync._event_sources import SECOND_NS
@@ -359,10 +359,20 @@ class _Loop(asyncio.BaseEventLoop):
         failed = [weakref.ref(task) for task in self._ended_tasks if task._log_traceback]
         self._ended_tasks.clear()  # A failed task that the program has dropped now calls the exception handler.
         self._failed_tasks = [task for task in self._failed_tasks if task._log_traceback]
-        self._failed_tasks += [task for reference in failed if (task := reference())]
+        for reference in failed:
+            if (task := reference()) and task not in self._failed_tasks:
+                self._failed_tasks.append(task)
+                self._trace_failure(task)
         if self._errors:
             error, self._errors = self._errors[0], []
             raise error
+
+    def _trace_failure(self, task: asyncio.Task[Any]) -> None:
+        """Records an exception now, because it fails the run only later, and only if the program never retrieves it."""
+        is_routine_timeout = isinstance(task._exception, asyncio.TimeoutError) and self._is_awaited(task)
+        if isinstance(task._exception, Exception) and not is_routine_timeout:
+            description = f"{describe_exception(task._exception)}, in a background task"
+            self.app._loop._trace_error(self.app._task_id, description)
 
     def _wake(self) -> None:
         if self._ready and not (self._is_active or self._is_dead or self._wakeup):

@@ -1,4 +1,4 @@
-"""Copies the ``logging`` records of an event loop's handlers to the trace.
+"""Copies the ``logging`` records and the exceptions of an event loop's handlers to the trace.
 
 The records are observed through the record factory. A handler on the root logger would miss loggers that do not
 propagate, and would disable ``logging.basicConfig`` and ``logging.lastResort``, which changes what a program prints.
@@ -7,10 +7,13 @@ propagate, and would disable ``logging.basicConfig`` and ``logging.lastResort``,
 from __future__ import annotations
 
 import logging
+import sys
 import threading
+import traceback
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
+from pathlib import Path
 from typing import Any
 
 from peerster.v1alpha.network_pb2 import LogLine
@@ -67,4 +70,23 @@ def to_log_line(record: logging.LogRecord) -> LogLine:
             text += f": {record.exc_info[1]!r}"
     except Exception as error:
         text = f"cannot format the log line at {record.filename}:{record.lineno}: {type(error).__name__}"
-    return LogLine(level=record.levelname, text=text[:_MAX_TEXT_CHARACTERS].encode(errors="replace").decode())
+    return LogLine(level=record.levelname, text=_to_trace_text(text))
+
+
+def describe_exception(error: BaseException) -> str:
+    """Returns an exception's first line, and its innermost location outside Peerster and the standard library."""
+    while type(error).__name__ == "ExceptionGroup":  # The message is the same for all errors in a TaskGroup.
+        error = error.args[1][0]
+    location = ""
+    for frame, line in traceback.walk_tb(error.__traceback__):
+        package = str(frame.f_globals.get("__name__")).partition(".")[0]
+        if package != "peerster" and package not in sys.stdlib_module_names:
+            location = f" at {Path(frame.f_code.co_filename).name}:{line}"
+    text = type(error).__name__
+    with suppress(Exception):  # The message can be empty, and __str__ can fail.
+        text += f": {str(error).splitlines()[0]}"
+    return _to_trace_text(text) + _to_trace_text(location)
+
+
+def _to_trace_text(text: str) -> str:
+    return text[:_MAX_TEXT_CHARACTERS].encode(errors="replace").decode()

@@ -311,8 +311,12 @@ interface PastEvent {
 }
 
 /** Returns the timeline entries, fault ends and first message of each workload, in chronological order. */
-function pastEventsOf({ timeline, workload }: Scenario): readonly PastEvent[] {
-  const steps = timeline.flatMap((entry) => [{ at: entry.at, text: describeAction(entry.action) }, ...endOf(entry)]);
+function pastEventsOf({ timeline, workload, storage }: Scenario): readonly PastEvent[] {
+  const describe = (action: TimelineAction): string =>
+    action.do === 'restart' && storage !== undefined
+      ? `${formatNames(action.nodes)} restarted`
+      : describeAction(action);
+  const steps = timeline.flatMap((entry) => [{ at: entry.at, text: describe(entry.action) }, ...endOf(entry)]);
   const messages = workload.map(({ from, start }) => ({
     at: start,
     text: `${from === 'any' ? 'a random node' : formatNames(from)} published a message`,

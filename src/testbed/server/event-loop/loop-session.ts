@@ -131,6 +131,7 @@ export class LoopSession {
       consumed = count;
       const task = this.scheduler.findTask(taskId);
       if (output?.$case === 'log') this.tracer.onLog(task ?? taskId, output.value);
+      if (output?.$case === 'error') this.tracer.onError(task ?? taskId, output.value);
       if (output?.$case !== 'send' || task === undefined) continue;
       this.tracer.endBackdating();
       this.replies.onSend(task, output.value.destination);
@@ -272,7 +273,7 @@ export function describeState({ incarnation, engine, nodeChangeCount }: HostedNe
 function checkOutputs({ outputs, consumedEventCount: max }: api.RunEventLoopRequest): void {
   let min = 0;
   for (const [index, { consumedEventCount: count, output }] of outputs.entries()) {
-    if (output === undefined) throw invalidRequest(`outputs[${index}] is empty; set "send" or "log"`);
+    if (output === undefined) throw invalidRequest(`outputs[${index}] is empty; set "send", "log" or "error"`);
     if (count < min || count > max)
       throw invalidRequest(
         `invalid outputs[${index}].consumed_event_count ${count}: must be between ${min} and ${max}`,

@@ -54,8 +54,12 @@ export class LoopTracer {
 
   /** @param task The task, or its ID if the task has ended. */
   onLog(task: LoopTask | number, { level, text }: LogLine): void {
-    const node = typeof task === 'number' ? this.nodes.get(task) : task.node;
-    this.trace.recordNote(this.stamp(), 'log', node, level === '' ? text : `${level} ${text}`);
+    this.trace.recordNote(this.stamp(), 'log', this.nodeOf(task), level === '' ? text : `${level} ${text}`);
+  }
+
+  /** @param task The task, or its ID if the task has ended. */
+  onError(task: LoopTask | number, text: string): void {
+    this.trace.recordError(this.stamp(), this.nodeOf(task), text);
   }
 
   onSuspended(task: LoopTask, { method: path, handler }: HandlerCall): void {
@@ -69,6 +73,10 @@ export class LoopTracer {
     const { at, method } = this.waits.get(task) ?? { at: stamp.at, method: 'the call' };
     const text = `${method} ${error ? 'failed' : 'returned'} after ${formatSeconds(stamp.at - at)}`;
     this.trace.recordNote(stamp, 'resume', task.node, error ? `${text}: ${error.message}` : text);
+  }
+
+  private nodeOf(task: LoopTask | number): number | undefined {
+    return typeof task === 'number' ? this.nodes.get(task) : task.node;
   }
 
   private stamp(): Stamp {

@@ -222,6 +222,7 @@ class Diagram {
     if (kind === 'wait' || kind === 'resume') return;
     const y = this.placeAcross(at);
     if (kind === 'log') return this.drawAcross(y, undefined, 'log', description);
+    if (kind === 'error') return this.drawAcross(y, undefined, 'alert', description);
     const label = kind === 'link' ? description : description.slice(description.indexOf(': ') + 2);
     const healed = this.faults.size > 1 ? `healed: ${label}` : 'healed';
     this.drawAcross(y, 'edge', 'fault', kind === 'heal' ? healed : label);

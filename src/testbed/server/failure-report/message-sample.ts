@@ -27,6 +27,8 @@ interface SampleOptions {
   readonly isNodeName: (word: string) => boolean;
   /** Returns a value that is equal for all messages of a run. */
   readonly situationOf: (message: Send) => unknown;
+  /** Messages that are chosen before all others. */
+  readonly preferred?: ReadonlySet<SentMessage> | undefined;
 }
 
 /** An interval ends a run if it is this many times as long as the previous interval. */
@@ -37,7 +39,7 @@ const MAX_COMPARED_WORDS = 16;
 
 /** Returns at most `limit` of the messages. Both the argument and the result are sorted by time. */
 export function sampleMessages(messages: readonly Send[], options: SampleOptions): Send[] {
-  const { limit, isNodeName, situationOf } = options;
+  const { limit, isNodeName, situationOf, preferred } = options;
   if (messages.length <= limit) return [...messages];
   const series = groupSimilar(messages, isNodeName);
   const runs = series.flatMap((similar) => splitIntoRuns(similar, situationOf));
@@ -46,7 +48,8 @@ export function sampleMessages(messages: readonly Send[], options: SampleOptions
   const notable = messages.filter((each, at) => firsts.has(each) || lasts.has(each) || firsts.has(messages[at + 1]));
   const novel = new Set(series.map(([first]) => first as Send));
   const recent = messages.slice(-Math.ceil(limit * RECENT_FRACTION)).toReversed();
-  const chosen = new Set([...new Set([...rankFairly(notable, novel), ...recent])].slice(0, limit));
+  const pinned = messages.filter(({ message }) => preferred?.has(message));
+  const chosen = new Set([...new Set([...pinned, ...rankFairly(notable, novel), ...recent])].slice(0, limit));
   const counted = new Map(series.flatMap((similar) => [...countOmitted(similar, chosen)]));
   return messages.flatMap((each) => counted.get(each) ?? []);
 }

@@ -20,9 +20,10 @@ import { renderDiagram } from './diagram.js';
 import { findDeliveryProblems, LATE_MS, MessageFates } from './message-fates.js';
 import type { SentMessage } from './message-index.js';
 import { type Send, sampleMessages } from './message-sample.js';
+import { describeOvertaken, findOvertaken, type Overtaking } from './overtaking.js';
 import { escapeControls, formatPreview, shorten } from './preview.js';
 import { describeDivergence } from './run-digest.js';
-import { byTime, type Change, describeActiveFault, MEMBER_WINDOW_MS, type Note } from './trace.js';
+import { byTime, type Change, describeActiveFault, MEMBER_WINDOW_MS, type Note, type Trace } from './trace.js';
 import { describeEnd, formatTrace, MAX_NAMES, renderWithinLimit } from './trace-text.js';
 
 const MAX_TIMELINE_LINES = 34;
@@ -34,6 +35,8 @@ const MAX_OUTPUT = { programs: 5, lines: 10 };
 const MAX_TEXT_LENGTH = 140;
 /** Maximum number of messages whose deliveries are examined to choose the messages of the timeline. */
 const MAX_EXAMINED_MESSAGES = 2_000;
+/** Number of errors whose preceding messages the timeline prefers, and of such messages per error. */
+const ERROR_CONTEXT = { errors: 2, messages: 3 };
 
 interface Line {
   readonly at: number;
@@ -203,8 +206,33 @@ function listCategories(hosted: HostedNetwork): Category[] {
       ? []
       : [latest('earlier member change', members.total, describeMemberChanges(members.changes))]),
     latest('earlier log line', totals.logs, logs.slice(-MAX_TIMELINE_LINES).map(describeLogLine)),
+    createErrorCategory(hosted),
     createMessageCategory(hosted),
   ];
+}
+
+/** Puts the first error of each kind before all repetitions, so that a recurring error cannot displace a rare error. */
+function rankErrors({ errors }: Trace): Change[] {
+  const newestFirst = errors.changes.toReversed();
+  const firsts = new Map(newestFirst.map((error) => [error.action.replaceAll(/(?<![:\d])\d+/g, '#'), error]));
+  return [...new Set([...firsts.values(), ...newestFirst])];
+}
+
+/** Returns the last message that a node handled before an error, and the last messages that were sent to that node. */
+function listMessagesBefore(error: Change, { traffic }: Trace): SentMessage[] {
+  const node = formatSubjects(error);
+  const earlier = traffic.filter((event) => 'message' in event).filter((event) => byTime(event, error) < 0);
+  const handled = earlier.filter((event) => event.kind === 'deliver' && event.node === node);
+  const sent = earlier.filter(({ kind, message }) => kind === 'send' && [node, ''].includes(message.destination));
+  return [...handled.slice(-1), ...sent.slice(-ERROR_CONTEXT.messages)].map(({ message }) => message);
+}
+
+function createErrorCategory({ trace }: HostedNetwork): Category {
+  const lines = rankErrors(trace).map((error) => ({
+    ...error,
+    text: `${formatSubjects(error) || 'the test'} raises ${error.action}`,
+  }));
+  return { noun: 'error', total: trace.errors.total, lines: (limit) => lines.slice(0, limit) };
 }
 
 /** Returns one line for all members in which the same nodes saw the same change at about the same time. */
@@ -238,21 +266,42 @@ function describeLogLine({ at, sequence, node, text }: Note): Line {
 function createMessageCategory(hosted: HostedNetwork): Category {
   const { trace } = hosted;
   const sends = [...trace.sampledSends, ...trace.traffic.filter((event) => event.kind === 'send')].sort(byTime);
-  const messages = trace.sample(sends, MAX_EXAMINED_MESSAGES);
   const fates = new MessageFates(hosted);
+  const overtaken = findOvertaken(hosted, fates);
+  // Replies from different nodes overtake each other routinely, so they do not affect the choice of messages.
+  const reordered = new Map(
+    [...overtaken].filter(([{ kind, origin }, [first]]) => kind === 'broadcast' || first?.by.origin === origin),
+  );
+  const preferred = new Set([
+    ...rankErrors(trace)
+      .slice(0, ERROR_CONTEXT.errors)
+      .flatMap((error) => listMessagesBefore(error, trace)),
+    ...[...reordered.keys()].slice(0, 1),
+  ]);
+  const messages = trace.sample(sends, MAX_EXAMINED_MESSAGES, preferred);
   const situationOf = ({ message, phase }: Send) => {
     const { missing, late } = findDeliveryProblems(hosted, message);
-    return `${phase} ${missing.length + late.length} ${fates.findLoss(message)?.isFinal}`;
+    return `${phase} ${missing.length + late.length} ${fates.findLoss(message)?.isFinal} ${reordered.has(message)}`;
   };
-  const toLine = (send: Send) => ({ ...send, text: describeMessage(hosted, send, fates), count: 1 });
+  const toLine = (send: Send) => ({
+    ...send,
+    text: describeMessage(hosted, send, fates, overtaken.get(send.message) ?? []),
+    count: 1,
+  });
   return {
     noun: 'message',
     total: trace.totals.sends,
-    lines: (limit) => sampleMessages(messages, { limit, isNodeName: trace.isNodeName, situationOf }).map(toLine),
+    lines: (limit) =>
+      sampleMessages(messages, { limit, isNodeName: trace.isNodeName, situationOf, preferred }).map(toLine),
   };
 }
 
-function describeMessage(hosted: HostedNetwork, { at, node, message, omitted }: Send, fates: MessageFates): string {
+function describeMessage(
+  hosted: HostedNetwork,
+  { at, node, message, omitted }: Send,
+  fates: MessageFates,
+  overtaken: readonly Overtaking[],
+): string {
   const { missing, late, lastArrival } = findDeliveryProblems(hosted, message);
   const notes = [];
   if (omitted > 0) notes.push(`after ${omitted} similar`);
@@ -263,6 +312,7 @@ function describeMessage(hosted: HostedNetwork, { at, node, message, omitted }: 
   if (missing.length > 0) notes.push(`${absence} ${formatNames(missing, MAX_NAMES)}`);
   const loss = fates.findLoss(message);
   if (loss !== undefined) notes.push(loss.text);
+  notes.push(...describeOvertaken(message, overtaken));
   const payload = formatPreview(message.payload, MAX_TEXT_LENGTH);
   return `${node} sends ${describeChannel(message)}${payload}${notes.length === 0 ? '' : `  (${notes.join('; ')})`}`;
 }

@@ -99,6 +99,7 @@ function listNotes(trace: Trace): { noun: string; total: number; events: Note[] 
   });
   return [
     { noun: 'log lines', total: trace.totals.logs, events: trace.logs },
+    expand('errors', trace.errors, ({ action }, node) => ({ kind: 'error', node, text: action })),
     expand('fault changes', trace.faults, ({ action }, subject) => ({
       kind: action.startsWith('healed') ? 'heal' : 'fault',
       node: '',
@@ -116,7 +117,7 @@ function listNotes(trace: Trace): { noun: string; total: number; events: Note[] 
 }
 
 /** Returns the arrivals of a message at the nodes that run no application, and therefore have no deliveries. */
-function listArrivals(
+export function listArrivals(
   hosted: HostedNetwork,
   fates: MessageFates,
   message: SentMessage,

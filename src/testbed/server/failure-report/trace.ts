@@ -134,6 +134,8 @@ export class Trace {
   readonly faults = new ChangeBuffer();
   readonly nodes = new ChangeBuffer();
   readonly applications = new ChangeBuffer();
+  /** The errors that have ended handlers and background tasks. Each action is the text of an error. */
+  readonly errors = new ChangeBuffer();
   readonly links = new ChangeBuffer();
   readonly members = new ChangeBuffer(MEMBER_WINDOW_MS);
   /** The period in which the initial nodes discovered each other. */
@@ -161,6 +163,7 @@ export class Trace {
     private readonly engine: Engine,
     faults: ActiveFaults,
     private readonly recorder: Pick<Recorder, 'startedAt' | 'origins'>,
+    private readonly hasStorage: boolean,
   ) {
     for (const fault of faults.list()) if (!fault.isBase) this.recordFault(fault.id, fault);
     faults.onChange((id) =>
@@ -251,6 +254,12 @@ export class Trace {
     if (this.logs.push(note) > MAX_LOG_LINES) this.logs.splice(0, MAX_LOG_LINES / 4);
   }
 
+  recordError(stamp: Stamp, node: number | undefined, text: string): void {
+    this.sealChanges();
+    this.errors.add(stamp, shorten(text), node === undefined ? '' : this.nameOf(node));
+    this.errors.seal();
+  }
+
   recordApplication(stamp: Stamp, node: number, action: 'started' | 'stopped'): void {
     this.applicationNodes.add(this.nameOf(node));
     this.applications.add(stamp, action, this.nameOf(node));
@@ -273,9 +282,19 @@ export class Trace {
   private recordNode(at: number, node: number, change: NodeStateChange): void {
     const name = this.nameOf(node);
     if (at > 0 && (change === 'added' || change === 'restarted-without-state')) this.lateNodes.add(name);
-    const hasExited = change === 'crashed' && this.engine.failureOf?.(node) !== undefined;
-    this.nodes.add(this.stamp(at), hasExited ? UNEXPECTED_EXIT : NODE_CHANGES[change], name);
+    this.nodes.add(this.stamp(at), this.describeNodeChange(node, change), name);
     this.digest.add(at, `${change} ${name}`);
+  }
+
+  private describeNodeChange(node: number, change: NodeStateChange): string {
+    if (change === 'crashed' && this.engine.failureOf?.(node) !== undefined) return UNEXPECTED_EXIT;
+    if (change !== 'restarted-without-state') return NODE_CHANGES[change];
+    // External programs and applications can keep data in their own files, which the server cannot observe.
+    if (this.engine.externalNode?.(node) !== undefined) return 'restarted';
+    if (this.hasStorage) return 'restarted with storage kept';
+    return this.applicationNodes.has(this.nameOf(node))
+      ? 'restarted with a new application instance'
+      : NODE_CHANGES[change];
   }
 
   private recordMember(at: number, observer: string, member: string, reason: MemberChangeReason): void {
@@ -355,8 +374,8 @@ export class Trace {
   }
 
   /** Returns at most `limit` of the sends, preferring rare messages and the messages around each fault. */
-  sample(sends: readonly Send[], limit: number): Send[] {
-    return sampleMessages(sends, { limit, isNodeName: this.isNodeName, situationOf: ({ phase }) => phase });
+  sample(sends: readonly Send[], limit: number, preferred?: ReadonlySet<SentMessage>): Send[] {
+    return sampleMessages(sends, { limit, isNodeName: this.isNodeName, situationOf: ({ phase }) => phase, preferred });
   }
 
   private sealChanges(): void {

@@ -3,8 +3,8 @@
 The source decides the order of all events and timers, and the loop only runs their handlers (docs/design/event-loop.md).
 Internally, times are integer nanoseconds of network time.
 
-The outputs of handlers, which are best-effort sends and log lines, travel with the next request. Invariant: the server
-has all outputs and consumed events before a run ends, and before the run makes a call outside the loop's stream.
+The outputs of handlers, which are best-effort sends, log lines and errors, travel with the next request. Invariant: the
+server has all outputs and consumed events before a run ends, and before the run makes a call outside the loop's stream.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from peerster._clock import monotonic_ns
 from peerster._environment import Environment, use_environment
 from peerster._fork import is_inherited, track
 from peerster._loading import PrivateModules
-from peerster._log_capture import capture_logs, log_sink, to_log_line
+from peerster._log_capture import capture_logs, describe_exception, log_sink, to_log_line
 from peerster._requests import Nodes, Seconds
 from peerster._responses import convert
 from peerster.aio._channel import (
@@ -628,6 +628,7 @@ class EventLoop:
                 await self._exchange(next=pb.NextEvents())
                 if pb.LoopEvent(task_id=invocation.task_id, stopped=True) in self._batch:
                     return None  # The application has crashed together with its node.
+            self._trace_error(invocation.task_id, describe_exception(error))
             raise _handler_failed(f"{where}: {type(error).__name__}: {error}") from error
 
     def _schedule(self, delay: int, callback: Callable[[], object], app: Application | None, repeats: bool) -> Timer:
@@ -676,6 +677,10 @@ class EventLoop:
         self._outputs.append(output)
         if len(self._outputs) == _MAX_OUTPUTS_PER_REQUEST:
             self._full_requests.append(self._take_outputs())
+
+    def _trace_error(self, task_id: int, description: str) -> None:
+        if self._methods:
+            self._add_output(pb.HandlerOutput(task_id=task_id, error=description))
 
     def _take_outputs(self, **action: Any) -> pb.RunEventLoopRequest:
         request = pb.RunEventLoopRequest(consumed_event_count=self._consumed_count, outputs=self._outputs, **action)
