@@ -4,11 +4,11 @@
 set -eu
 cd "$(dirname "$0")/../.."
 
-# The generator matches the oldest grpcio and protobuf that the client supports. It needs its own environment, because it
+# The generator matches the oldest protobuf that the client supports. It needs its own environment, because it
 # conflicts with the current protobuf, which the tests use.
 generator=.cache/python-generator
 .cache/python/bin/uv venv --quiet --clear --python .cache/python $generator
-set -- grpcio-tools==1.74.0 mypy-protobuf==3.6.0
+set -- grpcio-tools==1.71.2 mypy-protobuf==3.6.0
 # uv fails if a mirror is configured only for pip.
 .cache/python/bin/uv pip install --quiet --python $generator "$@" ||
   .cache/python/bin/pip --python $generator install --quiet "$@"

@@ -5,7 +5,7 @@ import warnings
 
 from peerster.v1alpha import network_pb2 as peerster_dot_v1alpha_dot_network__pb2
 
-GRPC_GENERATED_VERSION = '1.74.0'
+GRPC_GENERATED_VERSION = '1.71.2'
 GRPC_VERSION = grpc.__version__
 _version_not_supported = False
 
