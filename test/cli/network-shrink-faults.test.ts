@@ -104,6 +104,8 @@ describe('peerster network shrink -- COMMAND', { tags: ['slow'] }, () => {
     [commandWith(`[ -z "$PEERSTER_FAULTS" ] && fail lost; ${START_OTHER_NETWORK}`), 1, 'uses a new seed each time'],
     [commandWith('echo 2 failed in 1s; exit 1'), 1, 'cannot shrink 2 failed tests at once'],
     [['--', 'no-such-program'], 1, 'not found'],
+    [['--', 'test', '-z', ''], 1, 'the command passes'],
+    [[''], 2, '<file> is empty'],
     [[], 2, 'specify a network file, or -- and the replay command'],
     [['pytest', 'test_a.py'], 2, 'put -- in front of its replay command'],
     [['pytest', 'test_a.py', '--peerster-seed', '9'], 2, 'put -- before the command'],

@@ -8,7 +8,7 @@ import { LIMITS } from '../../core/protocol/limits.js';
 import { PLATFORMS, type Platform } from '../../testbed/deploy/rendered-network.js';
 import { ENGINE_KINDS } from '../../testbed/scenario/scenario-node.js';
 import { commanderCommand, hostParser, integerParser, parseTimeLimit } from '../commander-command.js';
-import { type Command, type Io, UsageError } from '../io.js';
+import { type Command, checkNotEmpty, type Io, UsageError } from '../io.js';
 import { networkClientParsers } from './client/parsers.js';
 import {
   addProgramOptions,
@@ -271,6 +271,7 @@ async function runShrink(words: string[], flags: ShrinkFlags & ShrinkTestFlags, 
     new UsageError(`${problem}; to shrink a test, put -- in front of its replay command`);
   if (!rawArgs.includes('--')) {
     if (words.length > 1) throw misuse('too many arguments');
+    checkNotEmpty('<file>', file);
     if (TEST_PATTERN.test(file)) throw misuse(`"${file}" is not a network file`);
     if (flags.maxRuns !== undefined) throw misuse('--max-runs applies only to a test');
     return (await import('./shrink.js')).shrinkNetworkFile(file, flags, io);
@@ -294,7 +295,7 @@ function shrinkParser(io: Io): Parser {
     .description(
       'Reduces a failing run to a minimal reproduction and writes it as a new network file. Nodes, links, messages and steps are removed as long as the same assertion, requirement or invariant still fails. External stdio nodes are supported (see docs/reference/stdio-protocol.md). Given the replay command of a test in any language, finds the random faults that the failure needs (see docs/guides/test-suites.md).',
     )
-    .argument('[file...]', 'network file, or - for standard input; after --, the replay command of a test')
+    .argument('[target...]', 'network file, or - for standard input; after --, the replay command of a test')
     .option(
       '--seed <number>',
       'seed of the failing run (default: from the network file, or 1)',
