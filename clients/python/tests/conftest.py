@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -21,6 +22,16 @@ ATTACHED_NODES = 10
 
 # Plain gRPC channels would send loopback calls to `http_proxy`.
 os.environ["no_grpc_proxy"] = "localhost,127.0.0.1"  # noqa: SIM112
+
+
+@pytest.fixture
+def pytester(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> pytest.Pytester:
+    """Makes inner sessions behave like ``pytest`` in an activated environment, however this session was started."""
+    scripts = Path(sys.executable).parent
+    monkeypatch.setenv("PATH", str(scripts), prepend=os.pathsep)
+    monkeypatch.delenv("UV_RUN_RECURSION_DEPTH", raising=False)
+    monkeypatch.setattr(sys, "argv", [str(scripts / "pytest")])
+    return pytester
 
 
 @pytest.fixture(scope="session")

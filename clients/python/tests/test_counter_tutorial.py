@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 import shlex
 import signal
@@ -98,11 +97,8 @@ def test_the_readme_example_finds_its_bug_and_shrinks_to_the_report_and_diagram_
     found = project.runpytest_inprocess(*shlex.split(search))
     found.stdout.fnmatch_lines(["*AssertionError: the replicas disagree"])
 
-    # The report names the program by its path if `peerster` is not on the PATH.
-    [program] = re.findall(r"^(.*) network shrink -- ", found.stdout.str(), re.M)
-    monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=os.pathsep)
     monkeypatch.setenv("TMPDIR", str(project.path))
-    shrunk = subprocess.run(["sh", "-c", f"{program} {command}"], capture_output=True, text=True, check=True).stdout
+    shrunk = subprocess.run(["sh", "-c", f"peerster {command}"], capture_output=True, text=True, check=True).stdout
     assert re.fullmatch(".*".join(map(re.escape, report.split("…\n"))), shrunk, re.S), shrunk
 
     [drawn] = re.findall(r"^diagram +(.*)", shrunk, re.M)

@@ -55,7 +55,7 @@ def grade(directory: Path, chat: str, *flags: str) -> tuple[int, dict[str, str]]
     feedback = {test["name"]: test["output"] for test in results["tests"] if test["score"] < test["max_score"]}
     cases = ElementTree.parse(directory / "results/junit.xml").findall("testcase[failure]")
     assert {case.get("name"): case.findtext("failure") for case in cases} == feedback
-    assert all(re.search(r"^PYTHONHASHSEED=0 pytest .* --peerster-seed ", text, re.M) for text in feedback.values())
+    assert all(re.search(r"^PYTHONHASHSEED=0 pytest \S+ --peerster-seed ", text, re.M) for text in feedback.values())
     return results["score"], feedback
 
 

@@ -38,10 +38,11 @@ def run_tests(submission, time_limit):
         environment |= {
             "LAB_SUBMISSION": str(submission),
             "PEERSTER_DEFAULT_SEED": str(SEEDS[0]),
+            # Captured output could fill the memory. Options in this variable stay out of the replay command.
+            "PYTEST_ADDOPTS": "--capture=no -p no:logging",
             "PYTHONHASHSEED": "0",
         }
-        no_capture = ["--capture=no", "-p", "no:logging"]  # Captured output could fill the memory.
-        command = [sys.executable, "-m", "pytest", "-q", *no_capture, "--basetemp=tmp", f"--peerster-runs={len(SEEDS)}"]
+        command = [sys.executable, "-m", "pytest", "-q", "--basetemp=tmp", f"--peerster-runs={len(SEEDS)}"]
         process = subprocess.Popen(
             command, cwd=directory, env=environment, stdin=subprocess.DEVNULL, start_new_session=True
         )
@@ -74,7 +75,8 @@ def find_failure(test, records, ending):
 def format_feedback(text):
     """Adapts a failure text to the student's machine, where a replay prints its own trace and shrink command."""
     text = re.sub(r"^(trace: |diagram: |-+ peerster, command to shrink -+\n).*\n?", "", text, flags=re.M)
-    text = re.sub(r"^pytest ", "PYTHONHASHSEED=0 pytest ", text, flags=re.M)  # Fixes the order of sets of strings.
+    # Removes the grader's interpreter from the replay command. PYTHONHASHSEED fixes the order of sets of strings.
+    text = re.sub(r"^((?:PEERSTER_\w+=\S* )*)(?:.* -m )?pytest ", r"\1PYTHONHASHSEED=0 pytest ", text, flags=re.M)
     if len(text) > MAX_FEEDBACK_CHARACTERS:
         text = f"{text[: MAX_FEEDBACK_CHARACTERS // 2]}\n[...]\n{text[-MAX_FEEDBACK_CHARACTERS // 2 :]}"
     return re.sub("[\0-\x08\x0b-\x1f\ud800-\udfff\ufffe\uffff]", "?", text)  # XML forbids these characters.

@@ -17,8 +17,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from pytest_peerster._arguments import ARGUMENTS, option_names, select_arguments
 from pytest_peerster._digests import check_replay
 from pytest_peerster._failed_seeds import FailedSeeds
+from pytest_peerster._launcher import LAUNCHER, SHARED_LAUNCHER, find_launcher
 from pytest_peerster._options import OPTIONS, SHARED_SEED, add_options, read_options
 from pytest_peerster._owners import Owners
 from pytest_peerster._runs import (
@@ -35,6 +37,7 @@ if TYPE_CHECKING:
     from peerster.testing import StartAioNetwork, StartAioNode, StartNetwork, StartNode
     from pytest_peerster._factory import Factory
 
+_CONFTEST_OPTIONS = pytest.StashKey[set[str]]()
 _OWNERS = pytest.StashKey[Owners]()
 _FAILED_SEEDS = pytest.StashKey[FailedSeeds]()
 _FACTORY = pytest.StashKey["Factory"]()
@@ -47,9 +50,22 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     add_options(parser)
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_load_initial_conftests(
+    early_config: pytest.Config, parser: pytest.Parser
+) -> Generator[None, object, object]:
+    """Records which options the project's conftest.py files define."""
+    earlier_options = option_names(parser)
+    result = yield
+    early_config.stash[_CONFTEST_OPTIONS] = option_names(parser) - earlier_options
+    return result
+
+
 def pytest_configure(config: pytest.Config) -> None:
-    """Reads the options and chooses the base seed."""
+    """Reads the options, chooses the base seed, and records how pytest was started."""
     config.stash[OPTIONS] = read_options(config)
+    config.stash[LAUNCHER] = find_launcher(config)
+    config.stash[ARGUMENTS] = select_arguments(config, config.stash.get(_CONFTEST_OPTIONS, set()))
     config.stash[_OWNERS] = Owners()
     config.stash[_FAILED_SEEDS] = FailedSeeds(config)
     config.pluginmanager.register(config.stash[_FAILED_SEEDS], "peerster-failed-seeds")
@@ -64,8 +80,9 @@ def pytest_unconfigure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_configure_node(node: Any) -> None:
-    """Passes the base seed to a pytest-xdist worker."""
+    """Passes the base seed and the launcher to a pytest-xdist worker."""
     node.workerinput[SHARED_SEED] = node.config.stash[OPTIONS].seed
+    node.workerinput[SHARED_LAUNCHER] = tuple(node.config.stash[LAUNCHER])
 
 
 def pytest_report_header(config: pytest.Config) -> str:
@@ -232,10 +249,13 @@ def pytest_runtest_makereport(
         sections = item.config.stash[_OWNERS].describe(owners, call.excinfo.value if call.excinfo else None)
         seeds = {seed for owner in owners for seed in owner.seeds}
         values = [digest.value for digest in digests] if is_end else []
-        sections.append(("peerster, command to reproduce", replay_command(item, seeds, values)))
+        replay = replay_command(item, seeds, values)
+        omitted = ", ".join(item.config.stash[ARGUMENTS].secret_options)
+        advice = f"\n# Add the options that were omitted because they may contain secrets: {omitted}" if omitted else ""
+        sections.append(("peerster, command to reproduce", replay + advice))
         prefixes = (digest.shrink_prefix for owner in owners for digest in [*owner.digests, *owner.example_digests])
         if prefix := next(filter(None, prefixes), ""):
-            sections.append(("peerster, command to shrink", shrink_command(prefix, item, seeds, values)))
+            sections.append(("peerster, command to shrink", shrink_command(item.config, prefix, replay)))
         _extend_failure_text(report, sections)
     return report
 

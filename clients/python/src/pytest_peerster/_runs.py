@@ -5,14 +5,13 @@ from __future__ import annotations
 import os
 import re
 import shlex
-import shutil
-import sys
-import sysconfig
 from collections.abc import Iterable, Mapping, Sequence, Set
 from typing import Any, NamedTuple
 
 import pytest
 
+from pytest_peerster._arguments import ARGUMENTS
+from pytest_peerster._launcher import LAUNCHER
 from pytest_peerster._options import MAX_SEED, OPTIONS
 
 RUN_FIXTURE = "_peerster_run"
@@ -66,33 +65,30 @@ def name_without_repetitions(item: pytest.Item) -> str:
     return _base_name(item, has_repeat_step=_REPEAT_FIXTURE in _parameters(item))
 
 
-def shrink_command(prefix: str, item: pytest.Item, seeds: Set[int], digests: Sequence[str]) -> str:
-    """Returns the shell command that shrinks a test. It also works if the Python environment is not activated."""
-    script = shutil.which("pytest", path=sysconfig.get_path("scripts"))
-    launcher = [sys.executable, "-m", "pytest"] if script is None else [script]
-    is_on_path = script is not None and shutil.which("pytest") == script
-    command = replay_command(item, seeds, digests, ["pytest"] if is_on_path else launcher)
-    return f"{prefix} {_quote_for_powershell(command) if os.name == 'nt' else command}"
+def shrink_command(config: pytest.Config, prefix: str, replay: str) -> str:
+    """Returns the shell command that shrinks a test, given the server's prefix and the test's replay command."""
+    # The server prints the bare name if the program is on the PATH of the tests, which can differ from the shell's PATH.
+    quote = _quote_for_powershell if os.name == "nt" else shlex.quote
+    prefix = re.sub(r"(^|(?<=^& ))peerster(?= )", lambda _: quote(config.stash[LAUNCHER].peerster), prefix)
+    return f"{prefix} {quote(replay) if os.name == 'nt' else replay}"
 
 
-def replay_command(
-    item: pytest.Item, seeds: Set[int], digests: Sequence[str], launcher: Sequence[str] = ("pytest",)
-) -> str:
+def replay_command(item: pytest.Item, seeds: Set[int], digests: Sequence[str]) -> str:
     """Returns the shell command that runs a test once more. ``seeds`` are the seeds that the test did not specify."""
     options = item.config.stash[OPTIONS]
     if len(seeds) > 1:  # --peerster-seed would make the seeds equal, so select the run from the original repetitions.
         run = run_index(item) or 0
         base_seed = (run_seeds(item).shared - run) % (MAX_SEED + 1)
         variables = {"PEERSTER_TEST_SEED": "", "PEERSTER_DEFAULT_SEED": str(base_seed)}
-        command = [*launcher, _test_id(item, item.name)]
+        name = item.name
         seed_flags, runs, count = [], max(options.runs, run + 1), item.config.getoption("count", 1)
     else:
         name = _base_name(item, has_repeat_step=_is_repeated_by_flag(item))
         variables = {}
-        command = [*launcher, _test_id(item, name)]
         seed_flags, runs, count = ["--peerster-seed", str(next(iter(seeds), run_seeds(item).own))], 1, 1
     if faults := os.environ.get("PEERSTER_FAULTS"):
         variables["PEERSTER_FAULTS"] = faults
+    command = [*item.config.stash[LAUNCHER].pytest, _test_id(item, name), *item.config.stash[ARGUMENTS].words]
     if options.program:
         command += ["--peerster-program", options.program]
     if options.engine:
