@@ -27,13 +27,27 @@ export async function runRounds(
     log(`${measurement.name}: round ${number} of ${repetitions}`);
     const round: Record<string, Metrics> = {};
     for (const job of measurement.jobs) {
-      const { metrics, lost } = await runJob(job, log);
+      const { metrics, lost } = await withoutExtraCertificates(() => runJob(job, log));
       if (lost) invalidJobs.add(job.name);
       round[job.name] = metrics;
     }
     rounds.push(round);
   }
   return { rounds, invalidJobs };
+}
+
+/**
+ * Removes NODE_EXTRA_CA_CERTS during `action`, because loading the certificates slows down the start of every Node.js
+ * process. The variable is restored afterward, because npm may need it to install a measurement's prerequisites.
+ */
+async function withoutExtraCertificates<T>(action: () => Promise<T>): Promise<T> {
+  const certificates = process.env.NODE_EXTRA_CA_CERTS;
+  delete process.env.NODE_EXTRA_CA_CERTS;
+  try {
+    return await action();
+  } finally {
+    if (certificates !== undefined) process.env.NODE_EXTRA_CA_CERTS = certificates;
+  }
 }
 
 /** Combines two series of rounds of the same measurement. */

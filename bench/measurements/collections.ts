@@ -54,6 +54,10 @@ export const collections: Measurement = {
   description: `Full garbage collections of a peerster node process that publishes ${LOAD.batches} batches of ${LOAD.batchSize} messages to one peer`,
   // Unlike times, the counts hardly depend on the load of the machine.
   repetitions: 1,
+  checkPrerequisites() {
+    for (const major of NODE_MAJORS) installNode(major);
+    return undefined;
+  },
   jobs: NODE_MAJORS.flatMap((major) => [
     { name: `node-${major}`, toleratesDrops: true, run: () => run(major) },
     // The command respects this flag, and 0 is its default value.
