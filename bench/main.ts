@@ -2,7 +2,8 @@
 //
 // Both commands run the selected measurements and print each result beside its guard. `make bench` also saves the
 // results and regenerates the benchmark page and the README's table. `make bench-check` writes nothing and fails if a
-// guard is missed. `make bench` also writes nothing if --only names single jobs or if BENCH_BASELINE is set.
+// guard is missed. `make bench` also writes nothing if --only names single jobs, if --reps lowers the number of rounds,
+// or if BENCH_BASELINE is set.
 
 import { parseArgs } from 'node:util';
 import type { Measurement } from './harness/measurement.js';
@@ -45,8 +46,9 @@ if (unusedGuard !== undefined)
   exitWithUsageError(`bench/thresholds.ts: no measurement has the row "${unusedGuard}"; rename or remove its guard`);
 
 const selected = MEASUREMENTS.flatMap(select);
-const shouldSave =
-  !values.check && BASELINE_PROGRAM === undefined && selected.every((each) => MEASUREMENTS.includes(each));
+const runsInFull = (measurement: Measurement): boolean =>
+  MEASUREMENTS.includes(measurement) && Number(values.reps ?? measurement.repetitions) >= measurement.repetitions;
+const shouldSave = !values.check && BASELINE_PROGRAM === undefined && selected.every(runsInFull);
 const results: Results = values.check && !values.saved ? {} : loadResults();
 /** Names of the measurements that could not run. */
 const incomplete: string[] = [];
@@ -62,6 +64,8 @@ for (const measurement of selected) {
   }
 }
 if (shouldSave) console.log(`Wrote ${writePages(results).join(' and ')}.`);
+else if (!values.check)
+  console.log('Saved no results, because the run omitted jobs or rounds, or used BENCH_BASELINE.');
 
 const failed = rowResultsOf(selected, results).filter(hasFailed);
 if (failed.length > 0) console.log(`Failed guards:\n\n${formatTable(failed, 'id')}\n`);

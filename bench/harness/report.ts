@@ -71,8 +71,9 @@ is \`invalid\` if the kernel dropped datagrams in every attempt because a receiv
 or later, install nats-server, Serf and two Node.js versions into \`.cache\`, and take up to about ten minutes each.
 \`jetstream\` and \`failures\` keep runs with dropped datagrams, because recovery is part of their result.
 
-The following options help to evaluate a change. The first two only print their results.
+The following options help to evaluate a change. With any of them, the results are printed but not saved.
 
+- \`--reps\` also accepts fewer rounds than a benchmark's default.
 - \`--only\` also accepts single jobs. For example, \`jetstream.base,jetstream.disk,jetstream.large\` selects the batches
   in memory, on disk and with 4 kB messages.
 - \`BENCH_BASELINE=PATH\` in the environment runs another build's \`peerster.cjs\` in the same rounds of \`new-cluster\` and

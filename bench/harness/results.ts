@@ -17,6 +17,8 @@ interface RowSummary extends Distribution {
 interface Summary {
   /** The hardware, the Node.js version and the date. */
   readonly environment: string;
+  /** Number of rounds. Absent if the number was not recorded. */
+  readonly rounds?: number;
   /** Summaries by row ID. */
   readonly rows: Readonly<Record<string, RowSummary>>;
   readonly series?: Readonly<Record<string, Series>>;
@@ -51,6 +53,7 @@ export function summarize(measurement: Measurement, { rounds, invalidJobs }: Rou
   const date = new Date().toISOString().slice(0, 10);
   return {
     environment: `${cpus()[0]?.model.trim()}, ${cpus().length} cores, Node.js ${nodeVersion}, ${date}`,
+    rounds: rounds.length,
     rows: Object.fromEntries(rows.map((row) => [row.id, summarizeRow(row)])),
     ...(series && { series: series(rounds) }),
   };
