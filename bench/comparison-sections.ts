@@ -70,8 +70,8 @@ watcher receives every acknowledged message exactly once.
 
 ![${FAILURE_CHART_TITLE}](../media/bench-failure.svg)
 
-The chart shows each system's run with the median pause. Each cell below shows the median and the range of the runs, in
-which the two systems alternate. There are three runs by default. The better value is bold if the ranges do not overlap.
+The chart shows each system's run with the median pause at the fault. Each cell below shows the median and the range of the runs, in
+which the two systems alternate. There are five runs by default. The better value is bold if the ranges do not overlap.
 
 ${formatFailureTable(results)}
 
@@ -88,13 +88,15 @@ ${formatFailureTable(results)}
   machine crash can also lose it. NATS also has weaker
   options, which are not measured here: a stream with one replica, and core NATS, which stores nothing.
 - **Deliveries.** JetStream delivers only messages that a majority has stored. Peerster delivers a message as soon as it
-  arrives, even if the call later fails. That is the only reason for its shorter pause with three replicas during the
+  arrives, even if the call later fails. That is the only reason for its shorter pauses with three replicas during the
   freeze. In both systems, a call that has timed out may still have published its message.
 
 The metrics and faults are defined as follows:
 
-- **Longest pause** is the longest time without a delivery after the fault begins, including the recovery. It cannot be
-  less than the 20 ms between publications.
+- **Pause at the fault** is the longest time without a delivery that begins within 250 ms after the servers are killed or
+  frozen. A value near 20 ms, the interval between publications, means that the deliveries did not pause.
+- **Longest pause** covers the whole run after the fault, including the recovery. It therefore also includes delayed
+  effects, such as backpressure, and unrelated stalls of the machine.
 - **Failed calls** returned an error or took more than one second. The publisher starts about 500 calls during the fault, and
   adds no retries to those of the client library. The NATS client retries for 500 ms if the stream has no leader. A
   publisher that retried for longer would turn these failures into delays, and JetStream's line would catch up with Peerster's.

@@ -21,13 +21,13 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
 
   // A node takes more than a second to detect a failed neighbor. Deliveries and calls must not wait for that.
   // These guards are absolute times, because they separate one protocol timeout from another.
-  'failures.leader.pause.peerster': { atMost: 500 },
+  'failures.leader.longest-pause.peerster': { atMost: 500 },
   'failures.leader.failed.peerster': { atMost: 0 },
-  'failures.relay.pause.peerster': { atMost: 500 },
+  'failures.relay.longest-pause.peerster': { atMost: 500 },
   'failures.relay.failed.peerster': { atMost: 0 },
-  'failures.other.pause.peerster': { atMost: 500 },
+  'failures.other.longest-pause.peerster': { atMost: 500 },
   'failures.other.failed.peerster': { atMost: 0 },
-  'failures.freeze-local.pause.peerster': { atMost: 500 },
+  'failures.freeze-local.longest-pause.peerster': { atMost: 500 },
   'failures.freeze-local.failed.peerster': { atMost: 0 },
   // A call that asks for three replicas must fail while only two nodes run.
   'failures.freeze.failed.peerster': { atLeast: 400 },

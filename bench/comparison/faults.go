@@ -31,6 +31,8 @@ const (
 	// minRecoveryDuration is the minimum time for which the publisher continues after the repair.
 	minRecoveryDuration = 3 * time.Second
 	sampleInterval      = 100 * time.Millisecond
+	// A pause is attributed to the fault if it begins within onsetDuration. Messages in flight can still arrive in this time.
+	onsetDuration = 250 * time.Millisecond
 )
 
 // An acknowledgment records a successful call. The server assigns the sequence number.
@@ -49,8 +51,8 @@ type faultRun struct {
 	deliveredAt     map[uint64]time.Time
 }
 
-// measureFault returns the longest pause between deliveries and the time to catch up in milliseconds, and the number of
-// failed calls. Each metric "delivered@T" is the number of deliveries until T seconds after the start of the fault.
+// measureFault returns the pause in deliveries at the fault, the longest pause and the time to catch up in milliseconds,
+// and the number of failed calls. Each metric "delivered@T" is the number of deliveries until T seconds after the fault.
 func measureFault(c logCluster) map[string]float64 {
 	r := &faultRun{cluster: c, deliveredAt: map[uint64]time.Time{}}
 	c.watch(watcherServer, r.receive)
@@ -59,8 +61,8 @@ func measureFault(c logCluster) map[string]float64 {
 	publisher.Go(func() { r.publish(ctx) })
 
 	time.Sleep(warmUpDuration)
-	failedAt := time.Now()
 	affected, repair := injectFault(c)
+	failedAt := time.Now()
 	time.Sleep(faultDuration)
 	repairedAt := time.Now()
 	for _, server := range affected {
@@ -77,9 +79,10 @@ func measureFault(c logCluster) map[string]float64 {
 
 	times := r.deliveryTimes()
 	metrics := map[string]float64{
-		"pause":    longestPause(times, failedAt, stoppedAt).Seconds() * 1000,
-		"failed":   float64(r.failedCalls),
-		"catch-up": catchUp.Seconds() * 1000,
+		"pause":         longestPause(times, failedAt, failedAt.Add(onsetDuration), stoppedAt).Seconds() * 1000,
+		"longest-pause": longestPause(times, failedAt, stoppedAt, stoppedAt).Seconds() * 1000,
+		"failed":        float64(r.failedCalls),
+		"catch-up":      catchUp.Seconds() * 1000,
 	}
 	for offset := -warmUpDuration; offset <= stoppedAt.Sub(failedAt); offset += sampleInterval {
 		count, _ := slices.BinarySearchFunc(times, failedAt.Add(offset), time.Time.Compare)
@@ -187,13 +190,16 @@ func (r *faultRun) deliveryTimes() []time.Time {
 	return slices.SortedFunc(maps.Values(r.deliveredAt), time.Time.Compare)
 }
 
-// longestPause returns the longest time without a delivery after from. The times are sorted. If the deliveries end
-// before until, the remaining time also counts as a pause.
-func longestPause(times []time.Time, from, until time.Time) (longest time.Duration) {
+// longestPause returns the longest time without a delivery that begins between from and latestStart. The times are
+// sorted. If the deliveries end before until, the remaining time also counts as a pause.
+func longestPause(times []time.Time, from, latestStart, until time.Time) (longest time.Duration) {
 	previous := from
 	for _, next := range times {
 		if next.After(from) {
 			longest, previous = max(longest, next.Sub(previous)), next
+		}
+		if previous.After(latestStart) {
+			return longest
 		}
 	}
 	return max(longest, until.Sub(previous))

@@ -19,7 +19,7 @@ const RESTART_SECONDS = 10;
 const CHART_END_SECONDS = 13;
 
 /** Matches the rows that have no winner, because the two values come with different guarantees. */
-const INCOMPARABLE_ROWS = /^failures\.(freeze-local\.|freeze\.(pause|failed))/;
+const INCOMPARABLE_ROWS = /^failures\.(freeze-local\.|freeze\.(pause|longest-pause|failed))/;
 
 /** Returns the README's table of medians, and the paragraphs that explain the table and the failure chart. */
 export function formatReadmeResults(results: Results): string {

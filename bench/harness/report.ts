@@ -68,7 +68,7 @@ proxy (\`links\`) and the web UI (\`page\`, \`page-memory\`) run only if \`--onl
 is \`invalid\` if the kernel dropped datagrams in every attempt because a receive buffer overflowed.
 
 \`ARGS=--only=new-cluster,jetstream,failures\` repeats the comparisons with other systems. These benchmarks need Linux and Go 1.26
-or later, install nats-server, Serf and two Node.js versions into \`.cache\`, and take up to about ten minutes each.
+or later, install nats-server, Serf and two Node.js versions into \`.cache\`, and take up to about 15 minutes each.
 \`jetstream\` and \`failures\` keep runs with dropped datagrams, because recovery is part of their result.
 
 The following options help to evaluate a change. With any of them, the results are printed but not saved.

@@ -43,7 +43,8 @@ export const SCENARIOS = [
 ] as const;
 
 export const FAILURE_METRICS = [
-  { name: 'pause', label: 'Longest pause', unit: 'ms' },
+  { name: 'pause', label: 'Pause at the fault', unit: 'ms' },
+  { name: 'longest-pause', label: 'Longest pause', unit: 'ms' },
   { name: 'failed', label: 'Failed calls', unit: 'calls' },
   { name: 'catch-up', label: 'Time to catch up', unit: 'ms' },
 ] as const;
@@ -60,7 +61,7 @@ function deliveriesOf(rounds: readonly Round[], job: string): Series {
 export const failures: Measurement = {
   name: 'failures',
   description: 'A publisher and a watcher while some of five servers fail, beside NATS JetStream with five replicas',
-  repetitions: 3,
+  repetitions: 5,
   nodeVersion: NODE_VERSION,
   checkPrerequisites: buildPrograms,
   jobs: Object.entries(JOBS).map(([name, flags]) => ({
