@@ -6,18 +6,46 @@ import {
   formatFailureTable,
   formatNewClusterTable,
   formatNodeGain,
+  formatRow,
   formatThirdSystemTable,
+  formatWholeTestTable,
   formatWorkloadTables,
 } from './harness/comparison-report.js';
 import type { Results } from './harness/results.js';
 import { NATS_VERSION, NODE_VERSION, SERF_VERSION } from './measurements/comparison-driver.js';
 import { FIRST_BURSTS, MEASURED_TURNS, PAUSE_MS, WARM_UP_SINGLES, WARM_UP_TURNS } from './measurements/jetstream.js';
-import { CALL_COUNT, LATENCY_SAMPLES, SERF_LATENCY_SAMPLES } from './measurements/new-cluster.js';
+import { BATCHED_MESSAGES, CALL_COUNT, LATENCY_SAMPLES, SERF_LATENCY_SAMPLES } from './measurements/new-cluster.js';
+import { LATER_TESTS } from './measurements/whole-test.js';
 
 export function formatComparisonSections(results: Results): string {
-  return [formatNewCluster, formatFailures, formatHealthyCluster, formatFloor]
+  return [formatWholeTest, formatNewCluster, formatFailures, formatHealthyCluster, formatFloor]
     .map((format) => format(results))
     .join('\n\n');
+}
+
+function formatWholeTest(results: Results): string {
+  return `## A whole test
+
+A Go test (\`bench/comparison/whole_test.go\`) starts five fully linked nodes, delivers 100 messages, kills and restarts one
+node, and stops. Peerster runs with its default settings on Node.js ${NODE_VERSION}, and the other systems have the setup of the
+[next section](#new-nodes-and-single-calls). Each cell shows the median and the range of the rounds, so the steps may not add up to the total.
+
+${formatWholeTestTable((id) => formatRow(results, id))}
+
+**The fixture is not comparable with the other columns.** It is \`peerstertest.StartNetwork\` with the \`local\` engine, which
+runs all nodes in one process with real UDP sockets and only simulates the crash. The first test starts that process, and
+later tests reuse it. Each round reports the median of ${LATER_TESTS} later tests. The other columns start five servers per test and
+kill one with SIGKILL. A Go test could also embed NATS in its own process, which is not measured here.
+
+- **Start five nodes** ends when a watcher on each node has received a first message. Peerster's processes start one after
+  another, because \`peerstertest.StartNode\` waits until its node is ready. The other systems' servers start concurrently.
+- **Deliver 100 messages** publishes 100-byte messages at one node with one call each, and ends when all five watchers have
+  all of them.
+- **Kill and restart a node** ends when one more message has reached all five watchers. The killed JetStream server does not
+  store the stream, and the consumer for its new watcher is created in advance, so the step needs no election.
+- **Total memory** is the proportional set size (PSS) of all server processes before the restart, which counts shared pages once.
+
+Serf does not run this test, because its events are best-effort and one lost event can stall the test for about a minute.`;
 }
 
 function formatNewCluster(results: Results): string {
@@ -37,18 +65,23 @@ longer to start than Serf and core NATS. The
 that cost comes from the platform.
 
 **Use a recent Node.js version.** Peerster and the floor run on Node.js ${NODE_VERSION}, which gives a harness
-${formatNodeGain(results)} the call rate of Node.js 20, depending on the round.
+${formatNodeGain(results)} the message rate of Node.js 20, depending on the round.
 
 - **Time from the start to the first delivery** runs from the start of the first process until all five watchers have the
   first message. It includes Serf's join, and JetStream's election and the creation of its stream and consumers. In some
   rounds, JetStream elects a leader only after an election timeout of several seconds.
 - **Latency until delivery everywhere** is the median time from a call until all five watchers have its message, over the
   next ${LATENCY_SAMPLES} messages (${SERF_LATENCY_SAMPLES} for Serf). Each call follows the delivery of the previous message.
-- **Calls per second** is the rate of ${CALL_COUNT} further calls, each of which follows the response to the previous call.
-  Serf responds when it has queued an event and gossips far fewer events per second, so its rate is not a rate of
-  deliveries. With the other systems, a run fails unless every watcher receives all of these messages in order.
+- **Messages delivered per second** covers ${CALL_COUNT} further calls, each of which follows the response to the previous call.
+  The time ends at the last delivery, because a system can accept calls much faster than it delivers their messages.
+  Serf may drop or reorder events, and only its delivered events count. With the other systems, a run fails unless every
+  watcher receives all of these messages in order.
 - **Memory per server** is the mean resident memory after those calls. It includes the pages of the executable, which the
   five servers share.
+
+**Batches are much faster than single calls.** When another new cluster receives ${formatNumber(BATCHED_MESSAGES)} messages in batches of 250, with four
+batches in flight, Peerster delivers ${formatRow(results, 'new-cluster.batch-rate.peerster')} messages per second. JetStream, which stores only one copy here,
+delivers ${formatRow(results, 'new-cluster.batch-rate.jetstream')}.
 
 | System | Setup | A call returns when | Copies that are stored |
 | --- | --- | --- | --- |

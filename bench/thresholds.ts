@@ -8,11 +8,16 @@ export type Threshold = { readonly atLeast: number } | { readonly atMost: number
 
 /** Thresholds by row ID. A row without a threshold is informational. */
 export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
+  // Without a shared process, every test of the fixture would take as long as the first. Keep the last guard below that.
+  'whole-test.total.peerster.nats-ratio': { atMost: 24 },
+  'whole-test.total.first-fixture.nats-ratio': { atMost: 13 },
+  'whole-test.total.later-fixture.nats-ratio': { atMost: 4 },
+
   // The floor runs on the same Node.js version, so its ratios isolate Peerster's own cost. JetStream's first delivery
   // is no baseline, because it depends on an election.
   'new-cluster.latency.floor-ratio': { atMost: 4.5 },
-  'new-cluster.calls.floor-ratio': { atLeast: 0.2 },
-  'new-cluster.calls.node-20-ratio': { atLeast: 1 },
+  'new-cluster.rate.floor-ratio': { atLeast: 0.2 },
+  'new-cluster.rate.node-20-ratio': { atLeast: 1 },
   // A node that loads the main bundle reaches about 1.5 and 1.45, so these two guards leave little room.
   'new-cluster.first-delivery.floor-ratio': { atMost: 1.45 },
   'new-cluster.memory.floor-ratio': { atMost: 1.38 },

@@ -14,7 +14,7 @@
 //
 // With -cold, the cluster is ready when a first message has reached all watchers, and the first line reports that time.
 // The program fails unless every watcher receives every message once, unchanged and in the order of its sender. The only
-// exception is Serf, whose deliveries are not verified after a calls command.
+// exception is Serf, which may drop and reorder the messages of a calls command.
 // With -fault, the program runs the workload in faults.go instead.
 package main
 
@@ -47,7 +47,9 @@ const (
 	latencyPause = 2 * time.Millisecond
 	// The pause keeps a system's deferred work, such as garbage collection, out of the next system's turn.
 	burstPause = 100 * time.Millisecond
-	runTimeout = 10 * time.Minute
+	// If Serf delivers nothing for ten gossip intervals, its gossip has dropped the remaining events.
+	serfIdleTimeout = 2 * time.Second
+	runTimeout      = 10 * time.Minute
 )
 
 var (
@@ -98,6 +100,8 @@ type workload struct {
 	delivered chan time.Time
 	// isOverloaded is set once Serf has accepted more events than it can gossip. It then drops and reorders events.
 	isOverloaded atomic.Bool
+	// lastDeliveredAt is recorded only while isOverloaded is set.
+	lastDeliveredAt atomic.Pointer[time.Time]
 }
 
 func main() {
@@ -212,21 +216,37 @@ func (w *workload) measureLatency(count int, pause time.Duration) map[string]flo
 	return map[string]float64{"latency": latencies[count/2].Seconds() * 1000}
 }
 
-// measureCalls returns the calls per second of one caller, and the mean resident memory of a server afterward in MB.
+// measureCalls returns the messages per second that reach a watcher when one caller publishes them, and the mean
+// resident memory of a server afterward in MB. Messages that Serf drops do not count.
 func (w *workload) measureCalls(count int) map[string]float64 {
-	w.isOverloaded.Store(*system == "serf")
-	w.pending.Add(int64(count * serverCount * *watchers))
-	start := time.Now()
-	w.publishSequentially(count)
-	elapsed := time.Since(start)
-	if !w.isOverloaded.Load() {
-		<-w.delivered
+	deliver := w.deliver
+	if *system == "serf" {
+		deliver = w.deliverBestEffort
 	}
+	elapsed := deliver(count)
+	dropped := float64(w.pending.Load()) / float64(serverCount**watchers)
 	_, residentBytes := serverUsage()
 	return map[string]float64{
-		"calls":  float64(count) / elapsed.Seconds(),
+		"rate":   (float64(count) - dropped) / elapsed.Seconds(),
 		"memory": float64(residentBytes) / serverCount / 1e6,
 	}
+}
+
+// deliverBestEffort publishes count messages, and returns the time until the last delivery. Lost deliveries stay pending.
+func (w *workload) deliverBestEffort(count int) time.Duration {
+	w.isOverloaded.Store(true)
+	w.pending.Add(int64(count * serverCount * *watchers))
+	start := time.Now()
+	w.lastDeliveredAt.Store(&start)
+	w.publishSequentially(count)
+	for time.Since(*w.lastDeliveredAt.Load()) < serfIdleTimeout {
+		select {
+		case deliveredAt := <-w.delivered:
+			return deliveredAt.Sub(start)
+		case <-time.After(retryInterval()):
+		}
+	}
+	return w.lastDeliveredAt.Load().Sub(start)
 }
 
 // deliver publishes count messages, and returns the time until all watchers have them.
@@ -282,14 +302,13 @@ func (w *workload) nextPayloads(sender, count int) [][]byte {
 func (w *workload) newVerifier(watcher int) func([]byte) {
 	next := make([]uint32, len(w.sent))
 	return func(payload []byte) {
-		if w.isOverloaded.Load() {
-			return
-		}
 		if len(payload) != len(w.template) || !bytes.Equal(payload[headerBytes:], w.template[headerBytes:]) {
 			log.Fatalf("watcher %d received a payload of %d bytes that was not published", watcher, len(payload))
 		}
 		sender, sequence := binary.BigEndian.Uint32(payload), binary.BigEndian.Uint32(payload[4:])
-		if sequence != next[sender] {
+		if w.isOverloaded.Load() {
+			w.lastDeliveredAt.Store(new(time.Now()))
+		} else if sequence != next[sender] {
 			log.Fatalf("watcher %d received message %d of sender %d instead of %d", watcher, sequence, sender, next[sender])
 		}
 		next[sender]++

@@ -10,6 +10,7 @@ import { SYSTEM_NAMES, SYSTEMS, type System } from '../measurements/comparison-d
 import { FAILURE_METRICS, SCENARIOS } from '../measurements/failures.js';
 import { METRICS, metricsOf, WORKLOADS } from '../measurements/jetstream.js';
 import { NEW_CLUSTER_METRICS, NEW_CLUSTER_SYSTEMS } from '../measurements/new-cluster.js';
+import { WHOLE_TEST_COLUMNS, WHOLE_TEST_METRICS } from '../measurements/whole-test.js';
 import type { Distribution } from './distribution.js';
 import type { Results } from './results.js';
 
@@ -17,32 +18,41 @@ export const FAILURE_CHART_TITLE = "Messages delivered when Peerster's relay or 
 /** Time at which the killed server restarts. Equals `faultDuration` in bench/comparison/faults.go. */
 const RESTART_SECONDS = 10;
 const CHART_END_SECONDS = 13;
+const MIN_README_ROUNDS = 5;
 
 /** Matches the rows that have no winner, because the two values come with different guarantees. */
 const INCOMPARABLE_ROWS = /^failures\.(freeze-local\.|freeze\.(pause|longest-pause|failed))/;
 
-/** Returns the README's table of medians, and the paragraphs that explain the table and the failure chart. */
+/** Returns the text of the README's section "Speed". Throws if a figure is missing or comes from too few rounds. */
 export function formatReadmeResults(results: Results): string {
-  const systems = ['peerster', 'serf', 'nats', 'jetstream'] as const;
   const median = (id: string): string => {
-    const row = findRow(results, id);
-    return row === undefined ? 'not measured' : formatValue(row.median);
+    const [name, row] = [measurementOf(id), findRow(results, id)];
+    if (row === undefined || (results[name]?.rounds ?? 0) < MIN_README_ROUNDS)
+      throw new Error(
+        `README.md needs at least ${MIN_README_ROUNDS} recorded rounds of ${id}; run \`make bench ARGS=--only=${name}\``,
+      );
+    return formatValue(row.median);
   };
-  const rows = NEW_CLUSTER_METRICS.map((metric) => [
-    formatMetric(metric),
-    ...systems.map((system) => median(`new-cluster.${metric.name}.${system}`)),
-  ]);
-  return `${formatMarkdownTable(['Five servers, 100-byte messages: median', ...systems.map(formatHeading)], rows)}
+  return `A whole Go test takes longer and needs more memory with five Peerster processes than with NATS. These are medians of ${results['whole-test']?.rounds} runs on one machine, with Node.js ${IMAGE_NODE_MAJOR} ([all benchmarks](docs/studies/benchmarks.md)).
 
-All servers share one machine and use default settings, and Peerster runs on Node.js ${IMAGE_NODE_MAJOR}. Serf's calls only queue a message. See [all benchmarks](docs/studies/benchmarks.md).
+${formatWholeTestTable(median)}
 
-Peerster has no leader to elect. When calls wait until three of the five servers have written the message (\`--sync=interval\`), deliveries pause for ${median('failures.relay.pause.peerster')} ms if the node that relays them is killed, and for
-${median('failures.relay.pause.jetstream')} ms if JetStream's leader is killed. If another server is killed, JetStream pauses for less time than Peerster.`;
+The fixture (the \`local\` engine) reuses one process and simulates the crash, so it is not comparable with the other columns, which start five servers per test.
+With batches of 250, five new nodes deliver ${median('new-cluster.batch-rate.peerster')} messages per second instead of ${median('new-cluster.rate.peerster')} with single calls, and JetStream delivers ${median('new-cluster.batch-rate.jetstream')}.`;
 }
 
-/** Returns the range of the factors by which the current Node.js version makes more calls per second than Node.js 20. */
+/** Returns the table of the whole test. `formatCell` receives the ID of a row of the results. */
+export function formatWholeTestTable(formatCell: (id: string) => string): string {
+  const rows = WHOLE_TEST_METRICS.map((metric) => [
+    metric.name === 'total' ? `**${formatMetric(metric)}**` : formatMetric(metric),
+    ...WHOLE_TEST_COLUMNS.map(({ name }) => formatCell(`whole-test.${metric.name}.${name}`)),
+  ]);
+  return formatMarkdownTable(['Lower is better', ...WHOLE_TEST_COLUMNS.map(({ label }) => label)], rows);
+}
+
+/** Returns the range of the factors by which the current Node.js version delivers more messages per second than Node.js 20. */
 export function formatNodeGain(results: Results): string {
-  const row = findRow(results, 'new-cluster.calls.node-20-ratio');
+  const row = findRow(results, 'new-cluster.rate.node-20-ratio');
   return row === undefined ? 'an unmeasured multiple of' : `${row.min.toFixed(1)} to ${row.max.toFixed(1)} times`;
 }
 
@@ -134,7 +144,7 @@ export function drawFailureChart({ failures }: Results): string {
 }
 
 /** Formats the median and the range of a row. */
-function formatRow(results: Results, id: string): string {
+export function formatRow(results: Results, id: string): string {
   const row = findRow(results, id);
   return row === undefined ? 'not measured' : formatRange(row);
 }
@@ -155,7 +165,11 @@ function formatPair(results: Results, id: string): string[] {
 }
 
 function findRow(results: Results, id: string): Distribution | undefined {
-  return results[id.slice(0, id.indexOf('.'))]?.rows[id];
+  return results[measurementOf(id)]?.rows[id];
+}
+
+function measurementOf(id: string): string {
+  return id.slice(0, id.indexOf('.'));
 }
 
 function formatRange({ median, min, max }: Distribution): string {

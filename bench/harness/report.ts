@@ -67,7 +67,7 @@ ${formatTable(guards, 'description')}
 proxy (\`links\`) and the web UI (\`page\`, \`page-memory\`) run only if \`--only\` names them. Use an idle machine. A result
 is \`invalid\` if the kernel dropped datagrams in every attempt because a receive buffer overflowed.
 
-\`ARGS=--only=new-cluster,jetstream,failures\` repeats the comparisons with other systems. These benchmarks need Linux and Go 1.26
+\`ARGS=--only=whole-test,new-cluster,jetstream,failures\` repeats the comparisons with other systems. These benchmarks need Linux and Go 1.26
 or later, install nats-server, Serf and two Node.js versions into \`.cache\`, and take up to about 15 minutes each.
 \`jetstream\` and \`failures\` keep runs with dropped datagrams, because recovery is part of their result.
 

@@ -19,8 +19,10 @@ import { send } from './send.js';
 import { stalled } from './stalled.js';
 import { start } from './start.js';
 import { watch } from './watch.js';
+import { wholeTest } from './whole-test.js';
 
 export const MEASUREMENTS: readonly Measurement[] = [
+  wholeTest,
   newCluster,
   failures,
   jetstream,

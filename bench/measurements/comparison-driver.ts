@@ -3,7 +3,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { delimiter, dirname, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { buildSync } from 'esbuild';
 import { IMAGE_NODE_MAJOR, installNode, NODE_RELEASES } from '../../scripts/lib/node-versions.mjs';
@@ -21,6 +21,7 @@ const NATS_PATH = resolve(`.cache/go/nats-${NATS_VERSION}/nats-server`);
 const SERF_PATH = resolve(`.cache/go/serf-${SERF_VERSION}/serf`);
 const FLOOR_PATH = resolve('.cache/bench/floor.cjs');
 const DRIVER_PATH = resolve('.cache/go/bin/comparison-bench');
+const WHOLE_TEST_PATH = `${DRIVER_PATH}.test`;
 
 /** Path of another build's peerster.cjs, which then runs in the same turns as this build. */
 export const BASELINE_PROGRAM = process.env.BENCH_BASELINE || undefined;
@@ -69,7 +70,7 @@ export function buildPrograms(): string | undefined {
   buildSync({ entryPoints: ['bench/workers/floor.ts'], outfile: FLOOR_PATH, bundle: true, platform: 'node' });
   const go = (args: readonly string[], env = {}): boolean =>
     spawnSync('go', args, { cwd: 'bench/comparison', stdio: 'inherit', env: { ...process.env, ...env } }).status === 0;
-  if (!go(['build', '-o', DRIVER_PATH, '.']))
+  if (!go(['build', '-o', DRIVER_PATH, '.']) || !go(['test', '-c', '-o', WHOLE_TEST_PATH, '.']))
     return 'cannot build bench/comparison, which needs Linux and Go 1.26 or later';
   const servers = [
     [NATS_PATH, `github.com/nats-io/nats-server/v2@${NATS_VERSION}`],
@@ -80,13 +81,31 @@ export function buildPrograms(): string | undefined {
   return undefined;
 }
 
+function formatFlags(flags: DriverFlags): string[] {
+  return Object.entries({ ...flags, ...SYSTEMS[flags.system].flags }).map(([flag, value]) => `-${flag}=${value}`);
+}
+
+/** Runs bench/comparison/whole_test.go in a new process, and returns the metrics of each repetition of the test. */
+export function runWholeTests(flags: DriverFlags): Metrics[] {
+  // The Go client finds Peerster and Node.js through these variables.
+  const env = {
+    ...process.env,
+    PEERSTER_PROGRAM: resolve(PROGRAM_PATH),
+    PATH: [dirname(installNode(IMAGE_NODE_MAJOR)), process.env.PATH].join(delimiter),
+  };
+  const { error, status, stdout, stderr } = spawnSync(WHOLE_TEST_PATH, formatFlags(flags), { env, encoding: 'utf8' });
+  if (status !== 0) throw error ?? new Error(`the whole test of ${flags.system} failed:\n${stdout}${stderr}`);
+  return stdout
+    .split('\n')
+    .filter((line) => line.startsWith('{'))
+    .map((line) => JSON.parse(line) as Metrics);
+}
+
 /** Starts the Go program, calls `action` when the cluster is ready, and stops the program afterward. */
 export function withDriver<T>(flags: DriverFlags, action: (driver: Driver) => Promise<T> | T): Promise<T> {
   return withDirectory(async (directory) => {
     const node = installNode(flags.system === 'node-20' ? OLD_NODE_MAJOR : IMAGE_NODE_MAJOR);
-    const values = { node, directory, ...flags, ...SYSTEMS[flags.system].flags };
-    const args = Object.entries(values).map(([flag, value]) => `-${flag}=${value}`);
-    const child = spawn(DRIVER_PATH, args);
+    const child = spawn(DRIVER_PATH, formatFlags({ node, directory, ...flags }));
     // The servers share this pipe, so `close` waits until they no longer write to the directory.
     child.stderr.pipe(process.stderr, { end: false });
     await once(child, 'spawn');

@@ -6,6 +6,7 @@ import {
   BASELINE_SYSTEMS,
   buildPrograms,
   NODE_VERSION,
+  SYSTEM_NAMES,
   SYSTEMS,
   type System,
   withDriver,
@@ -15,12 +16,13 @@ import {
 export const LATENCY_SAMPLES = 150;
 export const SERF_LATENCY_SAMPLES = 10;
 export const CALL_COUNT = 500;
+export const BATCHED_MESSAGES = 50_000;
 
 export const NEW_CLUSTER_SYSTEMS = ['peerster', 'node-20', 'serf', 'jetstream', 'nats', 'floor'] as const;
 
 export const NEW_CLUSTER_METRICS = [
   { name: 'latency', label: 'Latency until delivery everywhere', unit: 'ms' },
-  { name: 'calls', label: 'Calls per second', unit: '/s' },
+  { name: 'rate', label: 'Messages delivered per second', unit: '/s' },
   { name: 'first-delivery', label: 'Time from the start to the first delivery', unit: 'ms' },
   { name: 'memory', label: 'Memory per server', unit: 'MB' },
 ] as const;
@@ -39,13 +41,31 @@ function jobOf(system: System): Job {
   };
 }
 
+function batchJobOf(system: System): Job {
+  return {
+    name: `batches.${system}`,
+    // A user's cluster also has to recover from the datagrams that its own load causes the kernel to drop.
+    toleratesDrops: true,
+    run: () => withDriver({ system, cold: true }, ({ run }) => run('burst', BATCHED_MESSAGES)),
+  };
+}
+
+const batchRows = SYSTEM_NAMES.map((system) =>
+  metricRow(
+    `new-cluster.batch-rate.${system}`,
+    `New cluster: Messages delivered per second in batches, ${SYSTEMS[system].label}`,
+    '/s',
+    [`batches.${system}`, 'rate'],
+  ),
+);
+
 export const newCluster: Measurement = {
   name: 'new-cluster',
   description: 'Five newly started default nodes with single calls, beside Serf, JetStream, core NATS and the floor',
   repetitions: 5,
   nodeVersion: NODE_VERSION,
   checkPrerequisites: buildPrograms,
-  jobs: systems.map(jobOf),
+  jobs: [...systems.map(jobOf), ...SYSTEM_NAMES.map(batchJobOf)],
   rows: NEW_CLUSTER_METRICS.flatMap(({ name, label, unit }) =>
     systems.flatMap((system) => {
       const id = `new-cluster.${name}.${system}`;
@@ -54,5 +74,5 @@ export const newCluster: Measurement = {
       if (system === 'peerster') return value;
       return [value, ratioRow(`${id}-ratio`, `${description} ÷ ${SYSTEMS[system].label}`, name, ['peerster', system])];
     }),
-  ),
+  ).concat(batchRows),
 };

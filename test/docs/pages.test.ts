@@ -91,6 +91,12 @@ test('README.md shows the recorded benchmark results as `make bench` writes them
   expect(read('README.md')).toContain(formatReadmeResults(JSON.parse(read('bench/results.json'))));
 });
 
+test.each(['whole-test', 'new-cluster'])('`make bench` refuses to quote four rounds of %s in README.md', (name) => {
+  const results = JSON.parse(read('bench/results.json'));
+  results[name].rounds = 4;
+  expect(() => formatReadmeResults(results)).toThrow(`needs at least 5 recorded rounds of ${name}.`);
+});
+
 describe('documentation images', () => {
   const IMAGES = readdirSync(join(ROOT, 'docs/media')).filter((name) => name.endsWith('.svg'));
 
