@@ -83,6 +83,10 @@ export type Started<Client> = Client & {
 /**
  * Starts `peerster node` on free ports and waits until the node is ready.
  *
+ * Each node is a real process, which takes about 0.3 seconds to start and uses up to about 100 MB of memory. For several
+ * nodes, {@link startNetwork} with `engine: 'local'` is cheaper. It runs nodes with real sockets in one process, and
+ * simulates crashes.
+ *
  * @throws {PeersterError} `NOT_STARTED` if the node does not start. The message includes the node's output.
  * @example
  * ```ts

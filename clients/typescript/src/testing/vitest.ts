@@ -38,7 +38,12 @@ export function startNetwork(options: StartNetworkOptions = {}): Promise<Started
 
 /** The fixtures that {@link test} provides. */
 export interface PeersterFixtures {
-  /** Starts a standalone node that is stopped after the test. See `startNode` in `peerster/testing`. */
+  /**
+   * Starts a standalone node that is stopped after the test. See `startNode` in `peerster/testing`.
+   *
+   * Each node is a real process, which takes about 0.3 seconds to start. Unless the test needs separate processes,
+   * `startNetwork` with `engine: 'local'` is faster. It runs all nodes in one process, and simulates crashes.
+   */
   readonly startNode: typeof startNode;
   /** Starts a network that is deleted after the test. See `startNetwork` in `peerster/testing`. */
   readonly startNetwork: typeof startNetwork;

@@ -147,6 +147,10 @@ class Node:
 
         The process stops when the client is closed or when this Python process exits.
 
+        Each process takes about 0.3 seconds to start and uses up to about 100 MB of memory. For several nodes,
+        ``Network.start`` with ``engine="local"`` is cheaper. It runs nodes with real sockets in one process, and
+        simulates crashes.
+
         Args:
             name: Name of the node. Defaults to a generated name.
             peers: Initial peers, as nodes or gossip addresses.
