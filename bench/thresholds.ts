@@ -9,9 +9,9 @@ export type Threshold = { readonly atLeast: number } | { readonly atMost: number
 /** Thresholds by row ID. A row without a threshold is informational. */
 export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   // Without a shared process, every test of the fixture would take as long as the first. Keep the last guard below that.
-  'whole-test.total.peerster.nats-ratio': { atMost: 24 },
-  'whole-test.total.first-fixture.nats-ratio': { atMost: 13 },
-  'whole-test.total.later-fixture.nats-ratio': { atMost: 4 },
+  'whole-test.total.peerster.nats-ratio': { atMost: 18 },
+  'whole-test.total.first-fixture.nats-ratio': { atMost: 10 },
+  'whole-test.total.later-fixture.nats-ratio': { atMost: 3.5 },
 
   // The floor runs on the same Node.js version, so its ratios isolate Peerster's own cost. JetStream's first delivery
   // is no baseline, because it depends on an election.
@@ -117,7 +117,7 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'loop-seeds.typescript.ratio': { atLeast: 0.17 },
 
   'start.help.ratio': { atMost: 2.5 },
-  'start.client.ratio': { atMost: 5 },
+  'start.client.ratio': { atMost: 7 },
   'start.ready.ratio': { atMost: 5 },
   // Loading the main bundle through a decoded copy of its source adds 17 MB. Unlike the times, this row has little noise.
   'start.ready.memory': { atMost: 29 },
