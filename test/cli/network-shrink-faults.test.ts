@@ -188,7 +188,7 @@ describe('the failure of a test', () => {
     ],
     [
       'pytest with an error from the client',
-      'a.py:9: \n/x/src/peerster/sync/node.py:3: in f\nE   late\n\n/usr/lib/python3.12/contextlib.py:5: PeersterError',
+      'a.py:9: \n/x/python/src/peerster/sync/node.py:3: in f\nE   late\n\n/usr/lib/python3.12/contextlib.py:5: PeersterError',
       'late',
       'a.py:9',
     ],
@@ -208,13 +208,14 @@ describe('the failure of a test', () => {
       'Go with a panic in a handler',
       goOutput(
         'kv_test.go:3: a timer failed: panic: no',
-        ...['/client/loop.go', '/go/runtime/panic.go', '/go/strings/strings.go', '/kv.go'].map(
+        ...['/client/loop.go', '/go/runtime/panic.go', '/go/strings/strings.go', '/x/clients/go/send.go', '/kv.go'].map(
           (file) => `\t${file}:7 +0x1`,
         ),
       ),
       'a timer failed: panic: no',
       '/kv.go:7',
     ],
+    ['pytest in a clone', 'E   no\n\n/src/peerster/my tests/a.py:9: KeyError', 'no', '/src/peerster/my tests/a.py:9'],
     ['a script with a long log', `${'a line of the log\n'.repeat(50_000)}lost a write\n`, 'lost a write', ''],
     ['Vitest', ' FAIL  a\nAssertionError: no\n ❯ a.test.ts:4:3\n', 'AssertionError: no', 'a.test.ts:4'],
     [

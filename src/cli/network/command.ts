@@ -295,6 +295,7 @@ function shrinkParser(io: Io): Parser {
     .description(
       'Reduces a failing run to a minimal reproduction and writes it as a new network file. Nodes, links, messages and steps are removed as long as the same assertion, requirement or invariant still fails. External stdio nodes are supported (see docs/reference/stdio-protocol.md). Given the replay command of a test in any language, finds the random faults that the failure needs (see docs/guides/test-suites.md).',
     )
+    // An argument that is named `file` must not be empty, but a test's command can contain an empty word.
     .argument('[target...]', 'network file, or - for standard input; after --, the replay command of a test')
     .option(
       '--seed <number>',

@@ -34,7 +34,7 @@ const TRACEBACK_LINK_PATTERN = /\n\n(The above exception was|During handling of)
 const GROUP_MEMBER_PATTERN = /^ +\+-\+-+ 1 -+\n( +\| Traceback .*\n(?: +\| .*\n)+)/m;
 const PYTHON_LIBRARY_PATTERN = /^<frozen |[\\/](lib(64)?[\\/]python[\d.]+|Lib)[\\/]/;
 /** Matches the paths of the Python client and of the packages that call it or that it calls. */
-const PYTHON_HARNESS_PATTERN = /(src|-packages)[\\/](peerster|pytest_peerster|grpc|_pytest|pluggy)[\\/]/;
+const PYTHON_HARNESS_PATTERN = /(python[\\/]src|-packages)[\\/](peerster|pytest_peerster|grpc|_pytest|pluggy)[\\/]/;
 
 /**
  * Finds the failure of a command that has exited with an error.
@@ -72,7 +72,7 @@ function findPytestLocation(output: string): string | undefined {
   const chain = report.split(/^During handling of the above exception/m).at(-1) ?? '';
   return chain
     .split(/^The above exception was the direct cause/m)
-    .map((traceback) => choosePythonFrame(traceback.match(/^\S+\.py:\d+(?=:( |$))/gm) ?? []))
+    .map((traceback) => choosePythonFrame(traceback.match(/^(?!E |>)\S[^\n=<]*?\.py:\d+(?=:( |$))/gm) ?? []))
     .find(Boolean);
 }
 
@@ -116,13 +116,14 @@ function findGoFailure(output: string, directory: string): TestFailure | undefin
   return entry && { message: entry.message, location: panicLocation ?? entry.location };
 }
 
-/** Returns the innermost frame below a panic that is outside Go's standard library. */
+/** Returns the innermost frame below a panic that is outside Go's standard library and the client. */
 function findPanicLocation(output: string): string | undefined {
   const frames = Array.from(output.matchAll(/^ *\t(.+\.go:\d+)(?: \+0x\w+)?$/gm), ([, location = '']) => location);
   const start = frames.findIndex((frame) => frame.includes('runtime/panic.go:'));
   const root = frames[start]?.split('runtime/panic.go:')[0];
   // With -trimpath, the paths of the standard library have no common prefix.
-  return root === undefined ? undefined : frames.slice(start).find((frame) => !frame.startsWith(root || 'runtime/'));
+  const isUserFrame = (frame: string) => !frame.startsWith(root || 'runtime/') && !/\/clients\/go[/@]/.test(frame);
+  return root === undefined ? undefined : frames.slice(start).find(isUserFrame);
 }
 
 /** Returns the code at a location such as `a.py:7`, or an empty string if the file cannot be read. */
