@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from pytest_peerster._arguments import ARGUMENTS
+from pytest_peerster._arguments import select_arguments
 from pytest_peerster._launcher import find_launcher
 
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="uses POSIX paths and shell commands")
@@ -37,6 +37,7 @@ CONFTEST = """
         ("--override-ini xfail_strict=1 -p own --own 1", "--override-ini=xfail_strict=1 -p own --own=1"),
         ("-k run3 --junitxml report.xml --count 2 -n0 --lf --peerster-runs 3", ""),
         ("--api-token abc -Tabc -o db_password=abc -S https://ann:abc@example.org -m token", "-m token"),
+        ("""-S 'X-Api-Token: abc' -S '{"password": "abc"}' -S 'Authorization: Bearer abc'""", ""),
     ],
 )
 def test_replay_keeps_only_the_options_that_affect_a_test(pytester: pytest.Pytester, given: str, kept: str) -> None:
@@ -44,7 +45,7 @@ def test_replay_keeps_only_the_options_that_affect_a_test(pytester: pytest.Pytes
     pytester.makeini("[pytest]\naddopts = --sizes=9")
     pytester.makepyfile(own="def pytest_addoption(parser): parser.addoption('--own')")
     pytester.syspathinsert()
-    assert shlex.join(pytester.parseconfigure(*shlex.split(given)).stash[ARGUMENTS].words) == kept
+    assert shlex.join(select_arguments(pytester.parseconfigure(*shlex.split(given))).words) == kept
 
 
 @pytest.mark.parametrize(

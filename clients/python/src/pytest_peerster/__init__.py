@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from pytest_peerster._arguments import ARGUMENTS, option_names, select_arguments
+from pytest_peerster._arguments import CONFTEST_OPTIONS, option_names, select_arguments
 from pytest_peerster._digests import check_replay
 from pytest_peerster._failed_seeds import FailedSeeds
 from pytest_peerster._launcher import LAUNCHER, SHARED_LAUNCHER, find_launcher
@@ -37,7 +37,6 @@ if TYPE_CHECKING:
     from peerster.testing import StartAioNetwork, StartAioNode, StartNetwork, StartNode
     from pytest_peerster._factory import Factory
 
-_CONFTEST_OPTIONS = pytest.StashKey[set[str]]()
 _OWNERS = pytest.StashKey[Owners]()
 _FAILED_SEEDS = pytest.StashKey[FailedSeeds]()
 _FACTORY = pytest.StashKey["Factory"]()
@@ -57,7 +56,7 @@ def pytest_load_initial_conftests(
     """Records which options the project's conftest.py files define."""
     earlier_options = option_names(parser)
     result = yield
-    early_config.stash[_CONFTEST_OPTIONS] = option_names(parser) - earlier_options
+    early_config.stash[CONFTEST_OPTIONS] = option_names(parser) - earlier_options
     return result
 
 
@@ -65,7 +64,6 @@ def pytest_configure(config: pytest.Config) -> None:
     """Reads the options, chooses the base seed, and records how pytest was started."""
     config.stash[OPTIONS] = read_options(config)
     config.stash[LAUNCHER] = find_launcher(config)
-    config.stash[ARGUMENTS] = select_arguments(config, config.stash.get(_CONFTEST_OPTIONS, set()))
     config.stash[_OWNERS] = Owners()
     config.stash[_FAILED_SEEDS] = FailedSeeds(config)
     config.pluginmanager.register(config.stash[_FAILED_SEEDS], "peerster-failed-seeds")
@@ -254,7 +252,7 @@ def pytest_runtest_makereport(
         seeds = {seed for owner in owners for seed in owner.seeds}
         values = [digest.value for digest in digests] if is_end else []
         replay = replay_command(item, seeds, values)
-        omitted = ", ".join(item.config.stash[ARGUMENTS].secret_options)
+        omitted = ", ".join(select_arguments(item.config).secret_options)
         advice = f"\n# Add the options that were omitted because they may contain secrets: {omitted}" if omitted else ""
         sections.append(("peerster, command to reproduce", replay + advice))
         prefixes = (digest.shrink_prefix for owner in owners for digest in [*owner.digests, *owner.example_digests])

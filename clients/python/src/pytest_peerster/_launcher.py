@@ -54,9 +54,8 @@ def _find_pytest() -> list[str]:
     # Unlike the script, `python -m pytest` makes the modules in the working directory importable.
     if script and main.parts[-2:] != ("pytest", "__main__.py"):
         return [_name_for_shell(script)]
-    interpreter_flags = re.match(r"((?:-[WX] \S+ |-\w\S* )*?)-m ?pytest\b", " ".join(sys.orig_argv[1:]))
-    flags = interpreter_flags[1].split() if interpreter_flags else []
-    return [_name_for_shell(sys.executable), *flags, "-m", "pytest"]
+    flags = re.match(r"((?:-[WX] \S+ |-\w\S* )*?-\w*m) ?pytest\b", " ".join(sys.orig_argv[1:]))
+    return [_name_for_shell(sys.executable), *(flags[1].split() if flags else ["-m"]), "pytest"]
 
 
 def _name_for_shell(program: str) -> str:

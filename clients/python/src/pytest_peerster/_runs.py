@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from pytest_peerster._arguments import ARGUMENTS
+from pytest_peerster._arguments import select_arguments
 from pytest_peerster._launcher import LAUNCHER
 from pytest_peerster._options import MAX_SEED, OPTIONS
 
@@ -88,7 +88,7 @@ def replay_command(item: pytest.Item, seeds: Set[int], digests: Sequence[str]) -
         seed_flags, runs, count = ["--peerster-seed", str(next(iter(seeds), run_seeds(item).own))], 1, 1
     if faults := os.environ.get("PEERSTER_FAULTS"):
         variables["PEERSTER_FAULTS"] = faults
-    command = [*item.config.stash[LAUNCHER].pytest, _test_id(item, name), *item.config.stash[ARGUMENTS].words]
+    command = [*item.config.stash[LAUNCHER].pytest, _test_id(item, name), *select_arguments(item.config).words]
     if options.program:
         command += ["--peerster-program", options.program]
     if options.engine:
