@@ -331,9 +331,9 @@ def test_asyncio_runs_plain_and_coroutine_handlers(create_network: StartNetwork,
             inboxes = await loop.start(greeter)
             await loop.run_until(lambda: f"greeting from {sender}" in inboxes[receiver])
             await loop.close()
-            # gRPC's own task receives the status of a canceled stream from another thread.
-            grpc_tasks = [task for task in asyncio.all_tasks() if "_AioCall" in repr(task)]
-            await asyncio.wait_for(asyncio.gather(*grpc_tasks), 10)
+            # gRPC's own tasks receive the status of a canceled stream from another thread.
+            grpc_tasks = [task for task in asyncio.all_tasks() if "_Stream" in repr(task) or "_AioCall" in repr(task)]
+            await asyncio.wait_for(asyncio.gather(*grpc_tasks, return_exceptions=True), 10)
             assert asyncio.all_tasks() == {asyncio.current_task()}
 
     async def main(network: Network) -> None:
