@@ -199,6 +199,19 @@ describe('the timeline', () => {
     expect(await report(DIAGRAM)).toMatch(/class="alert"[^>]*>KeyError</);
   });
 
+  test('keeps a rare error that thousands of repetitions of another error follow', async () => {
+    const { send, report } = await startApplications();
+    await send({ outputs: [raise('KeyError'), ...Array.from({ length: 2_100 }, () => raise('Timeout'))] });
+    expect((await report(SUMMARY)).match(/(?<=raises )\w+/g)).toEqual(['KeyError', ...Array(4).fill('Timeout')]);
+  });
+
+  test('does not mark simultaneous broadcasts as overtaken', async () => {
+    const { node, run, report } = await startApplications();
+    for (const name of ['n1', 'n2']) await node(name).sendMessage({ text: name });
+    await run(500);
+    expect(await report(SUMMARY)).not.toContain('overtaken');
+  });
+
   test.each([
     ['memory lost', startNetwork, false],
     ['storage kept', startNetwork, true],

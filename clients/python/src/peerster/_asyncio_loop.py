@@ -234,7 +234,10 @@ class _Loop(asyncio.BaseEventLoop):
 
     def _observe_waiter(self, callback: Any, args: tuple[Any, ...]) -> None:
         """Records which call of ``gather`` or ``wait`` receives a failed task. asyncio offers no other way to find out."""
-        variable = _WAITER_VARIABLES.get(getattr(callback, "__qualname__", ""))
+        name = getattr(callback, "__qualname__", "")
+        if name == "TaskGroup._on_task_done":  # The group raises the exception only after its other tasks have ended.
+            self._trace_failure(args[0])
+        variable = _WAITER_VARIABLES.get(name)
         if variable and args[0]._exception and (waiter := inspect.getclosurevars(callback).nonlocals.get(variable)):
             self._waiters[args[0]] = weakref.ref(waiter)
             self._ended_tasks.append(waiter)  # The exception may move to this future.

@@ -311,11 +311,11 @@ interface PastEvent {
 }
 
 /** Returns the timeline entries, fault ends and first message of each workload, in chronological order. */
-function pastEventsOf({ timeline, workload, storage }: Scenario): readonly PastEvent[] {
+function pastEventsOf(scenario: Scenario): readonly PastEvent[] {
+  const { timeline, workload, storage } = scenario;
+  const mayKeepData = storage !== undefined || hasExternalNodes(scenario);
   const describe = (action: TimelineAction): string =>
-    action.do === 'restart' && storage !== undefined
-      ? `${formatNames(action.nodes)} restarted`
-      : describeAction(action);
+    action.do === 'restart' && mayKeepData ? `${formatNames(action.nodes)} restarted` : describeAction(action);
   const steps = timeline.flatMap((entry) => [{ at: entry.at, text: describe(entry.action) }, ...endOf(entry)]);
   const messages = workload.map(({ from, start }) => ({
     at: start,

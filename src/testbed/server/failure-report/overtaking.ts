@@ -32,9 +32,11 @@ export function findOvertaken(hosted: HostedNetwork, fates: MessageFates): Map<S
   const check = (message: SentMessage, node: string, at: number | undefined): void => {
     const by = keysOf(node, message)
       .map((key) => newest.get(key))
-      .find((each) => each !== undefined && each.number > message.number);
+      .find((each) => each !== undefined && isSentAfter(each, message));
     if (by === undefined) return;
-    if (overtaken.get(message)?.push({ node, at, by }) === undefined) overtaken.set(message, [{ node, at, by }]);
+    const entries = overtaken.get(message) ?? [];
+    entries.push({ node, at, by });
+    overtaken.set(message, entries);
   };
   for (const { message, node, at } of listFirstReceipts(hosted, fates)) {
     check(message, node, at);
@@ -46,6 +48,11 @@ export function findOvertaken(hosted: HostedNetwork, fates: MessageFates): Map<S
     if (event.kind === 'send' && fates.findLoss(event.message)?.isFinal === false)
       check(event.message, event.message.destination, undefined);
   return overtaken;
+}
+
+/** Messages that different nodes send at the same time are concurrent. */
+function isSentAfter(a: SentMessage, b: SentMessage): boolean {
+  return a.origin === b.origin ? a.number > b.number : a.sentAt > b.sentAt;
 }
 
 /** Returns the first delivery or arrival of each message at each node, oldest first. */
@@ -63,14 +70,23 @@ function listFirstReceipts(hosted: HostedNetwork, fates: MessageFates): TracedDe
     .sort(byTime);
 }
 
-/** Returns the timeline's notes on a message. They have the details of the first node, and the names of the others. */
-export function describeOvertaken({ origin }: SentMessage, [first, ...others]: readonly Overtaking[]): string[] {
+/**
+ * Returns the timeline's notes on a message. They have the details of the first node, and the names of the others.
+ *
+ * @param isLate Whether another note already reports when the message arrived.
+ */
+export function describeOvertaken(
+  { origin }: SentMessage,
+  [first, ...others]: readonly Overtaking[],
+  isLate: boolean,
+): string[] {
   if (first === undefined) return [];
   const { node, at, by } = first;
   const quote = `"${formatPreview(by.payload, MAX_QUOTE_LENGTH)}"${by.origin === origin ? '' : ` from ${by.origin}`}`;
+  const arrival = at === undefined ? '' : `reached ${node} at ${formatSeconds(at)}, `;
   const names = others.map((each) => each.node);
   return [
-    `${at === undefined ? '' : `reached ${node} at ${formatSeconds(at)}, `}overtaken by ${quote}`,
+    isLate ? `overtaken at ${node} by ${quote}` : `${arrival}overtaken by ${quote}`,
     ...(names.length === 0 ? [] : [`also overtaken at ${formatNames(names, MAX_NAMES)}`]),
   ];
 }

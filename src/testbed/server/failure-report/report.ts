@@ -37,6 +37,8 @@ const MAX_TEXT_LENGTH = 140;
 const MAX_EXAMINED_MESSAGES = 2_000;
 /** Number of errors whose preceding messages the timeline prefers, and of such messages per error. */
 const ERROR_CONTEXT = { errors: 2, messages: 3 };
+/** Number of the latest errors that the timeline shows even if they repeat an earlier error. */
+const LATEST_ERRORS = 3;
 
 interface Line {
   readonly at: number;
@@ -211,11 +213,9 @@ function listCategories(hosted: HostedNetwork): Category[] {
   ];
 }
 
-/** Puts the first error of each kind before all repetitions, so that a recurring error cannot displace a rare error. */
-function rankErrors({ errors }: Trace): Change[] {
-  const newestFirst = errors.changes.toReversed();
-  const firsts = new Map(newestFirst.map((error) => [error.action.replaceAll(/(?<![:\d])\d+/g, '#'), error]));
-  return [...new Set([...firsts.values(), ...newestFirst])];
+/** Returns the first error of each kind and then the latest errors, so that a recurring error cannot displace a rare error. */
+function rankErrors({ errors, firstErrors }: Trace): Change[] {
+  return [...new Set([...errors.changes.slice(-LATEST_ERRORS), ...firstErrors.values()].toReversed())];
 }
 
 /** Returns the last message that a node handled before an error, and the last messages that were sent to that node. */
@@ -312,7 +312,7 @@ function describeMessage(
   if (missing.length > 0) notes.push(`${absence} ${formatNames(missing, MAX_NAMES)}`);
   const loss = fates.findLoss(message);
   if (loss !== undefined) notes.push(loss.text);
-  notes.push(...describeOvertaken(message, overtaken));
+  notes.push(...describeOvertaken(message, overtaken, late.length > 0));
   const payload = formatPreview(message.payload, MAX_TEXT_LENGTH);
   return `${node} sends ${describeChannel(message)}${payload}${notes.length === 0 ? '' : `  (${notes.join('; ')})`}`;
 }

@@ -136,6 +136,8 @@ export class Trace {
   readonly applications = new ChangeBuffer();
   /** The errors that have ended handlers and background tasks. Each action is the text of an error. */
   readonly errors = new ChangeBuffer();
+  /** The first error of each kind, even if `errors` has discarded it. Errors of one kind differ only in numbers. */
+  readonly firstErrors = new Map<string, Change>();
   readonly links = new ChangeBuffer();
   readonly members = new ChangeBuffer(MEMBER_WINDOW_MS);
   /** The period in which the initial nodes discovered each other. */
@@ -258,6 +260,10 @@ export class Trace {
     this.sealChanges();
     this.errors.add(stamp, shorten(text), node === undefined ? '' : this.nameOf(node));
     this.errors.seal();
+    const error = this.errors.changes.at(-1) as Change;
+    const kind = error.action.replaceAll(/(?<![:\d])\d+/g, '#');
+    if (!this.firstErrors.has(kind)) this.firstErrors.set(kind, error);
+    if (this.firstErrors.size > MAX_CHANGES) this.firstErrors.delete(this.firstErrors.keys().next().value as string);
   }
 
   recordApplication(stamp: Stamp, node: number, action: 'started' | 'stopped'): void {
