@@ -87,6 +87,12 @@ test('ARCHITECTURE.md states the purpose of exactly the dependencies in package.
   expect(section).toContain(`lists ${listed.length} dependencies`);
 });
 
+test('README.md has at most 235 lines, with the quick start on the first screen', () => {
+  const lines = read('README.md').trimEnd().split('\n');
+  expect(lines.length).toBeLessThanOrEqual(235);
+  expect(lines.slice(0, 15)).toContain('## Quick start');
+});
+
 test('README.md shows the recorded benchmark results as `make bench` writes them', () => {
   expect(read('README.md')).toContain(formatReadmeResults(JSON.parse(read('bench/results.json'))));
 });
