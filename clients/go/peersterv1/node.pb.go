@@ -195,60 +195,6 @@ func (GapReason) EnumDescriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{1}
 }
 
-// The durability guarantee that a node provides before it acknowledges a message.
-type SyncMode int32
-
-const (
-	// Default value. Indicates that the field is not set.
-	SyncMode_SYNC_MODE_UNSPECIFIED SyncMode = 0
-	// Each message is synced to disk before it is acknowledged, so it survives a power failure.
-	SyncMode_SYNC_MODE_ALWAYS SyncMode = 1
-	// Each message is written before it is acknowledged, and the log is synced periodically. A process crash loses
-	// nothing, but a power failure can lose the messages from the last 100 ms.
-	SyncMode_SYNC_MODE_INTERVAL SyncMode = 2
-)
-
-// Enum value maps for SyncMode.
-var (
-	SyncMode_name = map[int32]string{
-		0: "SYNC_MODE_UNSPECIFIED",
-		1: "SYNC_MODE_ALWAYS",
-		2: "SYNC_MODE_INTERVAL",
-	}
-	SyncMode_value = map[string]int32{
-		"SYNC_MODE_UNSPECIFIED": 0,
-		"SYNC_MODE_ALWAYS":      1,
-		"SYNC_MODE_INTERVAL":    2,
-	}
-)
-
-func (x SyncMode) Enum() *SyncMode {
-	p := new(SyncMode)
-	*p = x
-	return p
-}
-
-func (x SyncMode) String() string {
-	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
-}
-
-func (SyncMode) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[2].Descriptor()
-}
-
-func (SyncMode) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[2]
-}
-
-func (x SyncMode) Number() protoreflect.EnumNumber {
-	return protoreflect.EnumNumber(x)
-}
-
-// Deprecated: Use SyncMode.Descriptor instead.
-func (SyncMode) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{2}
-}
-
 // The variant of the packet encoding that a peer uses.
 type PeerDialect int32
 
@@ -290,11 +236,11 @@ func (x PeerDialect) String() string {
 }
 
 func (PeerDialect) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[3].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[2].Descriptor()
 }
 
 func (PeerDialect) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[3]
+	return &file_peerster_v1_node_proto_enumTypes[2]
 }
 
 func (x PeerDialect) Number() protoreflect.EnumNumber {
@@ -303,7 +249,7 @@ func (x PeerDialect) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PeerDialect.Descriptor instead.
 func (PeerDialect) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{3}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{2}
 }
 
 // Whether a peer responds. A node estimates this from its traffic, and polls only discovered peers that are silent.
@@ -348,11 +294,11 @@ func (x PeerReachability) String() string {
 }
 
 func (PeerReachability) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[4].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[3].Descriptor()
 }
 
 func (PeerReachability) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[4]
+	return &file_peerster_v1_node_proto_enumTypes[3]
 }
 
 func (x PeerReachability) Number() protoreflect.EnumNumber {
@@ -361,6 +307,60 @@ func (x PeerReachability) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PeerReachability.Descriptor instead.
 func (PeerReachability) EnumDescriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{3}
+}
+
+// The durability guarantee that a node provides before it acknowledges a message.
+type SyncMode int32
+
+const (
+	// Default value. Indicates that the field is not set.
+	SyncMode_SYNC_MODE_UNSPECIFIED SyncMode = 0
+	// Each message is synced to disk before it is acknowledged, so it survives a power failure.
+	SyncMode_SYNC_MODE_ALWAYS SyncMode = 1
+	// Each message is written before it is acknowledged, and the log is synced periodically. A process crash loses
+	// nothing, but a power failure can lose the messages from the last 100 ms.
+	SyncMode_SYNC_MODE_INTERVAL SyncMode = 2
+)
+
+// Enum value maps for SyncMode.
+var (
+	SyncMode_name = map[int32]string{
+		0: "SYNC_MODE_UNSPECIFIED",
+		1: "SYNC_MODE_ALWAYS",
+		2: "SYNC_MODE_INTERVAL",
+	}
+	SyncMode_value = map[string]int32{
+		"SYNC_MODE_UNSPECIFIED": 0,
+		"SYNC_MODE_ALWAYS":      1,
+		"SYNC_MODE_INTERVAL":    2,
+	}
+)
+
+func (x SyncMode) Enum() *SyncMode {
+	p := new(SyncMode)
+	*p = x
+	return p
+}
+
+func (x SyncMode) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (SyncMode) Descriptor() protoreflect.EnumDescriptor {
+	return file_peerster_v1_node_proto_enumTypes[4].Descriptor()
+}
+
+func (SyncMode) Type() protoreflect.EnumType {
+	return &file_peerster_v1_node_proto_enumTypes[4]
+}
+
+func (x SyncMode) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use SyncMode.Descriptor instead.
+func (SyncMode) EnumDescriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{4}
 }
 
@@ -706,34 +706,67 @@ func (EventKind) EnumDescriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{8}
 }
 
-// A range of one origin's rumors that a node has skipped. The node never delivers these rumors. Some of the IDs may
-// belong to route rumors, which have no payload.
-type Gap struct {
+// Request message for NodeService.SendMessage.
+type SendMessageRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The first skipped ID.
-	FirstId uint32 `protobuf:"varint,1,opt,name=first_id,json=firstId,proto3" json:"first_id,omitempty"`
-	// The last skipped ID. The origin's next message has a higher ID.
-	LastId uint32 `protobuf:"varint,2,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
-	// The reason why the rumors were skipped.
-	Reason        GapReason `protobuf:"varint,3,opt,name=reason,proto3,enum=peerster.v1.GapReason" json:"reason,omitempty"`
+	// Required. The content of the message.
+	//
+	// Types that are valid to be assigned to Payload:
+	//
+	//	*SendMessageRequest_Text
+	//	*SendMessageRequest_Data
+	Payload isSendMessageRequest_Payload `protobuf_oneof:"payload"`
+	// Optional. The name of the node that should receive the message privately. If empty, the message is published to all
+	// nodes.
+	Destination string `protobuf:"bytes,2,opt,name=destination,proto3" json:"destination,omitempty"`
+	// Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
+	// destination returns the original response and does not publish the message again. The node keeps the last 4,096
+	// request IDs, and persists them if it has a data directory. Except in the course mode, a retry at a node that has
+	// lost these IDs returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
+	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
+	// node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
+	// memory if it has no data directory. If 0 or 1, the call does not wait for peers. Larger values are valid only for
+	// rumors. With membership, a node can rely on `minNeighbors` + 1 replicas (5 by default), and confirms at most
+	// `maxNeighbors` + 1 (8 by default), however large the cluster is.
+	MinReplicas uint32 `protobuf:"varint,4,opt,name=min_replicas,json=minReplicas,proto3" json:"min_replicas,omitempty"`
+	// Optional. The maximum total time to wait for the node to become ready, for a route, for enough neighbors, for room
+	// in the backlog and the write buffer, and for `min_replicas` replicas. The timeout does not interrupt the write of a
+	// published message to this node's disk, or the wait for an earlier call with the same `request_id`. If unset, the
+	// call waits until its deadline.
+	Timeout *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	// Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
+	// and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
+	// Not supported in the course mode. Cannot be combined with `destination`.
+	Topic string `protobuf:"bytes,7,opt,name=topic,proto3" json:"topic,omitempty"`
+	// Optional. If true, the private message is sent like a datagram, and can be lost, repeated or reordered. The call
+	// never waits for a route, the congestion window or the disk. The message itself waits up to 1 s for a route and up
+	// to 250 ms for the window. After that, the node drops and counts the message, although the call has succeeded.
+	//
+	// No node stores the message, so it reaches only the watchers that are connected to the destination when it
+	// arrives. Requires `destination`, and cannot be combined with `request_id`.
+	//
+	// A message to the node's own name goes directly to its watchers. A course node treats the message as an ordinary
+	// private message, and so do the nodes behind it on the route.
+	BestEffort    bool `protobuf:"varint,8,opt,name=best_effort,json=bestEffort,proto3" json:"best_effort,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Gap) Reset() {
-	*x = Gap{}
+func (x *SendMessageRequest) Reset() {
+	*x = SendMessageRequest{}
 	mi := &file_peerster_v1_node_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Gap) String() string {
+func (x *SendMessageRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Gap) ProtoMessage() {}
+func (*SendMessageRequest) ProtoMessage() {}
 
-func (x *Gap) ProtoReflect() protoreflect.Message {
+func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1_node_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -745,31 +778,661 @@ func (x *Gap) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Gap.ProtoReflect.Descriptor instead.
-func (*Gap) Descriptor() ([]byte, []int) {
+// Deprecated: Use SendMessageRequest.ProtoReflect.Descriptor instead.
+func (*SendMessageRequest) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{0}
 }
 
-func (x *Gap) GetFirstId() uint32 {
+func (x *SendMessageRequest) GetPayload() isSendMessageRequest_Payload {
 	if x != nil {
-		return x.FirstId
+		return x.Payload
+	}
+	return nil
+}
+
+func (x *SendMessageRequest) GetText() string {
+	if x != nil {
+		if x, ok := x.Payload.(*SendMessageRequest_Text); ok {
+			return x.Text
+		}
+	}
+	return ""
+}
+
+func (x *SendMessageRequest) GetData() []byte {
+	if x != nil {
+		if x, ok := x.Payload.(*SendMessageRequest_Data); ok {
+			return x.Data
+		}
+	}
+	return nil
+}
+
+func (x *SendMessageRequest) GetDestination() string {
+	if x != nil {
+		return x.Destination
+	}
+	return ""
+}
+
+func (x *SendMessageRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *SendMessageRequest) GetMinReplicas() uint32 {
+	if x != nil {
+		return x.MinReplicas
 	}
 	return 0
 }
 
-func (x *Gap) GetLastId() uint32 {
+func (x *SendMessageRequest) GetTimeout() *durationpb.Duration {
 	if x != nil {
-		return x.LastId
+		return x.Timeout
+	}
+	return nil
+}
+
+func (x *SendMessageRequest) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *SendMessageRequest) GetBestEffort() bool {
+	if x != nil {
+		return x.BestEffort
+	}
+	return false
+}
+
+type isSendMessageRequest_Payload interface {
+	isSendMessageRequest_Payload()
+}
+
+type SendMessageRequest_Text struct {
+	// The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
+	// Exactly one of `text` and `data` is required.
+	Text string `protobuf:"bytes,1,opt,name=text,proto3,oneof"`
+}
+
+type SendMessageRequest_Data struct {
+	// The payload of a binary message, 1 to 8,192 arbitrary bytes. Not supported in the course mode.
+	Data []byte `protobuf:"bytes,6,opt,name=data,proto3,oneof"`
+}
+
+func (*SendMessageRequest_Text) isSendMessageRequest_Payload() {}
+
+func (*SendMessageRequest_Data) isSendMessageRequest_Payload() {}
+
+// Response message for NodeService.SendMessage.
+type SendMessageResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the node that published the message.
+	Origin string `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
+	// The ID that was assigned to the rumor. Always 0 for simple and private messages.
+	Id uint32 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
+	// An opaque token for the log position after this message. Pass it to WatchRumors to receive all later messages.
+	ResumeToken string `protobuf:"bytes,3,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode.
+	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SendMessageResponse) Reset() {
+	*x = SendMessageResponse{}
+	mi := &file_peerster_v1_node_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SendMessageResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SendMessageResponse) ProtoMessage() {}
+
+func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SendMessageResponse.ProtoReflect.Descriptor instead.
+func (*SendMessageResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *SendMessageResponse) GetOrigin() string {
+	if x != nil {
+		return x.Origin
+	}
+	return ""
+}
+
+func (x *SendMessageResponse) GetId() uint32 {
+	if x != nil {
+		return x.Id
 	}
 	return 0
 }
 
-func (x *Gap) GetReason() GapReason {
+func (x *SendMessageResponse) GetResumeToken() string {
 	if x != nil {
-		return x.Reason
+		return x.ResumeToken
 	}
-	return GapReason_GAP_REASON_UNSPECIFIED
+	return ""
 }
+
+func (x *SendMessageResponse) GetEpoch() string {
+	if x != nil && x.Epoch != nil {
+		return *x.Epoch
+	}
+	return ""
+}
+
+// Request message for NodeService.ListMessages.
+type ListMessagesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Optional. The maximum number of messages to return. The default is 100, and values above 1,000 are reduced to
+	// 1,000. A page can be shorter because its size is also limited to about 1 MiB.
+	PageSize int32 `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// Optional. The `next_page_token` from a previous response, or any resume token from this node. If empty, the first
+	// page is returned.
+	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// Optional. The criteria that messages must match. If unset, all messages are returned.
+	Filter *MessageFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
+	// Optional. If true, messages are listed from newest to oldest. Use the same value for every page of a listing.
+	NewestFirst bool `protobuf:"varint,4,opt,name=newest_first,json=newestFirst,proto3" json:"newest_first,omitempty"`
+	// Optional. The maximum time to wait for a matching message if none is available yet (long polling). If the timeout
+	// expires, the call returns an empty page. On an emulated network, the timeout is in virtual time, which advances
+	// while the call waits. If unset, the call returns immediately. Cannot be combined with `newest_first`.
+	WaitTimeout   *durationpb.Duration `protobuf:"bytes,5,opt,name=wait_timeout,json=waitTimeout,proto3" json:"wait_timeout,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListMessagesRequest) Reset() {
+	*x = ListMessagesRequest{}
+	mi := &file_peerster_v1_node_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListMessagesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListMessagesRequest) ProtoMessage() {}
+
+func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListMessagesRequest.ProtoReflect.Descriptor instead.
+func (*ListMessagesRequest) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ListMessagesRequest) GetPageSize() int32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListMessagesRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+func (x *ListMessagesRequest) GetFilter() *MessageFilter {
+	if x != nil {
+		return x.Filter
+	}
+	return nil
+}
+
+func (x *ListMessagesRequest) GetNewestFirst() bool {
+	if x != nil {
+		return x.NewestFirst
+	}
+	return false
+}
+
+func (x *ListMessagesRequest) GetWaitTimeout() *durationpb.Duration {
+	if x != nil {
+		return x.WaitTimeout
+	}
+	return nil
+}
+
+// Response message for NodeService.ListMessages.
+type ListMessagesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The matching messages, oldest first unless `newest_first` was set.
+	Messages []*NodeMessage `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
+	// The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. With a filter, a
+	// page can be empty even though more pages follow.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// An opaque token for the log position after the newest message that this page covers. Pass it to WatchRumors to
+	// continue without gaps or duplicates.
+	ResumeToken string `protobuf:"bytes,3,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	// Experimental. A human-readable explanation of why matching private messages have not reached the node, and of
+	// reused IDs under which the node is missing a message. Only a network server sets this field, and only if
+	// `wait_timeout` expired. See NetworkService.Explain.
+	Explanation string `protobuf:"bytes,4,opt,name=explanation,proto3" json:"explanation,omitempty"`
+	// True if the listing reaches the beginning of the log, and retention has deleted older messages that may have matched
+	// the filter. Set only if `page_token` is empty or, with `newest_first`, on the last page.
+	Truncated     *bool `protobuf:"varint,5,opt,name=truncated,proto3,oneof" json:"truncated,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListMessagesResponse) Reset() {
+	*x = ListMessagesResponse{}
+	mi := &file_peerster_v1_node_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListMessagesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListMessagesResponse) ProtoMessage() {}
+
+func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListMessagesResponse.ProtoReflect.Descriptor instead.
+func (*ListMessagesResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ListMessagesResponse) GetMessages() []*NodeMessage {
+	if x != nil {
+		return x.Messages
+	}
+	return nil
+}
+
+func (x *ListMessagesResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *ListMessagesResponse) GetResumeToken() string {
+	if x != nil {
+		return x.ResumeToken
+	}
+	return ""
+}
+
+func (x *ListMessagesResponse) GetExplanation() string {
+	if x != nil {
+		return x.Explanation
+	}
+	return ""
+}
+
+func (x *ListMessagesResponse) GetTruncated() bool {
+	if x != nil && x.Truncated != nil {
+		return *x.Truncated
+	}
+	return false
+}
+
+// Request message for NodeService.AddPeer.
+type AddPeerRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required. The gossip address of the peer to add, as `host:port` or `[ipv6]:port`.
+	Address       string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AddPeerRequest) Reset() {
+	*x = AddPeerRequest{}
+	mi := &file_peerster_v1_node_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddPeerRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddPeerRequest) ProtoMessage() {}
+
+func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddPeerRequest.ProtoReflect.Descriptor instead.
+func (*AddPeerRequest) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *AddPeerRequest) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+// Response message for NodeService.AddPeer.
+type AddPeerResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The peer that was added.
+	Peer          *Peer `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AddPeerResponse) Reset() {
+	*x = AddPeerResponse{}
+	mi := &file_peerster_v1_node_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddPeerResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddPeerResponse) ProtoMessage() {}
+
+func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddPeerResponse.ProtoReflect.Descriptor instead.
+func (*AddPeerResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *AddPeerResponse) GetPeer() *Peer {
+	if x != nil {
+		return x.Peer
+	}
+	return nil
+}
+
+// Request message for NodeService.WatchRumors.
+type WatchRumorsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Optional. A resume token from an earlier response or message. The stream starts after that position. If empty,
+	// `from_beginning` determines where the stream starts.
+	ResumeToken string `protobuf:"bytes,1,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	// Optional. If true, the stream starts at the oldest message in the log. If false, the stream delivers only new
+	// messages. Ignored if `resume_token` is set.
+	FromBeginning bool `protobuf:"varint,2,opt,name=from_beginning,json=fromBeginning,proto3" json:"from_beginning,omitempty"`
+	// Optional. The criteria that messages must match. If unset, all messages are delivered.
+	Filter *MessageFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
+	// Optional. The interval between `progress` responses while the stream is idle. The default is 10 seconds, and the
+	// minimum is 100 ms.
+	ProgressInterval *durationpb.Duration `protobuf:"bytes,4,opt,name=progress_interval,json=progressInterval,proto3" json:"progress_interval,omitempty"`
+	// Optional. If true, the stream includes one `caught_up` event. See CaughtUp. A watch of all nodes of a network
+	// (`*`) fails with INVALID_ARGUMENT if this field is set.
+	ReportCaughtUp bool `protobuf:"varint,5,opt,name=report_caught_up,json=reportCaughtUp,proto3" json:"report_caught_up,omitempty"`
+	// Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
+	// field if the caller cannot move to another node.
+	IgnoreFullDisk *bool `protobuf:"varint,6,opt,name=ignore_full_disk,json=ignoreFullDisk,proto3,oneof" json:"ignore_full_disk,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *WatchRumorsRequest) Reset() {
+	*x = WatchRumorsRequest{}
+	mi := &file_peerster_v1_node_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchRumorsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchRumorsRequest) ProtoMessage() {}
+
+func (x *WatchRumorsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchRumorsRequest.ProtoReflect.Descriptor instead.
+func (*WatchRumorsRequest) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *WatchRumorsRequest) GetResumeToken() string {
+	if x != nil {
+		return x.ResumeToken
+	}
+	return ""
+}
+
+func (x *WatchRumorsRequest) GetFromBeginning() bool {
+	if x != nil {
+		return x.FromBeginning
+	}
+	return false
+}
+
+func (x *WatchRumorsRequest) GetFilter() *MessageFilter {
+	if x != nil {
+		return x.Filter
+	}
+	return nil
+}
+
+func (x *WatchRumorsRequest) GetProgressInterval() *durationpb.Duration {
+	if x != nil {
+		return x.ProgressInterval
+	}
+	return nil
+}
+
+func (x *WatchRumorsRequest) GetReportCaughtUp() bool {
+	if x != nil {
+		return x.ReportCaughtUp
+	}
+	return false
+}
+
+func (x *WatchRumorsRequest) GetIgnoreFullDisk() bool {
+	if x != nil && x.IgnoreFullDisk != nil {
+		return *x.IgnoreFullDisk
+	}
+	return false
+}
+
+// Response message for NodeService.WatchRumors.
+type WatchRumorsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The content of this response.
+	//
+	// Types that are valid to be assigned to Event:
+	//
+	//	*WatchRumorsResponse_Subscribed
+	//	*WatchRumorsResponse_Batch
+	//	*WatchRumorsResponse_Progress
+	//	*WatchRumorsResponse_CaughtUp
+	Event isWatchRumorsResponse_Event `protobuf_oneof:"event"`
+	// An opaque token for the log position after this response. Pass it to WatchRumors to resume after a disconnect.
+	ResumeToken   string `protobuf:"bytes,4,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchRumorsResponse) Reset() {
+	*x = WatchRumorsResponse{}
+	mi := &file_peerster_v1_node_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchRumorsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchRumorsResponse) ProtoMessage() {}
+
+func (x *WatchRumorsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchRumorsResponse.ProtoReflect.Descriptor instead.
+func (*WatchRumorsResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *WatchRumorsResponse) GetEvent() isWatchRumorsResponse_Event {
+	if x != nil {
+		return x.Event
+	}
+	return nil
+}
+
+func (x *WatchRumorsResponse) GetSubscribed() *Subscribed {
+	if x != nil {
+		if x, ok := x.Event.(*WatchRumorsResponse_Subscribed); ok {
+			return x.Subscribed
+		}
+	}
+	return nil
+}
+
+func (x *WatchRumorsResponse) GetBatch() *MessageBatch {
+	if x != nil {
+		if x, ok := x.Event.(*WatchRumorsResponse_Batch); ok {
+			return x.Batch
+		}
+	}
+	return nil
+}
+
+func (x *WatchRumorsResponse) GetProgress() *WatchProgress {
+	if x != nil {
+		if x, ok := x.Event.(*WatchRumorsResponse_Progress); ok {
+			return x.Progress
+		}
+	}
+	return nil
+}
+
+func (x *WatchRumorsResponse) GetCaughtUp() *CaughtUp {
+	if x != nil {
+		if x, ok := x.Event.(*WatchRumorsResponse_CaughtUp); ok {
+			return x.CaughtUp
+		}
+	}
+	return nil
+}
+
+func (x *WatchRumorsResponse) GetResumeToken() string {
+	if x != nil {
+		return x.ResumeToken
+	}
+	return ""
+}
+
+type isWatchRumorsResponse_Event interface {
+	isWatchRumorsResponse_Event()
+}
+
+type WatchRumorsResponse_Subscribed struct {
+	// Confirms that the watch is established. This is always the first response, and every matching message that the
+	// node accepts afterward is delivered.
+	Subscribed *Subscribed `protobuf:"bytes,1,opt,name=subscribed,proto3,oneof"`
+}
+
+type WatchRumorsResponse_Batch struct {
+	// One or more messages, in log order.
+	Batch *MessageBatch `protobuf:"bytes,2,opt,name=batch,proto3,oneof"`
+}
+
+type WatchRumorsResponse_Progress struct {
+	// A heartbeat that indicates that there are no new matching messages up to `resume_token`.
+	Progress *WatchProgress `protobuf:"bytes,3,opt,name=progress,proto3,oneof"`
+}
+
+type WatchRumorsResponse_CaughtUp struct {
+	// The watch has caught up. Sent once, and only if the request sets `report_caught_up`.
+	CaughtUp *CaughtUp `protobuf:"bytes,5,opt,name=caught_up,json=caughtUp,proto3,oneof"`
+}
+
+func (*WatchRumorsResponse_Subscribed) isWatchRumorsResponse_Event() {}
+
+func (*WatchRumorsResponse_Batch) isWatchRumorsResponse_Event() {}
+
+func (*WatchRumorsResponse_Progress) isWatchRumorsResponse_Event() {}
+
+func (*WatchRumorsResponse_CaughtUp) isWatchRumorsResponse_Event() {}
 
 // A message that a node has accepted into its log.
 type NodeMessage struct {
@@ -823,7 +1486,7 @@ type NodeMessage struct {
 
 func (x *NodeMessage) Reset() {
 	*x = NodeMessage{}
-	mi := &file_peerster_v1_node_proto_msgTypes[1]
+	mi := &file_peerster_v1_node_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -835,7 +1498,7 @@ func (x *NodeMessage) String() string {
 func (*NodeMessage) ProtoMessage() {}
 
 func (x *NodeMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[1]
+	mi := &file_peerster_v1_node_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -848,7 +1511,7 @@ func (x *NodeMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeMessage.ProtoReflect.Descriptor instead.
 func (*NodeMessage) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{1}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *NodeMessage) GetKind() MessageKind {
@@ -985,6 +1648,466 @@ func (*NodeMessage_Text) isNodeMessage_Payload() {}
 
 func (*NodeMessage_Data) isNodeMessage_Payload() {}
 
+// A range of one origin's rumors that a node has skipped. The node never delivers these rumors. Some of the IDs may
+// belong to route rumors, which have no payload.
+type Gap struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The first skipped ID.
+	FirstId uint32 `protobuf:"varint,1,opt,name=first_id,json=firstId,proto3" json:"first_id,omitempty"`
+	// The last skipped ID. The origin's next message has a higher ID.
+	LastId uint32 `protobuf:"varint,2,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
+	// The reason why the rumors were skipped.
+	Reason        GapReason `protobuf:"varint,3,opt,name=reason,proto3,enum=peerster.v1.GapReason" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Gap) Reset() {
+	*x = Gap{}
+	mi := &file_peerster_v1_node_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Gap) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Gap) ProtoMessage() {}
+
+func (x *Gap) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Gap.ProtoReflect.Descriptor instead.
+func (*Gap) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *Gap) GetFirstId() uint32 {
+	if x != nil {
+		return x.FirstId
+	}
+	return 0
+}
+
+func (x *Gap) GetLastId() uint32 {
+	if x != nil {
+		return x.LastId
+	}
+	return 0
+}
+
+func (x *Gap) GetReason() GapReason {
+	if x != nil {
+		return x.Reason
+	}
+	return GapReason_GAP_REASON_UNSPECIFIED
+}
+
+// Criteria for selecting messages. A message must match every field that is set.
+type MessageFilter struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Optional. Matches only messages that were published by the node with this name.
+	Origin string `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
+	// Optional. Matches only messages of this type. MESSAGE_KIND_RUMOR also matches gaps, so that a reader of rumors
+	// cannot miss any unnoticed.
+	Kind MessageKind `protobuf:"varint,2,opt,name=kind,proto3,enum=peerster.v1.MessageKind" json:"kind,omitempty"`
+	// Optional. Matches only private messages that were sent to or from the node with this name. If this field is set,
+	// `kind` must be unset or MESSAGE_KIND_PRIVATE.
+	Conversation string `protobuf:"bytes,3,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	// Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
+	// topic. Not supported in the course mode. Cannot be combined with a filter for private or simple messages.
+	Topic         string `protobuf:"bytes,4,opt,name=topic,proto3" json:"topic,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MessageFilter) Reset() {
+	*x = MessageFilter{}
+	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MessageFilter) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MessageFilter) ProtoMessage() {}
+
+func (x *MessageFilter) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
+func (*MessageFilter) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *MessageFilter) GetOrigin() string {
+	if x != nil {
+		return x.Origin
+	}
+	return ""
+}
+
+func (x *MessageFilter) GetKind() MessageKind {
+	if x != nil {
+		return x.Kind
+	}
+	return MessageKind_MESSAGE_KIND_UNSPECIFIED
+}
+
+func (x *MessageFilter) GetConversation() string {
+	if x != nil {
+		return x.Conversation
+	}
+	return ""
+}
+
+func (x *MessageFilter) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+// A neighbor with which a node exchanges packets directly.
+type Peer struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The peer's gossip address, as `ip:port`.
+	Address string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	// True if a user added the peer. False if the node discovered the peer from an incoming packet.
+	Configured bool `protobuf:"varint,2,opt,name=configured,proto3" json:"configured,omitempty"`
+	// The time at which the node last received a packet from the peer. Unset if no packet has been received.
+	LastHeardTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=last_heard_time,json=lastHeardTime,proto3" json:"last_heard_time,omitempty"`
+	// The peer's packet encoding, as detected from its Status packets. Unspecified until the encoding has been detected.
+	Dialect PeerDialect `protobuf:"varint,4,opt,name=dialect,proto3,enum=peerster.v1.PeerDialect" json:"dialect,omitempty"`
+	// The name that the peer has announced. Empty if the name is unknown. Nodes of the EPFL course (CS-438) do not announce
+	// their names.
+	Name string `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
+	// Whether the peer responds, as far as the existing traffic shows.
+	Reachability  PeerReachability `protobuf:"varint,6,opt,name=reachability,proto3,enum=peerster.v1.PeerReachability" json:"reachability,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Peer) Reset() {
+	*x = Peer{}
+	mi := &file_peerster_v1_node_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Peer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Peer) ProtoMessage() {}
+
+func (x *Peer) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Peer.ProtoReflect.Descriptor instead.
+func (*Peer) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *Peer) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *Peer) GetConfigured() bool {
+	if x != nil {
+		return x.Configured
+	}
+	return false
+}
+
+func (x *Peer) GetLastHeardTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LastHeardTime
+	}
+	return nil
+}
+
+func (x *Peer) GetDialect() PeerDialect {
+	if x != nil {
+		return x.Dialect
+	}
+	return PeerDialect_PEER_DIALECT_UNSPECIFIED
+}
+
+func (x *Peer) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Peer) GetReachability() PeerReachability {
+	if x != nil {
+		return x.Reachability
+	}
+	return PeerReachability_PEER_REACHABILITY_UNSPECIFIED
+}
+
+// The first response of WatchRumors and WatchEvents, which confirms that the watch is established.
+type Subscribed struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// True if the resume token belongs to a different log, for example because the node restarted without its data or was
+	// restored from a backup. In that case, the stream starts at the beginning of the current log.
+	LogReset bool `protobuf:"varint,1,opt,name=log_reset,json=logReset,proto3" json:"log_reset,omitempty"`
+	// Experimental. True if the node runs in an emulated network. By default, virtual time advances only while a call is
+	// waiting, for example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
+	VirtualTime bool `protobuf:"varint,2,opt,name=virtual_time,json=virtualTime,proto3" json:"virtual_time,omitempty"`
+	// The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
+	// starts with new messages. After a later `log_reset`, a client can skip these rumors as old if they have an epoch.
+	VersionVector []*VersionVectorEntry `protobuf:"bytes,3,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
+	// True if the stream starts at the beginning of the log, because of `from_beginning` or `log_reset`, and retention has
+	// deleted older messages that may have matched the filter. Set only by WatchRumors on a single node.
+	Truncated     *bool `protobuf:"varint,4,opt,name=truncated,proto3,oneof" json:"truncated,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Subscribed) Reset() {
+	*x = Subscribed{}
+	mi := &file_peerster_v1_node_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Subscribed) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Subscribed) ProtoMessage() {}
+
+func (x *Subscribed) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Subscribed.ProtoReflect.Descriptor instead.
+func (*Subscribed) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *Subscribed) GetLogReset() bool {
+	if x != nil {
+		return x.LogReset
+	}
+	return false
+}
+
+func (x *Subscribed) GetVirtualTime() bool {
+	if x != nil {
+		return x.VirtualTime
+	}
+	return false
+}
+
+func (x *Subscribed) GetVersionVector() []*VersionVectorEntry {
+	if x != nil {
+		return x.VersionVector
+	}
+	return nil
+}
+
+func (x *Subscribed) GetTruncated() bool {
+	if x != nil && x.Truncated != nil {
+		return *x.Truncated
+	}
+	return false
+}
+
+// A group of messages that is delivered in one WatchRumors response.
+type MessageBatch struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The messages, in log order. A batch contains the messages that are ready when it is sent, at least 1 and at most
+	// 1,024. The node never delays a message to fill a batch.
+	Messages      []*NodeMessage `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MessageBatch) Reset() {
+	*x = MessageBatch{}
+	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MessageBatch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MessageBatch) ProtoMessage() {}
+
+func (x *MessageBatch) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MessageBatch.ProtoReflect.Descriptor instead.
+func (*MessageBatch) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *MessageBatch) GetMessages() []*NodeMessage {
+	if x != nil {
+		return x.Messages
+	}
+	return nil
+}
+
+// A heartbeat that WatchRumors sends while the stream is idle.
+type WatchProgress struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Experimental. A description of a matching message that would arrive if virtual time advanced. Set only in an
+	// emulated network, and only if no fault blocks the message.
+	PendingMessage string `protobuf:"bytes,1,opt,name=pending_message,json=pendingMessage,proto3" json:"pending_message,omitempty"`
+	// Experimental. The real time for which the heartbeats of this stream have reported a pending message without any
+	// change in virtual time. A growing value indicates that no client is advancing the clock.
+	StallDuration *durationpb.Duration `protobuf:"bytes,2,opt,name=stall_duration,json=stallDuration,proto3" json:"stall_duration,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchProgress) Reset() {
+	*x = WatchProgress{}
+	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchProgress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchProgress) ProtoMessage() {}
+
+func (x *WatchProgress) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchProgress.ProtoReflect.Descriptor instead.
+func (*WatchProgress) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *WatchProgress) GetPendingMessage() string {
+	if x != nil {
+		return x.PendingMessage
+	}
+	return ""
+}
+
+func (x *WatchProgress) GetStallDuration() *durationpb.Duration {
+	if x != nil {
+		return x.StallDuration
+	}
+	return nil
+}
+
+// The marker that a watch has delivered the node's log and the messages that the node was missing from its reachable
+// neighbors. A restarted application can wait for the marker before it acts on the state that it has rebuilt.
+//
+// After a node starts, the marker follows the messages that each neighbor had when it first reported to the node. Later
+// messages do not delay the marker, but may precede it. If the node has caught up before, the marker follows the
+// messages that the node is known to be missing when the watch starts. On an external node, it follows the current log.
+//
+// The marker does not prove that the node has every message, because an isolated node sends it too. The node stops
+// waiting after 10 anti-entropy periods without progress, but waits at least 5 seconds, or 20 seconds if a message is
+// known to be missing. In an emulated network, these times are virtual, and the watch does not advance the clock.
+type CaughtUp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CaughtUp) Reset() {
+	*x = CaughtUp{}
+	mi := &file_peerster_v1_node_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CaughtUp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CaughtUp) ProtoMessage() {}
+
+func (x *CaughtUp) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CaughtUp.ProtoReflect.Descriptor instead.
+func (*CaughtUp) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{15}
+}
+
 // An entry in a version vector, which summarizes the rumors that a node has from one origin.
 type VersionVectorEntry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1003,7 +2126,7 @@ type VersionVectorEntry struct {
 
 func (x *VersionVectorEntry) Reset() {
 	*x = VersionVectorEntry{}
-	mi := &file_peerster_v1_node_proto_msgTypes[2]
+	mi := &file_peerster_v1_node_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1015,7 +2138,7 @@ func (x *VersionVectorEntry) String() string {
 func (*VersionVectorEntry) ProtoMessage() {}
 
 func (x *VersionVectorEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[2]
+	mi := &file_peerster_v1_node_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1028,7 +2151,7 @@ func (x *VersionVectorEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionVectorEntry.ProtoReflect.Descriptor instead.
 func (*VersionVectorEntry) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{2}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *VersionVectorEntry) GetOrigin() string {
@@ -1076,7 +2199,7 @@ type PacketCount struct {
 
 func (x *PacketCount) Reset() {
 	*x = PacketCount{}
-	mi := &file_peerster_v1_node_proto_msgTypes[3]
+	mi := &file_peerster_v1_node_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1088,7 +2211,7 @@ func (x *PacketCount) String() string {
 func (*PacketCount) ProtoMessage() {}
 
 func (x *PacketCount) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[3]
+	mi := &file_peerster_v1_node_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1101,7 +2224,7 @@ func (x *PacketCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketCount.ProtoReflect.Descriptor instead.
 func (*PacketCount) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{3}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *PacketCount) GetKind() string {
@@ -1153,7 +2276,7 @@ type DropCount struct {
 
 func (x *DropCount) Reset() {
 	*x = DropCount{}
-	mi := &file_peerster_v1_node_proto_msgTypes[4]
+	mi := &file_peerster_v1_node_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1165,7 +2288,7 @@ func (x *DropCount) String() string {
 func (*DropCount) ProtoMessage() {}
 
 func (x *DropCount) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[4]
+	mi := &file_peerster_v1_node_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1178,7 +2301,7 @@ func (x *DropCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropCount.ProtoReflect.Descriptor instead.
 func (*DropCount) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{4}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DropCount) GetReason() string {
@@ -1213,7 +2336,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_peerster_v1_node_proto_msgTypes[5]
+	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1225,7 +2348,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[5]
+	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1238,7 +2361,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{5}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Counters) GetPackets() []*PacketCount {
@@ -1284,7 +2407,7 @@ type Setting struct {
 
 func (x *Setting) Reset() {
 	*x = Setting{}
-	mi := &file_peerster_v1_node_proto_msgTypes[6]
+	mi := &file_peerster_v1_node_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1296,7 +2419,7 @@ func (x *Setting) String() string {
 func (*Setting) ProtoMessage() {}
 
 func (x *Setting) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[6]
+	mi := &file_peerster_v1_node_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1309,7 +2432,7 @@ func (x *Setting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Setting.ProtoReflect.Descriptor instead.
 func (*Setting) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{6}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Setting) GetName() string {
@@ -1342,7 +2465,7 @@ type GetNodeRequest struct {
 
 func (x *GetNodeRequest) Reset() {
 	*x = GetNodeRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[7]
+	mi := &file_peerster_v1_node_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1354,7 +2477,7 @@ func (x *GetNodeRequest) String() string {
 func (*GetNodeRequest) ProtoMessage() {}
 
 func (x *GetNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[7]
+	mi := &file_peerster_v1_node_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1367,7 +2490,7 @@ func (x *GetNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeRequest.ProtoReflect.Descriptor instead.
 func (*GetNodeRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{7}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{21}
 }
 
 // Response message for NodeService.GetNode.
@@ -1383,7 +2506,7 @@ type GetNodeResponse struct {
 
 func (x *GetNodeResponse) Reset() {
 	*x = GetNodeResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[8]
+	mi := &file_peerster_v1_node_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1395,7 +2518,7 @@ func (x *GetNodeResponse) String() string {
 func (*GetNodeResponse) ProtoMessage() {}
 
 func (x *GetNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[8]
+	mi := &file_peerster_v1_node_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1408,7 +2531,7 @@ func (x *GetNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeResponse.ProtoReflect.Descriptor instead.
 func (*GetNodeResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{8}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GetNodeResponse) GetNode() *Node {
@@ -1486,7 +2609,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_peerster_v1_node_proto_msgTypes[9]
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1498,7 +2621,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[9]
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1511,7 +2634,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{9}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Node) GetName() string {
@@ -1681,7 +2804,7 @@ type UnconfirmedPrivateMessages struct {
 
 func (x *UnconfirmedPrivateMessages) Reset() {
 	*x = UnconfirmedPrivateMessages{}
-	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1693,7 +2816,7 @@ func (x *UnconfirmedPrivateMessages) String() string {
 func (*UnconfirmedPrivateMessages) ProtoMessage() {}
 
 func (x *UnconfirmedPrivateMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1706,7 +2829,7 @@ func (x *UnconfirmedPrivateMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnconfirmedPrivateMessages.ProtoReflect.Descriptor instead.
 func (*UnconfirmedPrivateMessages) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{10}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *UnconfirmedPrivateMessages) GetNextHops() []string {
@@ -1744,7 +2867,7 @@ type MembershipSummary struct {
 
 func (x *MembershipSummary) Reset() {
 	*x = MembershipSummary{}
-	mi := &file_peerster_v1_node_proto_msgTypes[11]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1756,7 +2879,7 @@ func (x *MembershipSummary) String() string {
 func (*MembershipSummary) ProtoMessage() {}
 
 func (x *MembershipSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[11]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1769,7 +2892,7 @@ func (x *MembershipSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipSummary.ProtoReflect.Descriptor instead.
 func (*MembershipSummary) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{11}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *MembershipSummary) GetJoined() bool {
@@ -1840,7 +2963,7 @@ type ReplicationStall struct {
 
 func (x *ReplicationStall) Reset() {
 	*x = ReplicationStall{}
-	mi := &file_peerster_v1_node_proto_msgTypes[12]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1852,7 +2975,7 @@ func (x *ReplicationStall) String() string {
 func (*ReplicationStall) ProtoMessage() {}
 
 func (x *ReplicationStall) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[12]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1865,7 +2988,7 @@ func (x *ReplicationStall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicationStall.ProtoReflect.Descriptor instead.
 func (*ReplicationStall) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{12}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ReplicationStall) GetOrigin() string {
@@ -1942,7 +3065,7 @@ type NodeStorage struct {
 
 func (x *NodeStorage) Reset() {
 	*x = NodeStorage{}
-	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1954,7 +3077,7 @@ func (x *NodeStorage) String() string {
 func (*NodeStorage) ProtoMessage() {}
 
 func (x *NodeStorage) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1967,7 +3090,7 @@ func (x *NodeStorage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStorage.ProtoReflect.Descriptor instead.
 func (*NodeStorage) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{13}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *NodeStorage) GetDataDirectory() string {
@@ -1996,242 +3119,6 @@ func (x *NodeStorage) GetStalled() bool {
 		return x.Stalled
 	}
 	return false
-}
-
-// Request message for NodeService.SendMessage.
-type SendMessageRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Required. The content of the message.
-	//
-	// Types that are valid to be assigned to Payload:
-	//
-	//	*SendMessageRequest_Text
-	//	*SendMessageRequest_Data
-	Payload isSendMessageRequest_Payload `protobuf_oneof:"payload"`
-	// Optional. The name of the node that should receive the message privately. If empty, the message is published to all
-	// nodes.
-	Destination string `protobuf:"bytes,2,opt,name=destination,proto3" json:"destination,omitempty"`
-	// Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
-	// destination returns the original response and does not publish the message again. The node keeps the last 4,096
-	// request IDs, and persists them if it has a data directory. Except in the course mode, a retry at a node that has
-	// lost these IDs returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
-	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
-	// node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
-	// memory if it has no data directory. If 0 or 1, the call does not wait for peers. Larger values are valid only for
-	// rumors. With membership, a node can rely on `minNeighbors` + 1 replicas (5 by default), and confirms at most
-	// `maxNeighbors` + 1 (8 by default), however large the cluster is.
-	MinReplicas uint32 `protobuf:"varint,4,opt,name=min_replicas,json=minReplicas,proto3" json:"min_replicas,omitempty"`
-	// Optional. The maximum total time to wait for the node to become ready, for a route, for enough neighbors, for room
-	// in the backlog and the write buffer, and for `min_replicas` replicas. The timeout does not interrupt the write of a
-	// published message to this node's disk, or the wait for an earlier call with the same `request_id`. If unset, the
-	// call waits until its deadline.
-	Timeout *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
-	// Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
-	// and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
-	// Not supported in the course mode. Cannot be combined with `destination`.
-	Topic string `protobuf:"bytes,7,opt,name=topic,proto3" json:"topic,omitempty"`
-	// Optional. If true, the private message is sent like a datagram, and can be lost, repeated or reordered. The call
-	// never waits for a route, the congestion window or the disk. The message itself waits up to 1 s for a route and up
-	// to 250 ms for the window. After that, the node drops and counts the message, although the call has succeeded.
-	//
-	// No node stores the message, so it reaches only the watchers that are connected to the destination when it
-	// arrives. Requires `destination`, and cannot be combined with `request_id`.
-	//
-	// A message to the node's own name goes directly to its watchers. A course node treats the message as an ordinary
-	// private message, and so do the nodes behind it on the route.
-	BestEffort    bool `protobuf:"varint,8,opt,name=best_effort,json=bestEffort,proto3" json:"best_effort,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *SendMessageRequest) Reset() {
-	*x = SendMessageRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[14]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *SendMessageRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*SendMessageRequest) ProtoMessage() {}
-
-func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[14]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use SendMessageRequest.ProtoReflect.Descriptor instead.
-func (*SendMessageRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{14}
-}
-
-func (x *SendMessageRequest) GetPayload() isSendMessageRequest_Payload {
-	if x != nil {
-		return x.Payload
-	}
-	return nil
-}
-
-func (x *SendMessageRequest) GetText() string {
-	if x != nil {
-		if x, ok := x.Payload.(*SendMessageRequest_Text); ok {
-			return x.Text
-		}
-	}
-	return ""
-}
-
-func (x *SendMessageRequest) GetData() []byte {
-	if x != nil {
-		if x, ok := x.Payload.(*SendMessageRequest_Data); ok {
-			return x.Data
-		}
-	}
-	return nil
-}
-
-func (x *SendMessageRequest) GetDestination() string {
-	if x != nil {
-		return x.Destination
-	}
-	return ""
-}
-
-func (x *SendMessageRequest) GetRequestId() string {
-	if x != nil {
-		return x.RequestId
-	}
-	return ""
-}
-
-func (x *SendMessageRequest) GetMinReplicas() uint32 {
-	if x != nil {
-		return x.MinReplicas
-	}
-	return 0
-}
-
-func (x *SendMessageRequest) GetTimeout() *durationpb.Duration {
-	if x != nil {
-		return x.Timeout
-	}
-	return nil
-}
-
-func (x *SendMessageRequest) GetTopic() string {
-	if x != nil {
-		return x.Topic
-	}
-	return ""
-}
-
-func (x *SendMessageRequest) GetBestEffort() bool {
-	if x != nil {
-		return x.BestEffort
-	}
-	return false
-}
-
-type isSendMessageRequest_Payload interface {
-	isSendMessageRequest_Payload()
-}
-
-type SendMessageRequest_Text struct {
-	// The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
-	// Exactly one of `text` and `data` is required.
-	Text string `protobuf:"bytes,1,opt,name=text,proto3,oneof"`
-}
-
-type SendMessageRequest_Data struct {
-	// The payload of a binary message, 1 to 8,192 arbitrary bytes. Not supported in the course mode.
-	Data []byte `protobuf:"bytes,6,opt,name=data,proto3,oneof"`
-}
-
-func (*SendMessageRequest_Text) isSendMessageRequest_Payload() {}
-
-func (*SendMessageRequest_Data) isSendMessageRequest_Payload() {}
-
-// Response message for NodeService.SendMessage.
-type SendMessageResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The name of the node that published the message.
-	Origin string `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
-	// The ID that was assigned to the rumor. Always 0 for simple and private messages.
-	Id uint32 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
-	// An opaque token for the log position after this message. Pass it to WatchRumors to receive all later messages.
-	ResumeToken string `protobuf:"bytes,3,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
-	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode.
-	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *SendMessageResponse) Reset() {
-	*x = SendMessageResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[15]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *SendMessageResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*SendMessageResponse) ProtoMessage() {}
-
-func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[15]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use SendMessageResponse.ProtoReflect.Descriptor instead.
-func (*SendMessageResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{15}
-}
-
-func (x *SendMessageResponse) GetOrigin() string {
-	if x != nil {
-		return x.Origin
-	}
-	return ""
-}
-
-func (x *SendMessageResponse) GetId() uint32 {
-	if x != nil {
-		return x.Id
-	}
-	return 0
-}
-
-func (x *SendMessageResponse) GetResumeToken() string {
-	if x != nil {
-		return x.ResumeToken
-	}
-	return ""
-}
-
-func (x *SendMessageResponse) GetEpoch() string {
-	if x != nil && x.Epoch != nil {
-		return *x.Epoch
-	}
-	return ""
 }
 
 // Request message for NodeService.BatchSendMessages.
@@ -2265,7 +3152,7 @@ type BatchSendMessagesRequest struct {
 
 func (x *BatchSendMessagesRequest) Reset() {
 	*x = BatchSendMessagesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[16]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2277,7 +3164,7 @@ func (x *BatchSendMessagesRequest) String() string {
 func (*BatchSendMessagesRequest) ProtoMessage() {}
 
 func (x *BatchSendMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[16]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2290,7 +3177,7 @@ func (x *BatchSendMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSendMessagesRequest.ProtoReflect.Descriptor instead.
 func (*BatchSendMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{16}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *BatchSendMessagesRequest) GetTexts() []string {
@@ -2355,7 +3242,7 @@ type BatchSendMessagesResponse struct {
 
 func (x *BatchSendMessagesResponse) Reset() {
 	*x = BatchSendMessagesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[17]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2367,7 +3254,7 @@ func (x *BatchSendMessagesResponse) String() string {
 func (*BatchSendMessagesResponse) ProtoMessage() {}
 
 func (x *BatchSendMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[17]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2380,7 +3267,7 @@ func (x *BatchSendMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSendMessagesResponse.ProtoReflect.Descriptor instead.
 func (*BatchSendMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{17}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *BatchSendMessagesResponse) GetOrigin() string {
@@ -2418,652 +3305,6 @@ func (x *BatchSendMessagesResponse) GetEpoch() string {
 	return ""
 }
 
-// Criteria for selecting messages. A message must match every field that is set.
-type MessageFilter struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Optional. Matches only messages that were published by the node with this name.
-	Origin string `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
-	// Optional. Matches only messages of this type. MESSAGE_KIND_RUMOR also matches gaps, so that a reader of rumors
-	// cannot miss any unnoticed.
-	Kind MessageKind `protobuf:"varint,2,opt,name=kind,proto3,enum=peerster.v1.MessageKind" json:"kind,omitempty"`
-	// Optional. Matches only private messages that were sent to or from the node with this name. If this field is set,
-	// `kind` must be unset or MESSAGE_KIND_PRIVATE.
-	Conversation string `protobuf:"bytes,3,opt,name=conversation,proto3" json:"conversation,omitempty"`
-	// Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
-	// topic. Not supported in the course mode. Cannot be combined with a filter for private or simple messages.
-	Topic         string `protobuf:"bytes,4,opt,name=topic,proto3" json:"topic,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *MessageFilter) Reset() {
-	*x = MessageFilter{}
-	mi := &file_peerster_v1_node_proto_msgTypes[18]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *MessageFilter) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*MessageFilter) ProtoMessage() {}
-
-func (x *MessageFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[18]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
-func (*MessageFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{18}
-}
-
-func (x *MessageFilter) GetOrigin() string {
-	if x != nil {
-		return x.Origin
-	}
-	return ""
-}
-
-func (x *MessageFilter) GetKind() MessageKind {
-	if x != nil {
-		return x.Kind
-	}
-	return MessageKind_MESSAGE_KIND_UNSPECIFIED
-}
-
-func (x *MessageFilter) GetConversation() string {
-	if x != nil {
-		return x.Conversation
-	}
-	return ""
-}
-
-func (x *MessageFilter) GetTopic() string {
-	if x != nil {
-		return x.Topic
-	}
-	return ""
-}
-
-// Request message for NodeService.ListMessages.
-type ListMessagesRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Optional. The maximum number of messages to return. The default is 100, and values above 1,000 are reduced to
-	// 1,000. A page can be shorter because its size is also limited to about 1 MiB.
-	PageSize int32 `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// Optional. The `next_page_token` from a previous response, or any resume token from this node. If empty, the first
-	// page is returned.
-	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Optional. The criteria that messages must match. If unset, all messages are returned.
-	Filter *MessageFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
-	// Optional. If true, messages are listed from newest to oldest. Use the same value for every page of a listing.
-	NewestFirst bool `protobuf:"varint,4,opt,name=newest_first,json=newestFirst,proto3" json:"newest_first,omitempty"`
-	// Optional. The maximum time to wait for a matching message if none is available yet (long polling). If the timeout
-	// expires, the call returns an empty page. On an emulated network, the timeout is in virtual time, which advances
-	// while the call waits. If unset, the call returns immediately. Cannot be combined with `newest_first`.
-	WaitTimeout   *durationpb.Duration `protobuf:"bytes,5,opt,name=wait_timeout,json=waitTimeout,proto3" json:"wait_timeout,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListMessagesRequest) Reset() {
-	*x = ListMessagesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[19]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListMessagesRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListMessagesRequest) ProtoMessage() {}
-
-func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[19]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListMessagesRequest.ProtoReflect.Descriptor instead.
-func (*ListMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{19}
-}
-
-func (x *ListMessagesRequest) GetPageSize() int32 {
-	if x != nil {
-		return x.PageSize
-	}
-	return 0
-}
-
-func (x *ListMessagesRequest) GetPageToken() string {
-	if x != nil {
-		return x.PageToken
-	}
-	return ""
-}
-
-func (x *ListMessagesRequest) GetFilter() *MessageFilter {
-	if x != nil {
-		return x.Filter
-	}
-	return nil
-}
-
-func (x *ListMessagesRequest) GetNewestFirst() bool {
-	if x != nil {
-		return x.NewestFirst
-	}
-	return false
-}
-
-func (x *ListMessagesRequest) GetWaitTimeout() *durationpb.Duration {
-	if x != nil {
-		return x.WaitTimeout
-	}
-	return nil
-}
-
-// Response message for NodeService.ListMessages.
-type ListMessagesResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The matching messages, oldest first unless `newest_first` was set.
-	Messages []*NodeMessage `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
-	// The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. With a filter, a
-	// page can be empty even though more pages follow.
-	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// An opaque token for the log position after the newest message that this page covers. Pass it to WatchRumors to
-	// continue without gaps or duplicates.
-	ResumeToken string `protobuf:"bytes,3,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
-	// Experimental. A human-readable explanation of why matching private messages have not reached the node, and of
-	// reused IDs under which the node is missing a message. Only a network server sets this field, and only if
-	// `wait_timeout` expired. See NetworkService.Explain.
-	Explanation string `protobuf:"bytes,4,opt,name=explanation,proto3" json:"explanation,omitempty"`
-	// True if the listing reaches the beginning of the log, and retention has deleted older messages that may have matched
-	// the filter. Set only if `page_token` is empty or, with `newest_first`, on the last page.
-	Truncated     *bool `protobuf:"varint,5,opt,name=truncated,proto3,oneof" json:"truncated,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListMessagesResponse) Reset() {
-	*x = ListMessagesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[20]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListMessagesResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListMessagesResponse) ProtoMessage() {}
-
-func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[20]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListMessagesResponse.ProtoReflect.Descriptor instead.
-func (*ListMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{20}
-}
-
-func (x *ListMessagesResponse) GetMessages() []*NodeMessage {
-	if x != nil {
-		return x.Messages
-	}
-	return nil
-}
-
-func (x *ListMessagesResponse) GetNextPageToken() string {
-	if x != nil {
-		return x.NextPageToken
-	}
-	return ""
-}
-
-func (x *ListMessagesResponse) GetResumeToken() string {
-	if x != nil {
-		return x.ResumeToken
-	}
-	return ""
-}
-
-func (x *ListMessagesResponse) GetExplanation() string {
-	if x != nil {
-		return x.Explanation
-	}
-	return ""
-}
-
-func (x *ListMessagesResponse) GetTruncated() bool {
-	if x != nil && x.Truncated != nil {
-		return *x.Truncated
-	}
-	return false
-}
-
-// Request message for NodeService.WatchRumors.
-type WatchRumorsRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Optional. A resume token from an earlier response or message. The stream starts after that position. If empty,
-	// `from_beginning` determines where the stream starts.
-	ResumeToken string `protobuf:"bytes,1,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
-	// Optional. If true, the stream starts at the oldest message in the log. If false, the stream delivers only new
-	// messages. Ignored if `resume_token` is set.
-	FromBeginning bool `protobuf:"varint,2,opt,name=from_beginning,json=fromBeginning,proto3" json:"from_beginning,omitempty"`
-	// Optional. The criteria that messages must match. If unset, all messages are delivered.
-	Filter *MessageFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
-	// Optional. The interval between `progress` responses while the stream is idle. The default is 10 seconds, and the
-	// minimum is 100 ms.
-	ProgressInterval *durationpb.Duration `protobuf:"bytes,4,opt,name=progress_interval,json=progressInterval,proto3" json:"progress_interval,omitempty"`
-	// Optional. If true, the stream includes one `caught_up` event. See CaughtUp. A watch of all nodes of a network
-	// (`*`) fails with INVALID_ARGUMENT if this field is set.
-	ReportCaughtUp bool `protobuf:"varint,5,opt,name=report_caught_up,json=reportCaughtUp,proto3" json:"report_caught_up,omitempty"`
-	// Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
-	// field if the caller cannot move to another node.
-	IgnoreFullDisk *bool `protobuf:"varint,6,opt,name=ignore_full_disk,json=ignoreFullDisk,proto3,oneof" json:"ignore_full_disk,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
-}
-
-func (x *WatchRumorsRequest) Reset() {
-	*x = WatchRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[21]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *WatchRumorsRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*WatchRumorsRequest) ProtoMessage() {}
-
-func (x *WatchRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[21]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use WatchRumorsRequest.ProtoReflect.Descriptor instead.
-func (*WatchRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{21}
-}
-
-func (x *WatchRumorsRequest) GetResumeToken() string {
-	if x != nil {
-		return x.ResumeToken
-	}
-	return ""
-}
-
-func (x *WatchRumorsRequest) GetFromBeginning() bool {
-	if x != nil {
-		return x.FromBeginning
-	}
-	return false
-}
-
-func (x *WatchRumorsRequest) GetFilter() *MessageFilter {
-	if x != nil {
-		return x.Filter
-	}
-	return nil
-}
-
-func (x *WatchRumorsRequest) GetProgressInterval() *durationpb.Duration {
-	if x != nil {
-		return x.ProgressInterval
-	}
-	return nil
-}
-
-func (x *WatchRumorsRequest) GetReportCaughtUp() bool {
-	if x != nil {
-		return x.ReportCaughtUp
-	}
-	return false
-}
-
-func (x *WatchRumorsRequest) GetIgnoreFullDisk() bool {
-	if x != nil && x.IgnoreFullDisk != nil {
-		return *x.IgnoreFullDisk
-	}
-	return false
-}
-
-// Response message for NodeService.WatchRumors.
-type WatchRumorsResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The content of this response.
-	//
-	// Types that are valid to be assigned to Event:
-	//
-	//	*WatchRumorsResponse_Subscribed
-	//	*WatchRumorsResponse_Batch
-	//	*WatchRumorsResponse_Progress
-	//	*WatchRumorsResponse_CaughtUp
-	Event isWatchRumorsResponse_Event `protobuf_oneof:"event"`
-	// An opaque token for the log position after this response. Pass it to WatchRumors to resume after a disconnect.
-	ResumeToken   string `protobuf:"bytes,4,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *WatchRumorsResponse) Reset() {
-	*x = WatchRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[22]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *WatchRumorsResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*WatchRumorsResponse) ProtoMessage() {}
-
-func (x *WatchRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[22]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use WatchRumorsResponse.ProtoReflect.Descriptor instead.
-func (*WatchRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{22}
-}
-
-func (x *WatchRumorsResponse) GetEvent() isWatchRumorsResponse_Event {
-	if x != nil {
-		return x.Event
-	}
-	return nil
-}
-
-func (x *WatchRumorsResponse) GetSubscribed() *Subscribed {
-	if x != nil {
-		if x, ok := x.Event.(*WatchRumorsResponse_Subscribed); ok {
-			return x.Subscribed
-		}
-	}
-	return nil
-}
-
-func (x *WatchRumorsResponse) GetBatch() *MessageBatch {
-	if x != nil {
-		if x, ok := x.Event.(*WatchRumorsResponse_Batch); ok {
-			return x.Batch
-		}
-	}
-	return nil
-}
-
-func (x *WatchRumorsResponse) GetProgress() *WatchProgress {
-	if x != nil {
-		if x, ok := x.Event.(*WatchRumorsResponse_Progress); ok {
-			return x.Progress
-		}
-	}
-	return nil
-}
-
-func (x *WatchRumorsResponse) GetCaughtUp() *CaughtUp {
-	if x != nil {
-		if x, ok := x.Event.(*WatchRumorsResponse_CaughtUp); ok {
-			return x.CaughtUp
-		}
-	}
-	return nil
-}
-
-func (x *WatchRumorsResponse) GetResumeToken() string {
-	if x != nil {
-		return x.ResumeToken
-	}
-	return ""
-}
-
-type isWatchRumorsResponse_Event interface {
-	isWatchRumorsResponse_Event()
-}
-
-type WatchRumorsResponse_Subscribed struct {
-	// Confirms that the watch is established. This is always the first response, and every matching message that the
-	// node accepts afterward is delivered.
-	Subscribed *Subscribed `protobuf:"bytes,1,opt,name=subscribed,proto3,oneof"`
-}
-
-type WatchRumorsResponse_Batch struct {
-	// One or more messages, in log order.
-	Batch *MessageBatch `protobuf:"bytes,2,opt,name=batch,proto3,oneof"`
-}
-
-type WatchRumorsResponse_Progress struct {
-	// A heartbeat that indicates that there are no new matching messages up to `resume_token`.
-	Progress *WatchProgress `protobuf:"bytes,3,opt,name=progress,proto3,oneof"`
-}
-
-type WatchRumorsResponse_CaughtUp struct {
-	// The watch has caught up. Sent once, and only if the request sets `report_caught_up`.
-	CaughtUp *CaughtUp `protobuf:"bytes,5,opt,name=caught_up,json=caughtUp,proto3,oneof"`
-}
-
-func (*WatchRumorsResponse_Subscribed) isWatchRumorsResponse_Event() {}
-
-func (*WatchRumorsResponse_Batch) isWatchRumorsResponse_Event() {}
-
-func (*WatchRumorsResponse_Progress) isWatchRumorsResponse_Event() {}
-
-func (*WatchRumorsResponse_CaughtUp) isWatchRumorsResponse_Event() {}
-
-// The first response of WatchRumors and WatchEvents, which confirms that the watch is established.
-type Subscribed struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// True if the resume token belongs to a different log, for example because the node restarted without its data or was
-	// restored from a backup. In that case, the stream starts at the beginning of the current log.
-	LogReset bool `protobuf:"varint,1,opt,name=log_reset,json=logReset,proto3" json:"log_reset,omitempty"`
-	// Experimental. True if the node runs in an emulated network. By default, virtual time advances only while a call is
-	// waiting, for example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
-	VirtualTime bool `protobuf:"varint,2,opt,name=virtual_time,json=virtualTime,proto3" json:"virtual_time,omitempty"`
-	// The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
-	// starts with new messages. After a later `log_reset`, a client can skip these rumors as old if they have an epoch.
-	VersionVector []*VersionVectorEntry `protobuf:"bytes,3,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
-	// True if the stream starts at the beginning of the log, because of `from_beginning` or `log_reset`, and retention has
-	// deleted older messages that may have matched the filter. Set only by WatchRumors on a single node.
-	Truncated     *bool `protobuf:"varint,4,opt,name=truncated,proto3,oneof" json:"truncated,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Subscribed) Reset() {
-	*x = Subscribed{}
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Subscribed) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Subscribed) ProtoMessage() {}
-
-func (x *Subscribed) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Subscribed.ProtoReflect.Descriptor instead.
-func (*Subscribed) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
-}
-
-func (x *Subscribed) GetLogReset() bool {
-	if x != nil {
-		return x.LogReset
-	}
-	return false
-}
-
-func (x *Subscribed) GetVirtualTime() bool {
-	if x != nil {
-		return x.VirtualTime
-	}
-	return false
-}
-
-func (x *Subscribed) GetVersionVector() []*VersionVectorEntry {
-	if x != nil {
-		return x.VersionVector
-	}
-	return nil
-}
-
-func (x *Subscribed) GetTruncated() bool {
-	if x != nil && x.Truncated != nil {
-		return *x.Truncated
-	}
-	return false
-}
-
-// The marker that a watch has delivered the node's log and the messages that the node was missing from its reachable
-// neighbors. A restarted application can wait for the marker before it acts on the state that it has rebuilt.
-//
-// After a node starts, the marker follows the messages that each neighbor had when it first reported to the node. Later
-// messages do not delay the marker, but may precede it. If the node has caught up before, the marker follows the
-// messages that the node is known to be missing when the watch starts. On an external node, it follows the current log.
-//
-// The marker does not prove that the node has every message, because an isolated node sends it too. The node stops
-// waiting after 10 anti-entropy periods without progress, but waits at least 5 seconds, or 20 seconds if a message is
-// known to be missing. In an emulated network, these times are virtual, and the watch does not advance the clock.
-type CaughtUp struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *CaughtUp) Reset() {
-	*x = CaughtUp{}
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *CaughtUp) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*CaughtUp) ProtoMessage() {}
-
-func (x *CaughtUp) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use CaughtUp.ProtoReflect.Descriptor instead.
-func (*CaughtUp) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
-}
-
-// A group of messages that is delivered in one WatchRumors response.
-type MessageBatch struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The messages, in log order. A batch contains the messages that are ready when it is sent, at least 1 and at most
-	// 1,024. The node never delays a message to fill a batch.
-	Messages      []*NodeMessage `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *MessageBatch) Reset() {
-	*x = MessageBatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *MessageBatch) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*MessageBatch) ProtoMessage() {}
-
-func (x *MessageBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use MessageBatch.ProtoReflect.Descriptor instead.
-func (*MessageBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
-}
-
-func (x *MessageBatch) GetMessages() []*NodeMessage {
-	if x != nil {
-		return x.Messages
-	}
-	return nil
-}
-
 // A response that a stream sends after 10 seconds of real time without another response, so that proxies do not close
 // the stream. It is never the first response. Clients must skip heartbeats and any kind of response that they do not
 // know.
@@ -3075,7 +3316,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3087,7 +3328,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3100,156 +3341,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
-}
-
-// A heartbeat that WatchRumors sends while the stream is idle.
-type WatchProgress struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Experimental. A description of a matching message that would arrive if virtual time advanced. Set only in an
-	// emulated network, and only if no fault blocks the message.
-	PendingMessage string `protobuf:"bytes,1,opt,name=pending_message,json=pendingMessage,proto3" json:"pending_message,omitempty"`
-	// Experimental. The real time for which the heartbeats of this stream have reported a pending message without any
-	// change in virtual time. A growing value indicates that no client is advancing the clock.
-	StallDuration *durationpb.Duration `protobuf:"bytes,2,opt,name=stall_duration,json=stallDuration,proto3" json:"stall_duration,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *WatchProgress) Reset() {
-	*x = WatchProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *WatchProgress) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*WatchProgress) ProtoMessage() {}
-
-func (x *WatchProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use WatchProgress.ProtoReflect.Descriptor instead.
-func (*WatchProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
-}
-
-func (x *WatchProgress) GetPendingMessage() string {
-	if x != nil {
-		return x.PendingMessage
-	}
-	return ""
-}
-
-func (x *WatchProgress) GetStallDuration() *durationpb.Duration {
-	if x != nil {
-		return x.StallDuration
-	}
-	return nil
-}
-
-// Request message for NodeService.AddPeer.
-type AddPeerRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Required. The gossip address of the peer to add, as `host:port` or `[ipv6]:port`.
-	Address       string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *AddPeerRequest) Reset() {
-	*x = AddPeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *AddPeerRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*AddPeerRequest) ProtoMessage() {}
-
-func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use AddPeerRequest.ProtoReflect.Descriptor instead.
-func (*AddPeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
-}
-
-func (x *AddPeerRequest) GetAddress() string {
-	if x != nil {
-		return x.Address
-	}
-	return ""
-}
-
-// Response message for NodeService.AddPeer.
-type AddPeerResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The peer that was added.
-	Peer          *Peer `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *AddPeerResponse) Reset() {
-	*x = AddPeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *AddPeerResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*AddPeerResponse) ProtoMessage() {}
-
-func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use AddPeerResponse.ProtoReflect.Descriptor instead.
-func (*AddPeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
-}
-
-func (x *AddPeerResponse) GetPeer() *Peer {
-	if x != nil {
-		return x.Peer
-	}
-	return nil
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
 }
 
 // Request message for NodeService.RemovePeer.
@@ -3263,7 +3355,7 @@ type RemovePeerRequest struct {
 
 func (x *RemovePeerRequest) Reset() {
 	*x = RemovePeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3275,7 +3367,7 @@ func (x *RemovePeerRequest) String() string {
 func (*RemovePeerRequest) ProtoMessage() {}
 
 func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3288,7 +3380,7 @@ func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerRequest.ProtoReflect.Descriptor instead.
 func (*RemovePeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RemovePeerRequest) GetAddress() string {
@@ -3307,7 +3399,7 @@ type RemovePeerResponse struct {
 
 func (x *RemovePeerResponse) Reset() {
 	*x = RemovePeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3319,7 +3411,7 @@ func (x *RemovePeerResponse) String() string {
 func (*RemovePeerResponse) ProtoMessage() {}
 
 func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3332,7 +3424,7 @@ func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerResponse.ProtoReflect.Descriptor instead.
 func (*RemovePeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
 }
 
 // Request message for NodeService.ListPeers.
@@ -3349,7 +3441,7 @@ type ListPeersRequest struct {
 
 func (x *ListPeersRequest) Reset() {
 	*x = ListPeersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3361,7 +3453,7 @@ func (x *ListPeersRequest) String() string {
 func (*ListPeersRequest) ProtoMessage() {}
 
 func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3374,7 +3466,7 @@ func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersRequest.ProtoReflect.Descriptor instead.
 func (*ListPeersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListPeersRequest) GetPageSize() int32 {
@@ -3404,7 +3496,7 @@ type ListPeersResponse struct {
 
 func (x *ListPeersResponse) Reset() {
 	*x = ListPeersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3416,7 +3508,7 @@ func (x *ListPeersResponse) String() string {
 func (*ListPeersResponse) ProtoMessage() {}
 
 func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3429,7 +3521,7 @@ func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersResponse.ProtoReflect.Descriptor instead.
 func (*ListPeersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListPeersResponse) GetPeers() []*Peer {
@@ -3444,98 +3536,6 @@ func (x *ListPeersResponse) GetNextPageToken() string {
 		return x.NextPageToken
 	}
 	return ""
-}
-
-// A neighbor with which a node exchanges packets directly.
-type Peer struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The peer's gossip address, as `ip:port`.
-	Address string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	// True if a user added the peer. False if the node discovered the peer from an incoming packet.
-	Configured bool `protobuf:"varint,2,opt,name=configured,proto3" json:"configured,omitempty"`
-	// The time at which the node last received a packet from the peer. Unset if no packet has been received.
-	LastHeardTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=last_heard_time,json=lastHeardTime,proto3" json:"last_heard_time,omitempty"`
-	// The peer's packet encoding, as detected from its Status packets. Unspecified until the encoding has been detected.
-	Dialect PeerDialect `protobuf:"varint,4,opt,name=dialect,proto3,enum=peerster.v1.PeerDialect" json:"dialect,omitempty"`
-	// The name that the peer has announced. Empty if the name is unknown. Nodes of the EPFL course (CS-438) do not announce
-	// their names.
-	Name string `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
-	// Whether the peer responds, as far as the existing traffic shows.
-	Reachability  PeerReachability `protobuf:"varint,6,opt,name=reachability,proto3,enum=peerster.v1.PeerReachability" json:"reachability,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Peer) Reset() {
-	*x = Peer{}
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Peer) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Peer) ProtoMessage() {}
-
-func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Peer.ProtoReflect.Descriptor instead.
-func (*Peer) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
-}
-
-func (x *Peer) GetAddress() string {
-	if x != nil {
-		return x.Address
-	}
-	return ""
-}
-
-func (x *Peer) GetConfigured() bool {
-	if x != nil {
-		return x.Configured
-	}
-	return false
-}
-
-func (x *Peer) GetLastHeardTime() *timestamppb.Timestamp {
-	if x != nil {
-		return x.LastHeardTime
-	}
-	return nil
-}
-
-func (x *Peer) GetDialect() PeerDialect {
-	if x != nil {
-		return x.Dialect
-	}
-	return PeerDialect_PEER_DIALECT_UNSPECIFIED
-}
-
-func (x *Peer) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *Peer) GetReachability() PeerReachability {
-	if x != nil {
-		return x.Reachability
-	}
-	return PeerReachability_PEER_REACHABILITY_UNSPECIFIED
 }
 
 // A member of a cluster, as seen by one node.
@@ -6854,11 +6854,62 @@ var File_peerster_v1_node_proto protoreflect.FileDescriptor
 
 const file_peerster_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x16peerster/v1/node.proto\x12\vpeerster.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"i\n" +
-	"\x03Gap\x12\x19\n" +
-	"\bfirst_id\x18\x01 \x01(\rR\afirstId\x12\x17\n" +
-	"\alast_id\x18\x02 \x01(\rR\x06lastId\x12.\n" +
-	"\x06reason\x18\x03 \x01(\x0e2\x16.peerster.v1.GapReasonR\x06reason\"\xed\x03\n" +
+	"\x16peerster/v1/node.proto\x12\vpeerster.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9b\x02\n" +
+	"\x12SendMessageRequest\x12\x14\n" +
+	"\x04text\x18\x01 \x01(\tH\x00R\x04text\x12\x14\n" +
+	"\x04data\x18\x06 \x01(\fH\x00R\x04data\x12 \n" +
+	"\vdestination\x18\x02 \x01(\tR\vdestination\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\x12!\n" +
+	"\fmin_replicas\x18\x04 \x01(\rR\vminReplicas\x123\n" +
+	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x14\n" +
+	"\x05topic\x18\a \x01(\tR\x05topic\x12\x1f\n" +
+	"\vbest_effort\x18\b \x01(\bR\n" +
+	"bestEffortB\t\n" +
+	"\apayload\"\x85\x01\n" +
+	"\x13SendMessageResponse\x12\x16\n" +
+	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\rR\x02id\x12!\n" +
+	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\x12\x19\n" +
+	"\x05epoch\x18\n" +
+	" \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	"\x06_epoch\"\xe6\x01\n" +
+	"\x13ListMessagesRequest\x12\x1b\n" +
+	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\x122\n" +
+	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12!\n" +
+	"\fnewest_first\x18\x04 \x01(\bR\vnewestFirst\x12<\n" +
+	"\fwait_timeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vwaitTimeout\"\xea\x01\n" +
+	"\x14ListMessagesResponse\x124\n" +
+	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12!\n" +
+	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\x12 \n" +
+	"\vexplanation\x18\x04 \x01(\tR\vexplanation\x12!\n" +
+	"\ttruncated\x18\x05 \x01(\bH\x00R\ttruncated\x88\x01\x01B\f\n" +
+	"\n" +
+	"_truncated\"*\n" +
+	"\x0eAddPeerRequest\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\"8\n" +
+	"\x0fAddPeerResponse\x12%\n" +
+	"\x04peer\x18\x01 \x01(\v2\x11.peerster.v1.PeerR\x04peer\"\xc8\x02\n" +
+	"\x12WatchRumorsRequest\x12!\n" +
+	"\fresume_token\x18\x01 \x01(\tR\vresumeToken\x12%\n" +
+	"\x0efrom_beginning\x18\x02 \x01(\bR\rfromBeginning\x122\n" +
+	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12F\n" +
+	"\x11progress_interval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x10progressInterval\x12(\n" +
+	"\x10report_caught_up\x18\x05 \x01(\bR\x0ereportCaughtUp\x12-\n" +
+	"\x10ignore_full_disk\x18\x06 \x01(\bH\x00R\x0eignoreFullDisk\x88\x01\x01B\x13\n" +
+	"\x11_ignore_full_disk\"\x9f\x02\n" +
+	"\x13WatchRumorsResponse\x129\n" +
+	"\n" +
+	"subscribed\x18\x01 \x01(\v2\x17.peerster.v1.SubscribedH\x00R\n" +
+	"subscribed\x121\n" +
+	"\x05batch\x18\x02 \x01(\v2\x19.peerster.v1.MessageBatchH\x00R\x05batch\x128\n" +
+	"\bprogress\x18\x03 \x01(\v2\x1a.peerster.v1.WatchProgressH\x00R\bprogress\x124\n" +
+	"\tcaught_up\x18\x05 \x01(\v2\x15.peerster.v1.CaughtUpH\x00R\bcaughtUp\x12!\n" +
+	"\fresume_token\x18\x04 \x01(\tR\vresumeTokenB\a\n" +
+	"\x05event\"\xed\x03\n" +
 	"\vNodeMessage\x12,\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x0e\n" +
@@ -6879,7 +6930,40 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\vbest_effort\x18\x0e \x01(\bR\n" +
 	"bestEffortB\t\n" +
 	"\apayloadB\b\n" +
-	"\x06_epoch\"j\n" +
+	"\x06_epoch\"i\n" +
+	"\x03Gap\x12\x19\n" +
+	"\bfirst_id\x18\x01 \x01(\rR\afirstId\x12\x17\n" +
+	"\alast_id\x18\x02 \x01(\rR\x06lastId\x12.\n" +
+	"\x06reason\x18\x03 \x01(\x0e2\x16.peerster.v1.GapReasonR\x06reason\"\x8f\x01\n" +
+	"\rMessageFilter\x12\x16\n" +
+	"\x06origin\x18\x01 \x01(\tR\x06origin\x12,\n" +
+	"\x04kind\x18\x02 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\"\n" +
+	"\fconversation\x18\x03 \x01(\tR\fconversation\x12\x14\n" +
+	"\x05topic\x18\x04 \x01(\tR\x05topic\"\x8f\x02\n" +
+	"\x04Peer\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x1e\n" +
+	"\n" +
+	"configured\x18\x02 \x01(\bR\n" +
+	"configured\x12B\n" +
+	"\x0flast_heard_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\rlastHeardTime\x122\n" +
+	"\adialect\x18\x04 \x01(\x0e2\x18.peerster.v1.PeerDialectR\adialect\x12\x12\n" +
+	"\x04name\x18\x05 \x01(\tR\x04name\x12A\n" +
+	"\freachability\x18\x06 \x01(\x0e2\x1d.peerster.v1.PeerReachabilityR\freachability\"\xc5\x01\n" +
+	"\n" +
+	"Subscribed\x12\x1b\n" +
+	"\tlog_reset\x18\x01 \x01(\bR\blogReset\x12!\n" +
+	"\fvirtual_time\x18\x02 \x01(\bR\vvirtualTime\x12F\n" +
+	"\x0eversion_vector\x18\x03 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\x12!\n" +
+	"\ttruncated\x18\x04 \x01(\bH\x00R\ttruncated\x88\x01\x01B\f\n" +
+	"\n" +
+	"_truncated\"D\n" +
+	"\fMessageBatch\x124\n" +
+	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\"z\n" +
+	"\rWatchProgress\x12'\n" +
+	"\x0fpending_message\x18\x01 \x01(\tR\x0ependingMessage\x12@\n" +
+	"\x0estall_duration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\rstallDuration\"\n" +
+	"\n" +
+	"\bCaughtUp\"j\n" +
 	"\x12VersionVectorEntry\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x17\n" +
 	"\alast_id\x18\x02 \x01(\rR\x06lastId\x12\x19\n" +
@@ -6968,26 +7052,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x0edata_directory\x18\x01 \x01(\tR\rdataDirectory\x122\n" +
 	"\tsync_mode\x18\x02 \x01(\x0e2\x15.peerster.v1.SyncModeR\bsyncMode\x12\x12\n" +
 	"\x04full\x18\x03 \x01(\bR\x04full\x12\x18\n" +
-	"\astalled\x18\x04 \x01(\bR\astalled\"\x9b\x02\n" +
-	"\x12SendMessageRequest\x12\x14\n" +
-	"\x04text\x18\x01 \x01(\tH\x00R\x04text\x12\x14\n" +
-	"\x04data\x18\x06 \x01(\fH\x00R\x04data\x12 \n" +
-	"\vdestination\x18\x02 \x01(\tR\vdestination\x12\x1d\n" +
-	"\n" +
-	"request_id\x18\x03 \x01(\tR\trequestId\x12!\n" +
-	"\fmin_replicas\x18\x04 \x01(\rR\vminReplicas\x123\n" +
-	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x14\n" +
-	"\x05topic\x18\a \x01(\tR\x05topic\x12\x1f\n" +
-	"\vbest_effort\x18\b \x01(\bR\n" +
-	"bestEffortB\t\n" +
-	"\apayload\"\x85\x01\n" +
-	"\x13SendMessageResponse\x12\x16\n" +
-	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\rR\x02id\x12!\n" +
-	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\x12\x19\n" +
-	"\x05epoch\x18\n" +
-	" \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
-	"\x06_epoch\"\xd1\x01\n" +
+	"\astalled\x18\x04 \x01(\bR\astalled\"\xd1\x01\n" +
 	"\x18BatchSendMessagesRequest\x12\x14\n" +
 	"\x05texts\x18\x01 \x03(\tR\x05texts\x12\x12\n" +
 	"\x04data\x18\x05 \x03(\fR\x04data\x12\x14\n" +
@@ -7003,64 +7068,8 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\fresume_token\x18\x04 \x01(\tR\vresumeToken\x12\x19\n" +
 	"\x05epoch\x18\n" +
 	" \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
-	"\x06_epoch\"\x8f\x01\n" +
-	"\rMessageFilter\x12\x16\n" +
-	"\x06origin\x18\x01 \x01(\tR\x06origin\x12,\n" +
-	"\x04kind\x18\x02 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\"\n" +
-	"\fconversation\x18\x03 \x01(\tR\fconversation\x12\x14\n" +
-	"\x05topic\x18\x04 \x01(\tR\x05topic\"\xe6\x01\n" +
-	"\x13ListMessagesRequest\x12\x1b\n" +
-	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
-	"\n" +
-	"page_token\x18\x02 \x01(\tR\tpageToken\x122\n" +
-	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12!\n" +
-	"\fnewest_first\x18\x04 \x01(\bR\vnewestFirst\x12<\n" +
-	"\fwait_timeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vwaitTimeout\"\xea\x01\n" +
-	"\x14ListMessagesResponse\x124\n" +
-	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12!\n" +
-	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\x12 \n" +
-	"\vexplanation\x18\x04 \x01(\tR\vexplanation\x12!\n" +
-	"\ttruncated\x18\x05 \x01(\bH\x00R\ttruncated\x88\x01\x01B\f\n" +
-	"\n" +
-	"_truncated\"\xc8\x02\n" +
-	"\x12WatchRumorsRequest\x12!\n" +
-	"\fresume_token\x18\x01 \x01(\tR\vresumeToken\x12%\n" +
-	"\x0efrom_beginning\x18\x02 \x01(\bR\rfromBeginning\x122\n" +
-	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12F\n" +
-	"\x11progress_interval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x10progressInterval\x12(\n" +
-	"\x10report_caught_up\x18\x05 \x01(\bR\x0ereportCaughtUp\x12-\n" +
-	"\x10ignore_full_disk\x18\x06 \x01(\bH\x00R\x0eignoreFullDisk\x88\x01\x01B\x13\n" +
-	"\x11_ignore_full_disk\"\x9f\x02\n" +
-	"\x13WatchRumorsResponse\x129\n" +
-	"\n" +
-	"subscribed\x18\x01 \x01(\v2\x17.peerster.v1.SubscribedH\x00R\n" +
-	"subscribed\x121\n" +
-	"\x05batch\x18\x02 \x01(\v2\x19.peerster.v1.MessageBatchH\x00R\x05batch\x128\n" +
-	"\bprogress\x18\x03 \x01(\v2\x1a.peerster.v1.WatchProgressH\x00R\bprogress\x124\n" +
-	"\tcaught_up\x18\x05 \x01(\v2\x15.peerster.v1.CaughtUpH\x00R\bcaughtUp\x12!\n" +
-	"\fresume_token\x18\x04 \x01(\tR\vresumeTokenB\a\n" +
-	"\x05event\"\xc5\x01\n" +
-	"\n" +
-	"Subscribed\x12\x1b\n" +
-	"\tlog_reset\x18\x01 \x01(\bR\blogReset\x12!\n" +
-	"\fvirtual_time\x18\x02 \x01(\bR\vvirtualTime\x12F\n" +
-	"\x0eversion_vector\x18\x03 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\x12!\n" +
-	"\ttruncated\x18\x04 \x01(\bH\x00R\ttruncated\x88\x01\x01B\f\n" +
-	"\n" +
-	"_truncated\"\n" +
-	"\n" +
-	"\bCaughtUp\"D\n" +
-	"\fMessageBatch\x124\n" +
-	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\"\v\n" +
-	"\tHeartbeat\"z\n" +
-	"\rWatchProgress\x12'\n" +
-	"\x0fpending_message\x18\x01 \x01(\tR\x0ependingMessage\x12@\n" +
-	"\x0estall_duration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\rstallDuration\"*\n" +
-	"\x0eAddPeerRequest\x12\x18\n" +
-	"\aaddress\x18\x01 \x01(\tR\aaddress\"8\n" +
-	"\x0fAddPeerResponse\x12%\n" +
-	"\x04peer\x18\x01 \x01(\v2\x11.peerster.v1.PeerR\x04peer\"-\n" +
+	"\x06_epoch\"\v\n" +
+	"\tHeartbeat\"-\n" +
 	"\x11RemovePeerRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\"\x14\n" +
 	"\x12RemovePeerResponse\"N\n" +
@@ -7070,16 +7079,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\"d\n" +
 	"\x11ListPeersResponse\x12'\n" +
 	"\x05peers\x18\x01 \x03(\v2\x11.peerster.v1.PeerR\x05peers\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x8f\x02\n" +
-	"\x04Peer\x12\x18\n" +
-	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x1e\n" +
-	"\n" +
-	"configured\x18\x02 \x01(\bR\n" +
-	"configured\x12B\n" +
-	"\x0flast_heard_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\rlastHeardTime\x122\n" +
-	"\adialect\x18\x04 \x01(\x0e2\x18.peerster.v1.PeerDialectR\adialect\x12\x12\n" +
-	"\x04name\x18\x05 \x01(\tR\x04name\x12A\n" +
-	"\freachability\x18\x06 \x01(\x0e2\x1d.peerster.v1.PeerReachabilityR\freachability\"\x92\x03\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x92\x03\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x12\x18\n" +
@@ -7304,11 +7304,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x16GAP_REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16GAP_REASON_UNAVAILABLE\x10\x01\x12\x17\n" +
 	"\x13GAP_REASON_DECLINED\x10\x02\x12\x16\n" +
-	"\x12GAP_REASON_DAMAGED\x10\x03*S\n" +
-	"\bSyncMode\x12\x19\n" +
-	"\x15SYNC_MODE_UNSPECIFIED\x10\x00\x12\x14\n" +
-	"\x10SYNC_MODE_ALWAYS\x10\x01\x12\x16\n" +
-	"\x12SYNC_MODE_INTERVAL\x10\x02*{\n" +
+	"\x12GAP_REASON_DAMAGED\x10\x03*{\n" +
 	"\vPeerDialect\x12\x1c\n" +
 	"\x18PEER_DIALECT_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13PEER_DIALECT_COURSE\x10\x01\x12\x1a\n" +
@@ -7318,7 +7314,11 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x1dPEER_REACHABILITY_UNSPECIFIED\x10\x00\x12\x1f\n" +
 	"\x1bPEER_REACHABILITY_REACHABLE\x10\x01\x12!\n" +
 	"\x1dPEER_REACHABILITY_UNREACHABLE\x10\x02\x12\x1d\n" +
-	"\x19PEER_REACHABILITY_UNKNOWN\x10\x03*s\n" +
+	"\x19PEER_REACHABILITY_UNKNOWN\x10\x03*S\n" +
+	"\bSyncMode\x12\x19\n" +
+	"\x15SYNC_MODE_UNSPECIFIED\x10\x00\x12\x14\n" +
+	"\x10SYNC_MODE_ALWAYS\x10\x01\x12\x16\n" +
+	"\x12SYNC_MODE_INTERVAL\x10\x02*s\n" +
 	"\vMemberState\x12\x1c\n" +
 	"\x18MEMBER_STATE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12MEMBER_STATE_ALIVE\x10\x01\x12\x17\n" +
@@ -7367,13 +7367,13 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x0eEVENT_KIND_GAP\x10\x18\x12\x15\n" +
 	"\x11EVENT_KIND_MEMBER\x10\x19\x12\x1b\n" +
 	"\x17EVENT_KIND_JOIN_REFUSED\x10\x1a2\x9d\x11\n" +
-	"\vNodeService\x12D\n" +
-	"\aGetNode\x12\x1b.peerster.v1.GetNodeRequest\x1a\x1c.peerster.v1.GetNodeResponse\x12P\n" +
-	"\vSendMessage\x12\x1f.peerster.v1.SendMessageRequest\x1a .peerster.v1.SendMessageResponse\x12b\n" +
-	"\x11BatchSendMessages\x12%.peerster.v1.BatchSendMessagesRequest\x1a&.peerster.v1.BatchSendMessagesResponse\x12S\n" +
-	"\fListMessages\x12 .peerster.v1.ListMessagesRequest\x1a!.peerster.v1.ListMessagesResponse\x12R\n" +
+	"\vNodeService\x12P\n" +
+	"\vSendMessage\x12\x1f.peerster.v1.SendMessageRequest\x1a .peerster.v1.SendMessageResponse\x12S\n" +
+	"\fListMessages\x12 .peerster.v1.ListMessagesRequest\x1a!.peerster.v1.ListMessagesResponse\x12D\n" +
+	"\aAddPeer\x12\x1b.peerster.v1.AddPeerRequest\x1a\x1c.peerster.v1.AddPeerResponse\x12R\n" +
 	"\vWatchRumors\x12\x1f.peerster.v1.WatchRumorsRequest\x1a .peerster.v1.WatchRumorsResponse0\x01\x12D\n" +
-	"\aAddPeer\x12\x1b.peerster.v1.AddPeerRequest\x1a\x1c.peerster.v1.AddPeerResponse\x12M\n" +
+	"\aGetNode\x12\x1b.peerster.v1.GetNodeRequest\x1a\x1c.peerster.v1.GetNodeResponse\x12b\n" +
+	"\x11BatchSendMessages\x12%.peerster.v1.BatchSendMessagesRequest\x1a&.peerster.v1.BatchSendMessagesResponse\x12M\n" +
 	"\n" +
 	"RemovePeer\x12\x1e.peerster.v1.RemovePeerRequest\x1a\x1f.peerster.v1.RemovePeerResponse\x12J\n" +
 	"\tListPeers\x12\x1d.peerster.v1.ListPeersRequest\x1a\x1e.peerster.v1.ListPeersResponse\x12P\n" +
@@ -7419,48 +7419,48 @@ var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 91)
 var file_peerster_v1_node_proto_goTypes = []any{
 	(MessageKind)(0),                   // 0: peerster.v1.MessageKind
 	(GapReason)(0),                     // 1: peerster.v1.GapReason
-	(SyncMode)(0),                      // 2: peerster.v1.SyncMode
-	(PeerDialect)(0),                   // 3: peerster.v1.PeerDialect
-	(PeerReachability)(0),              // 4: peerster.v1.PeerReachability
+	(PeerDialect)(0),                   // 2: peerster.v1.PeerDialect
+	(PeerReachability)(0),              // 3: peerster.v1.PeerReachability
+	(SyncMode)(0),                      // 4: peerster.v1.SyncMode
 	(MemberState)(0),                   // 5: peerster.v1.MemberState
 	(MemberChangeReason)(0),            // 6: peerster.v1.MemberChangeReason
 	(SearchEndReason)(0),               // 7: peerster.v1.SearchEndReason
 	(EventKind)(0),                     // 8: peerster.v1.EventKind
-	(*Gap)(nil),                        // 9: peerster.v1.Gap
-	(*NodeMessage)(nil),                // 10: peerster.v1.NodeMessage
-	(*VersionVectorEntry)(nil),         // 11: peerster.v1.VersionVectorEntry
-	(*PacketCount)(nil),                // 12: peerster.v1.PacketCount
-	(*DropCount)(nil),                  // 13: peerster.v1.DropCount
-	(*Counters)(nil),                   // 14: peerster.v1.Counters
-	(*Setting)(nil),                    // 15: peerster.v1.Setting
-	(*GetNodeRequest)(nil),             // 16: peerster.v1.GetNodeRequest
-	(*GetNodeResponse)(nil),            // 17: peerster.v1.GetNodeResponse
-	(*Node)(nil),                       // 18: peerster.v1.Node
-	(*UnconfirmedPrivateMessages)(nil), // 19: peerster.v1.UnconfirmedPrivateMessages
-	(*MembershipSummary)(nil),          // 20: peerster.v1.MembershipSummary
-	(*ReplicationStall)(nil),           // 21: peerster.v1.ReplicationStall
-	(*NodeStorage)(nil),                // 22: peerster.v1.NodeStorage
-	(*SendMessageRequest)(nil),         // 23: peerster.v1.SendMessageRequest
-	(*SendMessageResponse)(nil),        // 24: peerster.v1.SendMessageResponse
-	(*BatchSendMessagesRequest)(nil),   // 25: peerster.v1.BatchSendMessagesRequest
-	(*BatchSendMessagesResponse)(nil),  // 26: peerster.v1.BatchSendMessagesResponse
-	(*MessageFilter)(nil),              // 27: peerster.v1.MessageFilter
-	(*ListMessagesRequest)(nil),        // 28: peerster.v1.ListMessagesRequest
-	(*ListMessagesResponse)(nil),       // 29: peerster.v1.ListMessagesResponse
-	(*WatchRumorsRequest)(nil),         // 30: peerster.v1.WatchRumorsRequest
-	(*WatchRumorsResponse)(nil),        // 31: peerster.v1.WatchRumorsResponse
-	(*Subscribed)(nil),                 // 32: peerster.v1.Subscribed
-	(*CaughtUp)(nil),                   // 33: peerster.v1.CaughtUp
-	(*MessageBatch)(nil),               // 34: peerster.v1.MessageBatch
-	(*Heartbeat)(nil),                  // 35: peerster.v1.Heartbeat
-	(*WatchProgress)(nil),              // 36: peerster.v1.WatchProgress
-	(*AddPeerRequest)(nil),             // 37: peerster.v1.AddPeerRequest
-	(*AddPeerResponse)(nil),            // 38: peerster.v1.AddPeerResponse
-	(*RemovePeerRequest)(nil),          // 39: peerster.v1.RemovePeerRequest
-	(*RemovePeerResponse)(nil),         // 40: peerster.v1.RemovePeerResponse
-	(*ListPeersRequest)(nil),           // 41: peerster.v1.ListPeersRequest
-	(*ListPeersResponse)(nil),          // 42: peerster.v1.ListPeersResponse
-	(*Peer)(nil),                       // 43: peerster.v1.Peer
+	(*SendMessageRequest)(nil),         // 9: peerster.v1.SendMessageRequest
+	(*SendMessageResponse)(nil),        // 10: peerster.v1.SendMessageResponse
+	(*ListMessagesRequest)(nil),        // 11: peerster.v1.ListMessagesRequest
+	(*ListMessagesResponse)(nil),       // 12: peerster.v1.ListMessagesResponse
+	(*AddPeerRequest)(nil),             // 13: peerster.v1.AddPeerRequest
+	(*AddPeerResponse)(nil),            // 14: peerster.v1.AddPeerResponse
+	(*WatchRumorsRequest)(nil),         // 15: peerster.v1.WatchRumorsRequest
+	(*WatchRumorsResponse)(nil),        // 16: peerster.v1.WatchRumorsResponse
+	(*NodeMessage)(nil),                // 17: peerster.v1.NodeMessage
+	(*Gap)(nil),                        // 18: peerster.v1.Gap
+	(*MessageFilter)(nil),              // 19: peerster.v1.MessageFilter
+	(*Peer)(nil),                       // 20: peerster.v1.Peer
+	(*Subscribed)(nil),                 // 21: peerster.v1.Subscribed
+	(*MessageBatch)(nil),               // 22: peerster.v1.MessageBatch
+	(*WatchProgress)(nil),              // 23: peerster.v1.WatchProgress
+	(*CaughtUp)(nil),                   // 24: peerster.v1.CaughtUp
+	(*VersionVectorEntry)(nil),         // 25: peerster.v1.VersionVectorEntry
+	(*PacketCount)(nil),                // 26: peerster.v1.PacketCount
+	(*DropCount)(nil),                  // 27: peerster.v1.DropCount
+	(*Counters)(nil),                   // 28: peerster.v1.Counters
+	(*Setting)(nil),                    // 29: peerster.v1.Setting
+	(*GetNodeRequest)(nil),             // 30: peerster.v1.GetNodeRequest
+	(*GetNodeResponse)(nil),            // 31: peerster.v1.GetNodeResponse
+	(*Node)(nil),                       // 32: peerster.v1.Node
+	(*UnconfirmedPrivateMessages)(nil), // 33: peerster.v1.UnconfirmedPrivateMessages
+	(*MembershipSummary)(nil),          // 34: peerster.v1.MembershipSummary
+	(*ReplicationStall)(nil),           // 35: peerster.v1.ReplicationStall
+	(*NodeStorage)(nil),                // 36: peerster.v1.NodeStorage
+	(*BatchSendMessagesRequest)(nil),   // 37: peerster.v1.BatchSendMessagesRequest
+	(*BatchSendMessagesResponse)(nil),  // 38: peerster.v1.BatchSendMessagesResponse
+	(*Heartbeat)(nil),                  // 39: peerster.v1.Heartbeat
+	(*RemovePeerRequest)(nil),          // 40: peerster.v1.RemovePeerRequest
+	(*RemovePeerResponse)(nil),         // 41: peerster.v1.RemovePeerResponse
+	(*ListPeersRequest)(nil),           // 42: peerster.v1.ListPeersRequest
+	(*ListPeersResponse)(nil),          // 43: peerster.v1.ListPeersResponse
 	(*Member)(nil),                     // 44: peerster.v1.Member
 	(*MemberFilter)(nil),               // 45: peerster.v1.MemberFilter
 	(*ListMembersRequest)(nil),         // 46: peerster.v1.ListMembersRequest
@@ -7517,71 +7517,71 @@ var file_peerster_v1_node_proto_goTypes = []any{
 	nil,                                // 97: peerster.v1.MemberFilter.TagsEntry
 	nil,                                // 98: peerster.v1.UpdateTagsRequest.TagsEntry
 	nil,                                // 99: peerster.v1.UpdateTagsResponse.TagsEntry
-	(*timestamppb.Timestamp)(nil),      // 100: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 101: google.protobuf.Duration
+	(*durationpb.Duration)(nil),        // 100: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),      // 101: google.protobuf.Timestamp
 }
 var file_peerster_v1_node_proto_depIdxs = []int32{
-	1,   // 0: peerster.v1.Gap.reason:type_name -> peerster.v1.GapReason
-	0,   // 1: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
-	9,   // 2: peerster.v1.NodeMessage.gap:type_name -> peerster.v1.Gap
-	100, // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
-	12,  // 4: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
-	13,  // 5: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
-	18,  // 6: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
-	15,  // 7: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
-	100, // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
-	14,  // 9: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
-	22,  // 10: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
-	21,  // 11: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
-	20,  // 12: peerster.v1.Node.membership:type_name -> peerster.v1.MembershipSummary
-	100, // 13: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
-	19,  // 14: peerster.v1.Node.unconfirmed_private_messages:type_name -> peerster.v1.UnconfirmedPrivateMessages
-	95,  // 15: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
-	101, // 16: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
-	2,   // 17: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
-	101, // 18: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
-	101, // 19: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
-	0,   // 20: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
-	27,  // 21: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	101, // 22: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
-	10,  // 23: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
-	27,  // 24: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
-	101, // 25: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
-	32,  // 26: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	34,  // 27: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
-	36,  // 28: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
-	33,  // 29: peerster.v1.WatchRumorsResponse.caught_up:type_name -> peerster.v1.CaughtUp
-	11,  // 30: peerster.v1.Subscribed.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	10,  // 31: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
-	101, // 32: peerster.v1.WatchProgress.stall_duration:type_name -> google.protobuf.Duration
-	43,  // 33: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
-	43,  // 34: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
-	100, // 35: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
-	3,   // 36: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
-	4,   // 37: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
+	100, // 0: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
+	19,  // 1: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
+	100, // 2: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
+	17,  // 3: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
+	20,  // 4: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
+	19,  // 5: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
+	100, // 6: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
+	21,  // 7: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	22,  // 8: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
+	23,  // 9: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
+	24,  // 10: peerster.v1.WatchRumorsResponse.caught_up:type_name -> peerster.v1.CaughtUp
+	0,   // 11: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
+	18,  // 12: peerster.v1.NodeMessage.gap:type_name -> peerster.v1.Gap
+	101, // 13: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
+	1,   // 14: peerster.v1.Gap.reason:type_name -> peerster.v1.GapReason
+	0,   // 15: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
+	101, // 16: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	2,   // 17: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
+	3,   // 18: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
+	25,  // 19: peerster.v1.Subscribed.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	17,  // 20: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
+	100, // 21: peerster.v1.WatchProgress.stall_duration:type_name -> google.protobuf.Duration
+	26,  // 22: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
+	27,  // 23: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
+	32,  // 24: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
+	29,  // 25: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
+	101, // 26: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
+	28,  // 27: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
+	36,  // 28: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
+	35,  // 29: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
+	34,  // 30: peerster.v1.Node.membership:type_name -> peerster.v1.MembershipSummary
+	101, // 31: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
+	33,  // 32: peerster.v1.Node.unconfirmed_private_messages:type_name -> peerster.v1.UnconfirmedPrivateMessages
+	95,  // 33: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
+	100, // 34: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
+	4,   // 35: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
+	100, // 36: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
+	20,  // 37: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
 	5,   // 38: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
 	6,   // 39: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
-	100, // 40: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
+	101, // 40: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
 	96,  // 41: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
 	5,   // 42: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
 	97,  // 43: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
 	45,  // 44: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
-	101, // 45: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
+	100, // 45: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
 	44,  // 46: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
 	50,  // 47: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
 	51,  // 48: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
-	35,  // 49: peerster.v1.WatchMembersResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	39,  // 49: peerster.v1.WatchMembersResponse.heartbeat:type_name -> peerster.v1.Heartbeat
 	44,  // 50: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
 	44,  // 51: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
 	6,   // 52: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
-	100, // 53: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
-	101, // 54: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
+	101, // 53: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
+	100, // 54: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
 	98,  // 55: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
 	99,  // 56: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
 	60,  // 57: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
 	61,  // 58: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
 	62,  // 59: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
-	35,  // 60: peerster.v1.SearchFilesResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	39,  // 60: peerster.v1.SearchFilesResponse.heartbeat:type_name -> peerster.v1.Heartbeat
 	7,   // 61: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
 	69,  // 62: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
 	72,  // 63: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
@@ -7589,30 +7589,30 @@ var file_peerster_v1_node_proto_depIdxs = []int32{
 	77,  // 65: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
 	78,  // 66: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
 	72,  // 67: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
-	35,  // 68: peerster.v1.DownloadFileResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	39,  // 68: peerster.v1.DownloadFileResponse.heartbeat:type_name -> peerster.v1.Heartbeat
 	79,  // 69: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
-	11,  // 70: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	11,  // 71: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	101, // 72: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
-	11,  // 73: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	25,  // 70: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	25,  // 71: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	100, // 72: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	25,  // 73: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	8,   // 74: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
-	32,  // 75: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	21,  // 75: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
 	92,  // 76: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
-	35,  // 77: peerster.v1.WatchEventsResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	39,  // 77: peerster.v1.WatchEventsResponse.heartbeat:type_name -> peerster.v1.Heartbeat
 	8,   // 78: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	100, // 79: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
-	9,   // 80: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
-	11,  // 81: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	101, // 79: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	18,  // 80: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
+	25,  // 81: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	61,  // 82: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
 	7,   // 83: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
-	16,  // 84: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
-	23,  // 85: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
-	25,  // 86: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
-	28,  // 87: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
-	30,  // 88: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
-	37,  // 89: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
-	39,  // 90: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
-	41,  // 91: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
+	9,   // 84: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
+	11,  // 85: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
+	13,  // 86: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
+	15,  // 87: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
+	30,  // 88: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
+	37,  // 89: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
+	40,  // 90: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
+	42,  // 91: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
 	46,  // 92: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
 	48,  // 93: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
 	52,  // 94: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
@@ -7632,14 +7632,14 @@ var file_peerster_v1_node_proto_depIdxs = []int32{
 	88,  // 108: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
 	90,  // 109: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
 	93,  // 110: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	17,  // 111: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	24,  // 112: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	26,  // 113: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
-	29,  // 114: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	31,  // 115: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	38,  // 116: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	40,  // 117: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	42,  // 118: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	10,  // 111: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	12,  // 112: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	14,  // 113: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	16,  // 114: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	31,  // 115: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	38,  // 116: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
+	41,  // 117: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	43,  // 118: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
 	47,  // 119: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
 	49,  // 120: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
 	53,  // 121: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
@@ -7671,28 +7671,28 @@ func file_peerster_v1_node_proto_init() {
 	if File_peerster_v1_node_proto != nil {
 		return
 	}
-	file_peerster_v1_node_proto_msgTypes[1].OneofWrappers = []any{
-		(*NodeMessage_Text)(nil),
-		(*NodeMessage_Data)(nil),
-	}
-	file_peerster_v1_node_proto_msgTypes[2].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[5].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[12].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[14].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[0].OneofWrappers = []any{
 		(*SendMessageRequest_Text)(nil),
 		(*SendMessageRequest_Data)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[15].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[17].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[20].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[21].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[22].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[1].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[3].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[6].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[7].OneofWrappers = []any{
 		(*WatchRumorsResponse_Subscribed)(nil),
 		(*WatchRumorsResponse_Batch)(nil),
 		(*WatchRumorsResponse_Progress)(nil),
 		(*WatchRumorsResponse_CaughtUp)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[23].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[8].OneofWrappers = []any{
+		(*NodeMessage_Text)(nil),
+		(*NodeMessage_Data)(nil),
+	}
+	file_peerster_v1_node_proto_msgTypes[12].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[16].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[19].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[26].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[29].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[40].OneofWrappers = []any{
 		(*WatchMembersResponse_Snapshot)(nil),
 		(*WatchMembersResponse_Change)(nil),

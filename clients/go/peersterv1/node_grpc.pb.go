@@ -59,12 +59,12 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	NodeService_GetNode_FullMethodName           = "/peerster.v1.NodeService/GetNode"
 	NodeService_SendMessage_FullMethodName       = "/peerster.v1.NodeService/SendMessage"
-	NodeService_BatchSendMessages_FullMethodName = "/peerster.v1.NodeService/BatchSendMessages"
 	NodeService_ListMessages_FullMethodName      = "/peerster.v1.NodeService/ListMessages"
-	NodeService_WatchRumors_FullMethodName       = "/peerster.v1.NodeService/WatchRumors"
 	NodeService_AddPeer_FullMethodName           = "/peerster.v1.NodeService/AddPeer"
+	NodeService_WatchRumors_FullMethodName       = "/peerster.v1.NodeService/WatchRumors"
+	NodeService_GetNode_FullMethodName           = "/peerster.v1.NodeService/GetNode"
+	NodeService_BatchSendMessages_FullMethodName = "/peerster.v1.NodeService/BatchSendMessages"
 	NodeService_RemovePeer_FullMethodName        = "/peerster.v1.NodeService/RemovePeer"
 	NodeService_ListPeers_FullMethodName         = "/peerster.v1.NodeService/ListPeers"
 	NodeService_ListMembers_FullMethodName       = "/peerster.v1.NodeService/ListMembers"
@@ -95,8 +95,6 @@ const (
 // Controls a single gossip node. Clients use this service to send and receive messages, manage peers, share files and
 // inspect the node's state.
 type NodeServiceClient interface {
-	// Returns the node's identity, settings and packet counters.
-	GetNode(ctx context.Context, in *GetNodeRequest, opts ...grpc.CallOption) (*GetNodeResponse, error)
 	// Publishes a message to all nodes, or sends a private message to one node.
 	//
 	// The call returns when this node has accepted the message. If the node has a data directory, the call also waits
@@ -152,6 +150,59 @@ type NodeServiceClient interface {
 	//     in time, or fewer than `min_replicas` nodes received the message in time. The message was still published unless
 	//     `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
 	SendMessage(ctx context.Context, in *SendMessageRequest, opts ...grpc.CallOption) (*SendMessageResponse, error)
+	// Lists the messages in the node's log, oldest first by default.
+	//
+	// Errors:
+	//
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
+	//     `newest_first` are set.
+	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+	//     token belongs to a different log. Metadata: `oldestOffset`.
+	//   - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+	ListMessages(ctx context.Context, in *ListMessagesRequest, opts ...grpc.CallOption) (*ListMessagesResponse, error)
+	// Adds a configured peer to the node.
+	//
+	// If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
+	// effect. A node with a data directory keeps the peer across restarts.
+	//
+	// A host name stands for all of its addresses except the node's own, and the response contains the first of those
+	// peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
+	// name and are silent.
+	//
+	// In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+	// links the two nodes, and faults apply to the new link.
+	//
+	// Errors:
+	//
+	// - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
+	// - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+	AddPeer(ctx context.Context, in *AddPeerRequest, opts ...grpc.CallOption) (*AddPeerResponse, error)
+	// Streams messages as the node accepts them, including simple and private messages.
+	//
+	// The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
+	// log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+	//
+	// The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
+	// by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
+	//
+	// To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
+	// continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+	// MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
+	//
+	// Errors:
+	//
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+	//     delivered. Metadata: `oldestOffset`.
+	//     A network server also returns this error, without metadata, for a resume token from a different network.
+	//   - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+	//   - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+	//     backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+	WatchRumors(ctx context.Context, in *WatchRumorsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchRumorsResponse], error)
+	// Returns the node's identity, settings and packet counters.
+	GetNode(ctx context.Context, in *GetNodeRequest, opts ...grpc.CallOption) (*GetNodeResponse, error)
 	// Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
 	// than SendMessage. To send a private message, use SendMessage.
 	//
@@ -190,57 +241,6 @@ type NodeServiceClient interface {
 	//     new request ID.
 	//   - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
 	BatchSendMessages(ctx context.Context, in *BatchSendMessagesRequest, opts ...grpc.CallOption) (*BatchSendMessagesResponse, error)
-	// Lists the messages in the node's log, oldest first by default.
-	//
-	// Errors:
-	//
-	//   - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
-	//     `newest_first` are set.
-	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
-	//     token belongs to a different log. Metadata: `oldestOffset`.
-	//   - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-	ListMessages(ctx context.Context, in *ListMessagesRequest, opts ...grpc.CallOption) (*ListMessagesResponse, error)
-	// Streams messages as the node accepts them, including simple and private messages.
-	//
-	// The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
-	// log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
-	//
-	// The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
-	// by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
-	//
-	// To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-	// continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-	// MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
-	//
-	// Errors:
-	//
-	//   - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
-	//     delivered. Metadata: `oldestOffset`.
-	//     A network server also returns this error, without metadata, for a resume token from a different network.
-	//   - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
-	//   - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
-	//     backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-	WatchRumors(ctx context.Context, in *WatchRumorsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchRumorsResponse], error)
-	// Adds a configured peer to the node.
-	//
-	// If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
-	// effect. A node with a data directory keeps the peer across restarts.
-	//
-	// A host name stands for all of its addresses except the node's own, and the response contains the first of those
-	// peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
-	// name and are silent.
-	//
-	// In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
-	// links the two nodes, and faults apply to the new link.
-	//
-	// Errors:
-	//
-	// - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
-	// - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
-	AddPeer(ctx context.Context, in *AddPeerRequest, opts ...grpc.CallOption) (*AddPeerResponse, error)
 	// Removes a peer from the node.
 	//
 	// The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
@@ -466,16 +466,6 @@ func NewNodeServiceClient(cc grpc.ClientConnInterface) NodeServiceClient {
 	return &nodeServiceClient{cc}
 }
 
-func (c *nodeServiceClient) GetNode(ctx context.Context, in *GetNodeRequest, opts ...grpc.CallOption) (*GetNodeResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(GetNodeResponse)
-	err := c.cc.Invoke(ctx, NodeService_GetNode_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 func (c *nodeServiceClient) SendMessage(ctx context.Context, in *SendMessageRequest, opts ...grpc.CallOption) (*SendMessageResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SendMessageResponse)
@@ -486,20 +476,20 @@ func (c *nodeServiceClient) SendMessage(ctx context.Context, in *SendMessageRequ
 	return out, nil
 }
 
-func (c *nodeServiceClient) BatchSendMessages(ctx context.Context, in *BatchSendMessagesRequest, opts ...grpc.CallOption) (*BatchSendMessagesResponse, error) {
+func (c *nodeServiceClient) ListMessages(ctx context.Context, in *ListMessagesRequest, opts ...grpc.CallOption) (*ListMessagesResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(BatchSendMessagesResponse)
-	err := c.cc.Invoke(ctx, NodeService_BatchSendMessages_FullMethodName, in, out, cOpts...)
+	out := new(ListMessagesResponse)
+	err := c.cc.Invoke(ctx, NodeService_ListMessages_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
 	return out, nil
 }
 
-func (c *nodeServiceClient) ListMessages(ctx context.Context, in *ListMessagesRequest, opts ...grpc.CallOption) (*ListMessagesResponse, error) {
+func (c *nodeServiceClient) AddPeer(ctx context.Context, in *AddPeerRequest, opts ...grpc.CallOption) (*AddPeerResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ListMessagesResponse)
-	err := c.cc.Invoke(ctx, NodeService_ListMessages_FullMethodName, in, out, cOpts...)
+	out := new(AddPeerResponse)
+	err := c.cc.Invoke(ctx, NodeService_AddPeer_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -525,10 +515,20 @@ func (c *nodeServiceClient) WatchRumors(ctx context.Context, in *WatchRumorsRequ
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type NodeService_WatchRumorsClient = grpc.ServerStreamingClient[WatchRumorsResponse]
 
-func (c *nodeServiceClient) AddPeer(ctx context.Context, in *AddPeerRequest, opts ...grpc.CallOption) (*AddPeerResponse, error) {
+func (c *nodeServiceClient) GetNode(ctx context.Context, in *GetNodeRequest, opts ...grpc.CallOption) (*GetNodeResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(AddPeerResponse)
-	err := c.cc.Invoke(ctx, NodeService_AddPeer_FullMethodName, in, out, cOpts...)
+	out := new(GetNodeResponse)
+	err := c.cc.Invoke(ctx, NodeService_GetNode_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *nodeServiceClient) BatchSendMessages(ctx context.Context, in *BatchSendMessagesRequest, opts ...grpc.CallOption) (*BatchSendMessagesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(BatchSendMessagesResponse)
+	err := c.cc.Invoke(ctx, NodeService_BatchSendMessages_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -800,8 +800,6 @@ func (c *nodeServiceClient) Shutdown(ctx context.Context, in *ShutdownRequest, o
 // Controls a single gossip node. Clients use this service to send and receive messages, manage peers, share files and
 // inspect the node's state.
 type NodeServiceServer interface {
-	// Returns the node's identity, settings and packet counters.
-	GetNode(context.Context, *GetNodeRequest) (*GetNodeResponse, error)
 	// Publishes a message to all nodes, or sends a private message to one node.
 	//
 	// The call returns when this node has accepted the message. If the node has a data directory, the call also waits
@@ -857,6 +855,59 @@ type NodeServiceServer interface {
 	//     in time, or fewer than `min_replicas` nodes received the message in time. The message was still published unless
 	//     `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
 	SendMessage(context.Context, *SendMessageRequest) (*SendMessageResponse, error)
+	// Lists the messages in the node's log, oldest first by default.
+	//
+	// Errors:
+	//
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
+	//     `newest_first` are set.
+	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+	//     token belongs to a different log. Metadata: `oldestOffset`.
+	//   - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+	ListMessages(context.Context, *ListMessagesRequest) (*ListMessagesResponse, error)
+	// Adds a configured peer to the node.
+	//
+	// If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
+	// effect. A node with a data directory keeps the peer across restarts.
+	//
+	// A host name stands for all of its addresses except the node's own, and the response contains the first of those
+	// peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
+	// name and are silent.
+	//
+	// In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+	// links the two nodes, and faults apply to the new link.
+	//
+	// Errors:
+	//
+	// - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
+	// - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+	AddPeer(context.Context, *AddPeerRequest) (*AddPeerResponse, error)
+	// Streams messages as the node accepts them, including simple and private messages.
+	//
+	// The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
+	// log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+	//
+	// The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
+	// by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
+	//
+	// To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
+	// continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+	// MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
+	//
+	// Errors:
+	//
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+	//     delivered. Metadata: `oldestOffset`.
+	//     A network server also returns this error, without metadata, for a resume token from a different network.
+	//   - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+	//   - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+	//     backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+	WatchRumors(*WatchRumorsRequest, grpc.ServerStreamingServer[WatchRumorsResponse]) error
+	// Returns the node's identity, settings and packet counters.
+	GetNode(context.Context, *GetNodeRequest) (*GetNodeResponse, error)
 	// Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
 	// than SendMessage. To send a private message, use SendMessage.
 	//
@@ -895,57 +946,6 @@ type NodeServiceServer interface {
 	//     new request ID.
 	//   - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
 	BatchSendMessages(context.Context, *BatchSendMessagesRequest) (*BatchSendMessagesResponse, error)
-	// Lists the messages in the node's log, oldest first by default.
-	//
-	// Errors:
-	//
-	//   - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
-	//     `newest_first` are set.
-	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
-	//     token belongs to a different log. Metadata: `oldestOffset`.
-	//   - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-	ListMessages(context.Context, *ListMessagesRequest) (*ListMessagesResponse, error)
-	// Streams messages as the node accepts them, including simple and private messages.
-	//
-	// The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
-	// log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
-	//
-	// The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
-	// by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
-	//
-	// To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-	// continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-	// MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
-	//
-	// Errors:
-	//
-	//   - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
-	//     delivered. Metadata: `oldestOffset`.
-	//     A network server also returns this error, without metadata, for a resume token from a different network.
-	//   - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
-	//   - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
-	//     backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-	WatchRumors(*WatchRumorsRequest, grpc.ServerStreamingServer[WatchRumorsResponse]) error
-	// Adds a configured peer to the node.
-	//
-	// If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
-	// effect. A node with a data directory keeps the peer across restarts.
-	//
-	// A host name stands for all of its addresses except the node's own, and the response contains the first of those
-	// peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
-	// name and are silent.
-	//
-	// In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
-	// links the two nodes, and faults apply to the new link.
-	//
-	// Errors:
-	//
-	// - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
-	// - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
-	AddPeer(context.Context, *AddPeerRequest) (*AddPeerResponse, error)
 	// Removes a peer from the node.
 	//
 	// The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
@@ -1171,23 +1171,23 @@ type NodeServiceServer interface {
 // pointer dereference when methods are called.
 type UnimplementedNodeServiceServer struct{}
 
-func (UnimplementedNodeServiceServer) GetNode(context.Context, *GetNodeRequest) (*GetNodeResponse, error) {
-	return nil, status.Errorf(codes.Unimplemented, "method GetNode not implemented")
-}
 func (UnimplementedNodeServiceServer) SendMessage(context.Context, *SendMessageRequest) (*SendMessageResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method SendMessage not implemented")
-}
-func (UnimplementedNodeServiceServer) BatchSendMessages(context.Context, *BatchSendMessagesRequest) (*BatchSendMessagesResponse, error) {
-	return nil, status.Errorf(codes.Unimplemented, "method BatchSendMessages not implemented")
 }
 func (UnimplementedNodeServiceServer) ListMessages(context.Context, *ListMessagesRequest) (*ListMessagesResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListMessages not implemented")
 }
+func (UnimplementedNodeServiceServer) AddPeer(context.Context, *AddPeerRequest) (*AddPeerResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method AddPeer not implemented")
+}
 func (UnimplementedNodeServiceServer) WatchRumors(*WatchRumorsRequest, grpc.ServerStreamingServer[WatchRumorsResponse]) error {
 	return status.Errorf(codes.Unimplemented, "method WatchRumors not implemented")
 }
-func (UnimplementedNodeServiceServer) AddPeer(context.Context, *AddPeerRequest) (*AddPeerResponse, error) {
-	return nil, status.Errorf(codes.Unimplemented, "method AddPeer not implemented")
+func (UnimplementedNodeServiceServer) GetNode(context.Context, *GetNodeRequest) (*GetNodeResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method GetNode not implemented")
+}
+func (UnimplementedNodeServiceServer) BatchSendMessages(context.Context, *BatchSendMessagesRequest) (*BatchSendMessagesResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method BatchSendMessages not implemented")
 }
 func (UnimplementedNodeServiceServer) RemovePeer(context.Context, *RemovePeerRequest) (*RemovePeerResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method RemovePeer not implemented")
@@ -1273,24 +1273,6 @@ func RegisterNodeServiceServer(s grpc.ServiceRegistrar, srv NodeServiceServer) {
 	s.RegisterService(&NodeService_ServiceDesc, srv)
 }
 
-func _NodeService_GetNode_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(GetNodeRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(NodeServiceServer).GetNode(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: NodeService_GetNode_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(NodeServiceServer).GetNode(ctx, req.(*GetNodeRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _NodeService_SendMessage_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SendMessageRequest)
 	if err := dec(in); err != nil {
@@ -1305,24 +1287,6 @@ func _NodeService_SendMessage_Handler(srv interface{}, ctx context.Context, dec 
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(NodeServiceServer).SendMessage(ctx, req.(*SendMessageRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _NodeService_BatchSendMessages_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(BatchSendMessagesRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(NodeServiceServer).BatchSendMessages(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: NodeService_BatchSendMessages_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(NodeServiceServer).BatchSendMessages(ctx, req.(*BatchSendMessagesRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1345,17 +1309,6 @@ func _NodeService_ListMessages_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
-func _NodeService_WatchRumors_Handler(srv interface{}, stream grpc.ServerStream) error {
-	m := new(WatchRumorsRequest)
-	if err := stream.RecvMsg(m); err != nil {
-		return err
-	}
-	return srv.(NodeServiceServer).WatchRumors(m, &grpc.GenericServerStream[WatchRumorsRequest, WatchRumorsResponse]{ServerStream: stream})
-}
-
-// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type NodeService_WatchRumorsServer = grpc.ServerStreamingServer[WatchRumorsResponse]
-
 func _NodeService_AddPeer_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(AddPeerRequest)
 	if err := dec(in); err != nil {
@@ -1370,6 +1323,53 @@ func _NodeService_AddPeer_Handler(srv interface{}, ctx context.Context, dec func
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(NodeServiceServer).AddPeer(ctx, req.(*AddPeerRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _NodeService_WatchRumors_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(WatchRumorsRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(NodeServiceServer).WatchRumors(m, &grpc.GenericServerStream[WatchRumorsRequest, WatchRumorsResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type NodeService_WatchRumorsServer = grpc.ServerStreamingServer[WatchRumorsResponse]
+
+func _NodeService_GetNode_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetNodeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NodeServiceServer).GetNode(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NodeService_GetNode_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NodeServiceServer).GetNode(ctx, req.(*GetNodeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _NodeService_BatchSendMessages_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BatchSendMessagesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NodeServiceServer).BatchSendMessages(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NodeService_BatchSendMessages_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NodeServiceServer).BatchSendMessages(ctx, req.(*BatchSendMessagesRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1714,16 +1714,8 @@ var NodeService_ServiceDesc = grpc.ServiceDesc{
 	HandlerType: (*NodeServiceServer)(nil),
 	Methods: []grpc.MethodDesc{
 		{
-			MethodName: "GetNode",
-			Handler:    _NodeService_GetNode_Handler,
-		},
-		{
 			MethodName: "SendMessage",
 			Handler:    _NodeService_SendMessage_Handler,
-		},
-		{
-			MethodName: "BatchSendMessages",
-			Handler:    _NodeService_BatchSendMessages_Handler,
 		},
 		{
 			MethodName: "ListMessages",
@@ -1732,6 +1724,14 @@ var NodeService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "AddPeer",
 			Handler:    _NodeService_AddPeer_Handler,
+		},
+		{
+			MethodName: "GetNode",
+			Handler:    _NodeService_GetNode_Handler,
+		},
+		{
+			MethodName: "BatchSendMessages",
+			Handler:    _NodeService_BatchSendMessages_Handler,
 		},
 		{
 			MethodName: "RemovePeer",

@@ -189,52 +189,6 @@ export function gapReasonToJSON(object: GapReason): string {
   }
 }
 
-/** The durability guarantee that a node provides before it acknowledges a message. */
-export enum SyncMode {
-  /** SYNC_MODE_UNSPECIFIED - Default value. Indicates that the field is not set. */
-  SYNC_MODE_UNSPECIFIED = 0,
-  /** SYNC_MODE_ALWAYS - Each message is synced to disk before it is acknowledged, so it survives a power failure. */
-  SYNC_MODE_ALWAYS = 1,
-  /**
-   * SYNC_MODE_INTERVAL - Each message is written before it is acknowledged, and the log is synced periodically. A process crash loses
-   * nothing, but a power failure can lose the messages from the last 100 ms.
-   */
-  SYNC_MODE_INTERVAL = 2,
-  UNRECOGNIZED = -1,
-}
-
-export function syncModeFromJSON(object: any): SyncMode {
-  switch (object) {
-    case 0:
-    case "SYNC_MODE_UNSPECIFIED":
-      return SyncMode.SYNC_MODE_UNSPECIFIED;
-    case 1:
-    case "SYNC_MODE_ALWAYS":
-      return SyncMode.SYNC_MODE_ALWAYS;
-    case 2:
-    case "SYNC_MODE_INTERVAL":
-      return SyncMode.SYNC_MODE_INTERVAL;
-    case -1:
-    case "UNRECOGNIZED":
-    default:
-      return SyncMode.UNRECOGNIZED;
-  }
-}
-
-export function syncModeToJSON(object: SyncMode): string {
-  switch (object) {
-    case SyncMode.SYNC_MODE_UNSPECIFIED:
-      return "SYNC_MODE_UNSPECIFIED";
-    case SyncMode.SYNC_MODE_ALWAYS:
-      return "SYNC_MODE_ALWAYS";
-    case SyncMode.SYNC_MODE_INTERVAL:
-      return "SYNC_MODE_INTERVAL";
-    case SyncMode.UNRECOGNIZED:
-    default:
-      return "UNRECOGNIZED";
-  }
-}
-
 /** The variant of the packet encoding that a peer uses. */
 export enum PeerDialect {
   /** PEER_DIALECT_UNSPECIFIED - Default value. Indicates that the field is not set. */
@@ -333,6 +287,52 @@ export function peerReachabilityToJSON(object: PeerReachability): string {
     case PeerReachability.PEER_REACHABILITY_UNKNOWN:
       return "PEER_REACHABILITY_UNKNOWN";
     case PeerReachability.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
+/** The durability guarantee that a node provides before it acknowledges a message. */
+export enum SyncMode {
+  /** SYNC_MODE_UNSPECIFIED - Default value. Indicates that the field is not set. */
+  SYNC_MODE_UNSPECIFIED = 0,
+  /** SYNC_MODE_ALWAYS - Each message is synced to disk before it is acknowledged, so it survives a power failure. */
+  SYNC_MODE_ALWAYS = 1,
+  /**
+   * SYNC_MODE_INTERVAL - Each message is written before it is acknowledged, and the log is synced periodically. A process crash loses
+   * nothing, but a power failure can lose the messages from the last 100 ms.
+   */
+  SYNC_MODE_INTERVAL = 2,
+  UNRECOGNIZED = -1,
+}
+
+export function syncModeFromJSON(object: any): SyncMode {
+  switch (object) {
+    case 0:
+    case "SYNC_MODE_UNSPECIFIED":
+      return SyncMode.SYNC_MODE_UNSPECIFIED;
+    case 1:
+    case "SYNC_MODE_ALWAYS":
+      return SyncMode.SYNC_MODE_ALWAYS;
+    case 2:
+    case "SYNC_MODE_INTERVAL":
+      return SyncMode.SYNC_MODE_INTERVAL;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return SyncMode.UNRECOGNIZED;
+  }
+}
+
+export function syncModeToJSON(object: SyncMode): string {
+  switch (object) {
+    case SyncMode.SYNC_MODE_UNSPECIFIED:
+      return "SYNC_MODE_UNSPECIFIED";
+    case SyncMode.SYNC_MODE_ALWAYS:
+      return "SYNC_MODE_ALWAYS";
+    case SyncMode.SYNC_MODE_INTERVAL:
+      return "SYNC_MODE_INTERVAL";
+    case SyncMode.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
   }
@@ -743,17 +743,200 @@ export function eventKindToJSON(object: EventKind): string {
   }
 }
 
-/**
- * A range of one origin's rumors that a node has skipped. The node never delivers these rumors. Some of the IDs may
- * belong to route rumors, which have no payload.
- */
-export interface Gap {
-  /** The first skipped ID. */
-  firstId: number;
-  /** The last skipped ID. The origin's next message has a higher ID. */
-  lastId: number;
-  /** The reason why the rumors were skipped. */
-  reason: GapReason;
+/** Request message for NodeService.SendMessage. */
+export interface SendMessageRequest {
+  /**
+   * The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
+   * Exactly one of `text` and `data` is required.
+   */
+  text: string;
+  /** The payload of a binary message, 1 to 8,192 arbitrary bytes. Not supported in the course mode. */
+  data?:
+    | Uint8Array
+    | undefined;
+  /**
+   * Optional. The name of the node that should receive the message privately. If empty, the message is published to all
+   * nodes.
+   */
+  destination: string;
+  /**
+   * Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
+   * destination returns the original response and does not publish the message again. The node keeps the last 4,096
+   * request IDs, and persists them if it has a data directory. Except in the course mode, a retry at a node that has
+   * lost these IDs returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
+   */
+  requestId: string;
+  /**
+   * Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
+   * node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
+   * memory if it has no data directory. If 0 or 1, the call does not wait for peers. Larger values are valid only for
+   * rumors. With membership, a node can rely on `minNeighbors` + 1 replicas (5 by default), and confirms at most
+   * `maxNeighbors` + 1 (8 by default), however large the cluster is.
+   */
+  minReplicas: number;
+  /**
+   * Optional. The maximum total time to wait for the node to become ready, for a route, for enough neighbors, for room
+   * in the backlog and the write buffer, and for `min_replicas` replicas. The timeout does not interrupt the write of a
+   * published message to this node's disk, or the wait for an earlier call with the same `request_id`. If unset, the
+   * call waits until its deadline.
+   */
+  timeout:
+    | Duration
+    | undefined;
+  /**
+   * Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
+   * and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
+   * Not supported in the course mode. Cannot be combined with `destination`.
+   */
+  topic: string;
+  /**
+   * Optional. If true, the private message is sent like a datagram, and can be lost, repeated or reordered. The call
+   * never waits for a route, the congestion window or the disk. The message itself waits up to 1 s for a route and up
+   * to 250 ms for the window. After that, the node drops and counts the message, although the call has succeeded.
+   *
+   * No node stores the message, so it reaches only the watchers that are connected to the destination when it
+   * arrives. Requires `destination`, and cannot be combined with `request_id`.
+   *
+   * A message to the node's own name goes directly to its watchers. A course node treats the message as an ordinary
+   * private message, and so do the nodes behind it on the route.
+   */
+  bestEffort: boolean;
+}
+
+/** Response message for NodeService.SendMessage. */
+export interface SendMessageResponse {
+  /** The name of the node that published the message. */
+  origin: string;
+  /** The ID that was assigned to the rumor. Always 0 for simple and private messages. */
+  id: number;
+  /** An opaque token for the log position after this message. Pass it to WatchRumors to receive all later messages. */
+  resumeToken: string;
+  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode. */
+  epoch?: string | undefined;
+}
+
+/** Request message for NodeService.ListMessages. */
+export interface ListMessagesRequest {
+  /**
+   * Optional. The maximum number of messages to return. The default is 100, and values above 1,000 are reduced to
+   * 1,000. A page can be shorter because its size is also limited to about 1 MiB.
+   */
+  pageSize: number;
+  /**
+   * Optional. The `next_page_token` from a previous response, or any resume token from this node. If empty, the first
+   * page is returned.
+   */
+  pageToken: string;
+  /** Optional. The criteria that messages must match. If unset, all messages are returned. */
+  filter:
+    | MessageFilter
+    | undefined;
+  /** Optional. If true, messages are listed from newest to oldest. Use the same value for every page of a listing. */
+  newestFirst: boolean;
+  /**
+   * Optional. The maximum time to wait for a matching message if none is available yet (long polling). If the timeout
+   * expires, the call returns an empty page. On an emulated network, the timeout is in virtual time, which advances
+   * while the call waits. If unset, the call returns immediately. Cannot be combined with `newest_first`.
+   */
+  waitTimeout: Duration | undefined;
+}
+
+/** Response message for NodeService.ListMessages. */
+export interface ListMessagesResponse {
+  /** The matching messages, oldest first unless `newest_first` was set. */
+  messages: NodeMessage[];
+  /**
+   * The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. With a filter, a
+   * page can be empty even though more pages follow.
+   */
+  nextPageToken: string;
+  /**
+   * An opaque token for the log position after the newest message that this page covers. Pass it to WatchRumors to
+   * continue without gaps or duplicates.
+   */
+  resumeToken: string;
+  /**
+   * Experimental. A human-readable explanation of why matching private messages have not reached the node, and of
+   * reused IDs under which the node is missing a message. Only a network server sets this field, and only if
+   * `wait_timeout` expired. See NetworkService.Explain.
+   */
+  explanation: string;
+  /**
+   * True if the listing reaches the beginning of the log, and retention has deleted older messages that may have matched
+   * the filter. Set only if `page_token` is empty or, with `newest_first`, on the last page.
+   */
+  truncated?: boolean | undefined;
+}
+
+/** Request message for NodeService.AddPeer. */
+export interface AddPeerRequest {
+  /** Required. The gossip address of the peer to add, as `host:port` or `[ipv6]:port`. */
+  address: string;
+}
+
+/** Response message for NodeService.AddPeer. */
+export interface AddPeerResponse {
+  /** The peer that was added. */
+  peer: Peer | undefined;
+}
+
+/** Request message for NodeService.WatchRumors. */
+export interface WatchRumorsRequest {
+  /**
+   * Optional. A resume token from an earlier response or message. The stream starts after that position. If empty,
+   * `from_beginning` determines where the stream starts.
+   */
+  resumeToken: string;
+  /**
+   * Optional. If true, the stream starts at the oldest message in the log. If false, the stream delivers only new
+   * messages. Ignored if `resume_token` is set.
+   */
+  fromBeginning: boolean;
+  /** Optional. The criteria that messages must match. If unset, all messages are delivered. */
+  filter:
+    | MessageFilter
+    | undefined;
+  /**
+   * Optional. The interval between `progress` responses while the stream is idle. The default is 10 seconds, and the
+   * minimum is 100 ms.
+   */
+  progressInterval:
+    | Duration
+    | undefined;
+  /**
+   * Optional. If true, the stream includes one `caught_up` event. See CaughtUp. A watch of all nodes of a network
+   * (`*`) fails with INVALID_ARGUMENT if this field is set.
+   */
+  reportCaughtUp: boolean;
+  /**
+   * Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
+   * field if the caller cannot move to another node.
+   */
+  ignoreFullDisk?: boolean | undefined;
+}
+
+/** Response message for NodeService.WatchRumors. */
+export interface WatchRumorsResponse {
+  /** The content of this response. */
+  event:
+    | //
+    /**
+     * Confirms that the watch is established. This is always the first response, and every matching message that the
+     * node accepts afterward is delivered.
+     */
+    { $case: "subscribed"; value: Subscribed }
+    | //
+    /** One or more messages, in log order. */
+    { $case: "batch"; value: MessageBatch }
+    | //
+    /** A heartbeat that indicates that there are no new matching messages up to `resume_token`. */
+    { $case: "progress"; value: WatchProgress }
+    | //
+    /** The watch has caught up. Sent once, and only if the request sets `report_caught_up`. */
+    { $case: "caughtUp"; value: CaughtUp }
+    | undefined;
+  /** An opaque token for the log position after this response. Pass it to WatchRumors to resume after a disconnect. */
+  resumeToken: string;
 }
 
 /** A message that a node has accepted into its log. */
@@ -819,6 +1002,123 @@ export interface NodeMessage {
    * and its `resume_token` marks the position that the watch has reached in the log.
    */
   bestEffort: boolean;
+}
+
+/**
+ * A range of one origin's rumors that a node has skipped. The node never delivers these rumors. Some of the IDs may
+ * belong to route rumors, which have no payload.
+ */
+export interface Gap {
+  /** The first skipped ID. */
+  firstId: number;
+  /** The last skipped ID. The origin's next message has a higher ID. */
+  lastId: number;
+  /** The reason why the rumors were skipped. */
+  reason: GapReason;
+}
+
+/** Criteria for selecting messages. A message must match every field that is set. */
+export interface MessageFilter {
+  /** Optional. Matches only messages that were published by the node with this name. */
+  origin: string;
+  /**
+   * Optional. Matches only messages of this type. MESSAGE_KIND_RUMOR also matches gaps, so that a reader of rumors
+   * cannot miss any unnoticed.
+   */
+  kind: MessageKind;
+  /**
+   * Optional. Matches only private messages that were sent to or from the node with this name. If this field is set,
+   * `kind` must be unset or MESSAGE_KIND_PRIVATE.
+   */
+  conversation: string;
+  /**
+   * Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
+   * topic. Not supported in the course mode. Cannot be combined with a filter for private or simple messages.
+   */
+  topic: string;
+}
+
+/** A neighbor with which a node exchanges packets directly. */
+export interface Peer {
+  /** The peer's gossip address, as `ip:port`. */
+  address: string;
+  /** True if a user added the peer. False if the node discovered the peer from an incoming packet. */
+  configured: boolean;
+  /** The time at which the node last received a packet from the peer. Unset if no packet has been received. */
+  lastHeardTime:
+    | Timestamp
+    | undefined;
+  /** The peer's packet encoding, as detected from its Status packets. Unspecified until the encoding has been detected. */
+  dialect: PeerDialect;
+  /**
+   * The name that the peer has announced. Empty if the name is unknown. Nodes of the EPFL course (CS-438) do not announce
+   * their names.
+   */
+  name: string;
+  /** Whether the peer responds, as far as the existing traffic shows. */
+  reachability: PeerReachability;
+}
+
+/** The first response of WatchRumors and WatchEvents, which confirms that the watch is established. */
+export interface Subscribed {
+  /**
+   * True if the resume token belongs to a different log, for example because the node restarted without its data or was
+   * restored from a backup. In that case, the stream starts at the beginning of the current log.
+   */
+  logReset: boolean;
+  /**
+   * Experimental. True if the node runs in an emulated network. By default, virtual time advances only while a call is
+   * waiting, for example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
+   */
+  virtualTime: boolean;
+  /**
+   * The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
+   * starts with new messages. After a later `log_reset`, a client can skip these rumors as old if they have an epoch.
+   */
+  versionVector: VersionVectorEntry[];
+  /**
+   * True if the stream starts at the beginning of the log, because of `from_beginning` or `log_reset`, and retention has
+   * deleted older messages that may have matched the filter. Set only by WatchRumors on a single node.
+   */
+  truncated?: boolean | undefined;
+}
+
+/** A group of messages that is delivered in one WatchRumors response. */
+export interface MessageBatch {
+  /**
+   * The messages, in log order. A batch contains the messages that are ready when it is sent, at least 1 and at most
+   * 1,024. The node never delays a message to fill a batch.
+   */
+  messages: NodeMessage[];
+}
+
+/** A heartbeat that WatchRumors sends while the stream is idle. */
+export interface WatchProgress {
+  /**
+   * Experimental. A description of a matching message that would arrive if virtual time advanced. Set only in an
+   * emulated network, and only if no fault blocks the message.
+   */
+  pendingMessage: string;
+  /**
+   * Experimental. The real time for which the heartbeats of this stream have reported a pending message without any
+   * change in virtual time. A growing value indicates that no client is advancing the clock.
+   */
+  stallDuration: Duration | undefined;
+}
+
+/**
+ * The marker that a watch has delivered the node's log and the messages that the node was missing from its reachable
+ * neighbors. A restarted application can wait for the marker before it acts on the state that it has rebuilt.
+ *
+ * After a node starts, the marker follows the messages that each neighbor had when it first reported to the node. Later
+ * messages do not delay the marker, but may precede it. If the node has caught up before, the marker follows the
+ * messages that the node is known to be missing when the watch starts. On an external node, it follows the current log.
+ *
+ * The marker does not prove that the node has every message, because an isolated node sends it too. The node stops
+ * waiting after 10 anti-entropy periods without progress, but waits at least 5 seconds, or 20 seconds if a message is
+ * known to be missing. In an emulated network, these times are virtual, and the watch does not advance the clock.
+ */
+export interface CaughtUp {
 }
 
 /** An entry in a version vector, which summarizes the rumors that a node has from one origin. */
@@ -1062,78 +1362,6 @@ export interface NodeStorage {
   stalled: boolean;
 }
 
-/** Request message for NodeService.SendMessage. */
-export interface SendMessageRequest {
-  /**
-   * The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
-   * Exactly one of `text` and `data` is required.
-   */
-  text: string;
-  /** The payload of a binary message, 1 to 8,192 arbitrary bytes. Not supported in the course mode. */
-  data?:
-    | Uint8Array
-    | undefined;
-  /**
-   * Optional. The name of the node that should receive the message privately. If empty, the message is published to all
-   * nodes.
-   */
-  destination: string;
-  /**
-   * Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
-   * destination returns the original response and does not publish the message again. The node keeps the last 4,096
-   * request IDs, and persists them if it has a data directory. Except in the course mode, a retry at a node that has
-   * lost these IDs returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
-   */
-  requestId: string;
-  /**
-   * Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
-   * node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
-   * memory if it has no data directory. If 0 or 1, the call does not wait for peers. Larger values are valid only for
-   * rumors. With membership, a node can rely on `minNeighbors` + 1 replicas (5 by default), and confirms at most
-   * `maxNeighbors` + 1 (8 by default), however large the cluster is.
-   */
-  minReplicas: number;
-  /**
-   * Optional. The maximum total time to wait for the node to become ready, for a route, for enough neighbors, for room
-   * in the backlog and the write buffer, and for `min_replicas` replicas. The timeout does not interrupt the write of a
-   * published message to this node's disk, or the wait for an earlier call with the same `request_id`. If unset, the
-   * call waits until its deadline.
-   */
-  timeout:
-    | Duration
-    | undefined;
-  /**
-   * Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
-   * and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
-   * Not supported in the course mode. Cannot be combined with `destination`.
-   */
-  topic: string;
-  /**
-   * Optional. If true, the private message is sent like a datagram, and can be lost, repeated or reordered. The call
-   * never waits for a route, the congestion window or the disk. The message itself waits up to 1 s for a route and up
-   * to 250 ms for the window. After that, the node drops and counts the message, although the call has succeeded.
-   *
-   * No node stores the message, so it reaches only the watchers that are connected to the destination when it
-   * arrives. Requires `destination`, and cannot be combined with `request_id`.
-   *
-   * A message to the node's own name goes directly to its watchers. A course node treats the message as an ordinary
-   * private message, and so do the nodes behind it on the route.
-   */
-  bestEffort: boolean;
-}
-
-/** Response message for NodeService.SendMessage. */
-export interface SendMessageResponse {
-  /** The name of the node that published the message. */
-  origin: string;
-  /** The ID that was assigned to the rumor. Always 0 for simple and private messages. */
-  id: number;
-  /** An opaque token for the log position after this message. Pass it to WatchRumors to receive all later messages. */
-  resumeToken: string;
-  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode. */
-  epoch?: string | undefined;
-}
-
 /**
  * Request message for NodeService.BatchSendMessages.
  *
@@ -1191,219 +1419,12 @@ export interface BatchSendMessagesResponse {
   epoch?: string | undefined;
 }
 
-/** Criteria for selecting messages. A message must match every field that is set. */
-export interface MessageFilter {
-  /** Optional. Matches only messages that were published by the node with this name. */
-  origin: string;
-  /**
-   * Optional. Matches only messages of this type. MESSAGE_KIND_RUMOR also matches gaps, so that a reader of rumors
-   * cannot miss any unnoticed.
-   */
-  kind: MessageKind;
-  /**
-   * Optional. Matches only private messages that were sent to or from the node with this name. If this field is set,
-   * `kind` must be unset or MESSAGE_KIND_PRIVATE.
-   */
-  conversation: string;
-  /**
-   * Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
-   * topic. Not supported in the course mode. Cannot be combined with a filter for private or simple messages.
-   */
-  topic: string;
-}
-
-/** Request message for NodeService.ListMessages. */
-export interface ListMessagesRequest {
-  /**
-   * Optional. The maximum number of messages to return. The default is 100, and values above 1,000 are reduced to
-   * 1,000. A page can be shorter because its size is also limited to about 1 MiB.
-   */
-  pageSize: number;
-  /**
-   * Optional. The `next_page_token` from a previous response, or any resume token from this node. If empty, the first
-   * page is returned.
-   */
-  pageToken: string;
-  /** Optional. The criteria that messages must match. If unset, all messages are returned. */
-  filter:
-    | MessageFilter
-    | undefined;
-  /** Optional. If true, messages are listed from newest to oldest. Use the same value for every page of a listing. */
-  newestFirst: boolean;
-  /**
-   * Optional. The maximum time to wait for a matching message if none is available yet (long polling). If the timeout
-   * expires, the call returns an empty page. On an emulated network, the timeout is in virtual time, which advances
-   * while the call waits. If unset, the call returns immediately. Cannot be combined with `newest_first`.
-   */
-  waitTimeout: Duration | undefined;
-}
-
-/** Response message for NodeService.ListMessages. */
-export interface ListMessagesResponse {
-  /** The matching messages, oldest first unless `newest_first` was set. */
-  messages: NodeMessage[];
-  /**
-   * The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. With a filter, a
-   * page can be empty even though more pages follow.
-   */
-  nextPageToken: string;
-  /**
-   * An opaque token for the log position after the newest message that this page covers. Pass it to WatchRumors to
-   * continue without gaps or duplicates.
-   */
-  resumeToken: string;
-  /**
-   * Experimental. A human-readable explanation of why matching private messages have not reached the node, and of
-   * reused IDs under which the node is missing a message. Only a network server sets this field, and only if
-   * `wait_timeout` expired. See NetworkService.Explain.
-   */
-  explanation: string;
-  /**
-   * True if the listing reaches the beginning of the log, and retention has deleted older messages that may have matched
-   * the filter. Set only if `page_token` is empty or, with `newest_first`, on the last page.
-   */
-  truncated?: boolean | undefined;
-}
-
-/** Request message for NodeService.WatchRumors. */
-export interface WatchRumorsRequest {
-  /**
-   * Optional. A resume token from an earlier response or message. The stream starts after that position. If empty,
-   * `from_beginning` determines where the stream starts.
-   */
-  resumeToken: string;
-  /**
-   * Optional. If true, the stream starts at the oldest message in the log. If false, the stream delivers only new
-   * messages. Ignored if `resume_token` is set.
-   */
-  fromBeginning: boolean;
-  /** Optional. The criteria that messages must match. If unset, all messages are delivered. */
-  filter:
-    | MessageFilter
-    | undefined;
-  /**
-   * Optional. The interval between `progress` responses while the stream is idle. The default is 10 seconds, and the
-   * minimum is 100 ms.
-   */
-  progressInterval:
-    | Duration
-    | undefined;
-  /**
-   * Optional. If true, the stream includes one `caught_up` event. See CaughtUp. A watch of all nodes of a network
-   * (`*`) fails with INVALID_ARGUMENT if this field is set.
-   */
-  reportCaughtUp: boolean;
-  /**
-   * Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
-   * field if the caller cannot move to another node.
-   */
-  ignoreFullDisk?: boolean | undefined;
-}
-
-/** Response message for NodeService.WatchRumors. */
-export interface WatchRumorsResponse {
-  /** The content of this response. */
-  event:
-    | //
-    /**
-     * Confirms that the watch is established. This is always the first response, and every matching message that the
-     * node accepts afterward is delivered.
-     */
-    { $case: "subscribed"; value: Subscribed }
-    | //
-    /** One or more messages, in log order. */
-    { $case: "batch"; value: MessageBatch }
-    | //
-    /** A heartbeat that indicates that there are no new matching messages up to `resume_token`. */
-    { $case: "progress"; value: WatchProgress }
-    | //
-    /** The watch has caught up. Sent once, and only if the request sets `report_caught_up`. */
-    { $case: "caughtUp"; value: CaughtUp }
-    | undefined;
-  /** An opaque token for the log position after this response. Pass it to WatchRumors to resume after a disconnect. */
-  resumeToken: string;
-}
-
-/** The first response of WatchRumors and WatchEvents, which confirms that the watch is established. */
-export interface Subscribed {
-  /**
-   * True if the resume token belongs to a different log, for example because the node restarted without its data or was
-   * restored from a backup. In that case, the stream starts at the beginning of the current log.
-   */
-  logReset: boolean;
-  /**
-   * Experimental. True if the node runs in an emulated network. By default, virtual time advances only while a call is
-   * waiting, for example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
-   */
-  virtualTime: boolean;
-  /**
-   * The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
-   * starts with new messages. After a later `log_reset`, a client can skip these rumors as old if they have an epoch.
-   */
-  versionVector: VersionVectorEntry[];
-  /**
-   * True if the stream starts at the beginning of the log, because of `from_beginning` or `log_reset`, and retention has
-   * deleted older messages that may have matched the filter. Set only by WatchRumors on a single node.
-   */
-  truncated?: boolean | undefined;
-}
-
-/**
- * The marker that a watch has delivered the node's log and the messages that the node was missing from its reachable
- * neighbors. A restarted application can wait for the marker before it acts on the state that it has rebuilt.
- *
- * After a node starts, the marker follows the messages that each neighbor had when it first reported to the node. Later
- * messages do not delay the marker, but may precede it. If the node has caught up before, the marker follows the
- * messages that the node is known to be missing when the watch starts. On an external node, it follows the current log.
- *
- * The marker does not prove that the node has every message, because an isolated node sends it too. The node stops
- * waiting after 10 anti-entropy periods without progress, but waits at least 5 seconds, or 20 seconds if a message is
- * known to be missing. In an emulated network, these times are virtual, and the watch does not advance the clock.
- */
-export interface CaughtUp {
-}
-
-/** A group of messages that is delivered in one WatchRumors response. */
-export interface MessageBatch {
-  /**
-   * The messages, in log order. A batch contains the messages that are ready when it is sent, at least 1 and at most
-   * 1,024. The node never delays a message to fill a batch.
-   */
-  messages: NodeMessage[];
-}
-
 /**
  * A response that a stream sends after 10 seconds of real time without another response, so that proxies do not close
  * the stream. It is never the first response. Clients must skip heartbeats and any kind of response that they do not
  * know.
  */
 export interface Heartbeat {
-}
-
-/** A heartbeat that WatchRumors sends while the stream is idle. */
-export interface WatchProgress {
-  /**
-   * Experimental. A description of a matching message that would arrive if virtual time advanced. Set only in an
-   * emulated network, and only if no fault blocks the message.
-   */
-  pendingMessage: string;
-  /**
-   * Experimental. The real time for which the heartbeats of this stream have reported a pending message without any
-   * change in virtual time. A growing value indicates that no client is advancing the clock.
-   */
-  stallDuration: Duration | undefined;
-}
-
-/** Request message for NodeService.AddPeer. */
-export interface AddPeerRequest {
-  /** Required. The gossip address of the peer to add, as `host:port` or `[ipv6]:port`. */
-  address: string;
-}
-
-/** Response message for NodeService.AddPeer. */
-export interface AddPeerResponse {
-  /** The peer that was added. */
-  peer: Peer | undefined;
 }
 
 /** Request message for NodeService.RemovePeer. */
@@ -1433,27 +1454,6 @@ export interface ListPeersResponse {
   peers: Peer[];
   /** The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. */
   nextPageToken: string;
-}
-
-/** A neighbor with which a node exchanges packets directly. */
-export interface Peer {
-  /** The peer's gossip address, as `ip:port`. */
-  address: string;
-  /** True if a user added the peer. False if the node discovered the peer from an incoming packet. */
-  configured: boolean;
-  /** The time at which the node last received a packet from the peer. Unset if no packet has been received. */
-  lastHeardTime:
-    | Timestamp
-    | undefined;
-  /** The peer's packet encoding, as detected from its Status packets. Unspecified until the encoding has been detected. */
-  dialect: PeerDialect;
-  /**
-   * The name that the peer has announced. Empty if the name is unknown. Nodes of the EPFL course (CS-438) do not announce
-   * their names.
-   */
-  name: string;
-  /** Whether the peer responds, as far as the existing traffic shows. */
-  reachability: PeerReachability;
 }
 
 /** A member of a cluster, as seen by one node. */
@@ -2076,25 +2076,49 @@ export interface ShutdownRequest {
 export interface ShutdownResponse {
 }
 
-function createBaseGap(): Gap {
-  return { firstId: 0, lastId: 0, reason: 0 };
+function createBaseSendMessageRequest(): SendMessageRequest {
+  return {
+    text: "",
+    data: undefined,
+    destination: "",
+    requestId: "",
+    minReplicas: 0,
+    timeout: undefined,
+    topic: "",
+    bestEffort: false,
+  };
 }
 
-export const Gap: MessageFns<Gap> = {
-  encode(message: Gap, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.firstId !== 0) {
-      writer.uint32(8).uint32(message.firstId);
+export const SendMessageRequest: MessageFns<SendMessageRequest> = {
+  encode(message: SendMessageRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.text !== "") {
+      writer.uint32(10).string(message.text);
     }
-    if (message.lastId !== 0) {
-      writer.uint32(16).uint32(message.lastId);
+    if (message.data !== undefined) {
+      writer.uint32(50).bytes(message.data);
     }
-    if (message.reason !== 0) {
-      writer.uint32(24).int32(message.reason);
+    if (message.destination !== "") {
+      writer.uint32(18).string(message.destination);
+    }
+    if (message.requestId !== "") {
+      writer.uint32(26).string(message.requestId);
+    }
+    if (message.minReplicas !== 0) {
+      writer.uint32(32).uint32(message.minReplicas);
+    }
+    if (message.timeout !== undefined) {
+      Duration.encode(message.timeout, writer.uint32(42).fork()).join();
+    }
+    if (message.topic !== "") {
+      writer.uint32(58).string(message.topic);
+    }
+    if (message.bestEffort !== false) {
+      writer.uint32(64).bool(message.bestEffort);
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): Gap {
+  decode(input: BinaryReader | Uint8Array, length?: number): SendMessageRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -2103,32 +2127,72 @@ export const Gap: MessageFns<Gap> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseGap();
+      const message = createBaseSendMessageRequest();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
           case 1: {
-            if (tag !== 8) {
+            if (tag !== 10) {
               break;
             }
 
-            message.firstId = reader.uint32();
+            message.text = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.data = reader.bytes();
             continue;
           }
           case 2: {
-            if (tag !== 16) {
+            if (tag !== 18) {
               break;
             }
 
-            message.lastId = reader.uint32();
+            message.destination = reader.string();
             continue;
           }
           case 3: {
-            if (tag !== 24) {
+            if (tag !== 26) {
               break;
             }
 
-            message.reason = reader.int32() as any;
+            message.requestId = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.minReplicas = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.timeout = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.topic = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.bestEffort = reader.bool();
             continue;
           }
         }
@@ -2143,44 +2207,971 @@ export const Gap: MessageFns<Gap> = {
     }
   },
 
-  fromJSON(object: any): Gap {
+  fromJSON(object: any): SendMessageRequest {
     return {
-      firstId: isSet(object.firstId)
-        ? globalThis.Number(object.firstId)
-        : isSet(object.first_id)
-        ? globalThis.Number(object.first_id)
+      text: isSet(object.text) ? globalThis.String(object.text) : "",
+      data: isSet(object.data) ? bytesFromBase64(object.data) : undefined,
+      destination: isSet(object.destination) ? globalThis.String(object.destination) : "",
+      requestId: isSet(object.requestId)
+        ? globalThis.String(object.requestId)
+        : isSet(object.request_id)
+        ? globalThis.String(object.request_id)
+        : "",
+      minReplicas: isSet(object.minReplicas)
+        ? globalThis.Number(object.minReplicas)
+        : isSet(object.min_replicas)
+        ? globalThis.Number(object.min_replicas)
         : 0,
-      lastId: isSet(object.lastId)
-        ? globalThis.Number(object.lastId)
-        : isSet(object.last_id)
-        ? globalThis.Number(object.last_id)
-        : 0,
-      reason: isSet(object.reason) ? gapReasonFromJSON(object.reason) : 0,
+      timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
+      topic: isSet(object.topic) ? globalThis.String(object.topic) : "",
+      bestEffort: isSet(object.bestEffort)
+        ? globalThis.Boolean(object.bestEffort)
+        : isSet(object.best_effort)
+        ? globalThis.Boolean(object.best_effort)
+        : false,
     };
   },
 
-  toJSON(message: Gap): unknown {
+  toJSON(message: SendMessageRequest): unknown {
     const obj: any = {};
-    if (message.firstId !== 0) {
-      obj.firstId = Math.round(message.firstId);
+    if (message.text !== "") {
+      obj.text = message.text;
     }
-    if (message.lastId !== 0) {
-      obj.lastId = Math.round(message.lastId);
+    if (message.data !== undefined) {
+      obj.data = base64FromBytes(message.data);
     }
-    if (message.reason !== 0) {
-      obj.reason = gapReasonToJSON(message.reason);
+    if (message.destination !== "") {
+      obj.destination = message.destination;
+    }
+    if (message.requestId !== "") {
+      obj.requestId = message.requestId;
+    }
+    if (message.minReplicas !== 0) {
+      obj.minReplicas = Math.round(message.minReplicas);
+    }
+    if (message.timeout !== undefined) {
+      obj.timeout = Duration.toJSON(message.timeout);
+    }
+    if (message.topic !== "") {
+      obj.topic = message.topic;
+    }
+    if (message.bestEffort !== false) {
+      obj.bestEffort = message.bestEffort;
     }
     return obj;
   },
 
-  create(base?: DeepPartial<Gap>): Gap {
-    return Gap.fromPartial(base ?? {});
+  create(base?: DeepPartial<SendMessageRequest>): SendMessageRequest {
+    return SendMessageRequest.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<Gap>): Gap {
-    const message = createBaseGap();
-    message.firstId = object.firstId ?? 0;
-    message.lastId = object.lastId ?? 0;
-    message.reason = object.reason ?? 0;
+  fromPartial(object: DeepPartial<SendMessageRequest>): SendMessageRequest {
+    const message = createBaseSendMessageRequest();
+    message.text = object.text ?? "";
+    message.data = object.data ?? undefined;
+    message.destination = object.destination ?? "";
+    message.requestId = object.requestId ?? "";
+    message.minReplicas = object.minReplicas ?? 0;
+    message.timeout = (object.timeout !== undefined && object.timeout !== null)
+      ? Duration.fromPartial(object.timeout)
+      : undefined;
+    message.topic = object.topic ?? "";
+    message.bestEffort = object.bestEffort ?? false;
+    return message;
+  },
+};
+
+function createBaseSendMessageResponse(): SendMessageResponse {
+  return { origin: "", id: 0, resumeToken: "", epoch: undefined };
+}
+
+export const SendMessageResponse: MessageFns<SendMessageResponse> = {
+  encode(message: SendMessageResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.origin !== "") {
+      writer.uint32(10).string(message.origin);
+    }
+    if (message.id !== 0) {
+      writer.uint32(16).uint32(message.id);
+    }
+    if (message.resumeToken !== "") {
+      writer.uint32(26).string(message.resumeToken);
+    }
+    if (message.epoch !== undefined) {
+      writer.uint32(82).string(message.epoch);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SendMessageResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSendMessageResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.origin = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.resumeToken = reader.string();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.epoch = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SendMessageResponse {
+    return {
+      origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
+      id: isSet(object.id) ? globalThis.Number(object.id) : 0,
+      resumeToken: isSet(object.resumeToken)
+        ? globalThis.String(object.resumeToken)
+        : isSet(object.resume_token)
+        ? globalThis.String(object.resume_token)
+        : "",
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
+    };
+  },
+
+  toJSON(message: SendMessageResponse): unknown {
+    const obj: any = {};
+    if (message.origin !== "") {
+      obj.origin = message.origin;
+    }
+    if (message.id !== 0) {
+      obj.id = Math.round(message.id);
+    }
+    if (message.resumeToken !== "") {
+      obj.resumeToken = message.resumeToken;
+    }
+    if (message.epoch !== undefined) {
+      obj.epoch = message.epoch;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<SendMessageResponse>): SendMessageResponse {
+    return SendMessageResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SendMessageResponse>): SendMessageResponse {
+    const message = createBaseSendMessageResponse();
+    message.origin = object.origin ?? "";
+    message.id = object.id ?? 0;
+    message.resumeToken = object.resumeToken ?? "";
+    message.epoch = object.epoch ?? undefined;
+    return message;
+  },
+};
+
+function createBaseListMessagesRequest(): ListMessagesRequest {
+  return { pageSize: 0, pageToken: "", filter: undefined, newestFirst: false, waitTimeout: undefined };
+}
+
+export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
+  encode(message: ListMessagesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.pageSize !== 0) {
+      writer.uint32(8).int32(message.pageSize);
+    }
+    if (message.pageToken !== "") {
+      writer.uint32(18).string(message.pageToken);
+    }
+    if (message.filter !== undefined) {
+      MessageFilter.encode(message.filter, writer.uint32(26).fork()).join();
+    }
+    if (message.newestFirst !== false) {
+      writer.uint32(32).bool(message.newestFirst);
+    }
+    if (message.waitTimeout !== undefined) {
+      Duration.encode(message.waitTimeout, writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListMessagesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListMessagesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.pageSize = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.pageToken = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.filter = MessageFilter.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.newestFirst = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.waitTimeout = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ListMessagesRequest {
+    return {
+      pageSize: isSet(object.pageSize)
+        ? globalThis.Number(object.pageSize)
+        : isSet(object.page_size)
+        ? globalThis.Number(object.page_size)
+        : 0,
+      pageToken: isSet(object.pageToken)
+        ? globalThis.String(object.pageToken)
+        : isSet(object.page_token)
+        ? globalThis.String(object.page_token)
+        : "",
+      filter: isSet(object.filter) ? MessageFilter.fromJSON(object.filter) : undefined,
+      newestFirst: isSet(object.newestFirst)
+        ? globalThis.Boolean(object.newestFirst)
+        : isSet(object.newest_first)
+        ? globalThis.Boolean(object.newest_first)
+        : false,
+      waitTimeout: isSet(object.waitTimeout)
+        ? Duration.fromJSON(object.waitTimeout)
+        : isSet(object.wait_timeout)
+        ? Duration.fromJSON(object.wait_timeout)
+        : undefined,
+    };
+  },
+
+  toJSON(message: ListMessagesRequest): unknown {
+    const obj: any = {};
+    if (message.pageSize !== 0) {
+      obj.pageSize = Math.round(message.pageSize);
+    }
+    if (message.pageToken !== "") {
+      obj.pageToken = message.pageToken;
+    }
+    if (message.filter !== undefined) {
+      obj.filter = MessageFilter.toJSON(message.filter);
+    }
+    if (message.newestFirst !== false) {
+      obj.newestFirst = message.newestFirst;
+    }
+    if (message.waitTimeout !== undefined) {
+      obj.waitTimeout = Duration.toJSON(message.waitTimeout);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ListMessagesRequest>): ListMessagesRequest {
+    return ListMessagesRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListMessagesRequest>): ListMessagesRequest {
+    const message = createBaseListMessagesRequest();
+    message.pageSize = object.pageSize ?? 0;
+    message.pageToken = object.pageToken ?? "";
+    message.filter = (object.filter !== undefined && object.filter !== null)
+      ? MessageFilter.fromPartial(object.filter)
+      : undefined;
+    message.newestFirst = object.newestFirst ?? false;
+    message.waitTimeout = (object.waitTimeout !== undefined && object.waitTimeout !== null)
+      ? Duration.fromPartial(object.waitTimeout)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseListMessagesResponse(): ListMessagesResponse {
+  return { messages: [], nextPageToken: "", resumeToken: "", explanation: "", truncated: undefined };
+}
+
+export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
+  encode(message: ListMessagesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.messages) {
+      NodeMessage.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.nextPageToken !== "") {
+      writer.uint32(18).string(message.nextPageToken);
+    }
+    if (message.resumeToken !== "") {
+      writer.uint32(26).string(message.resumeToken);
+    }
+    if (message.explanation !== "") {
+      writer.uint32(34).string(message.explanation);
+    }
+    if (message.truncated !== undefined) {
+      writer.uint32(40).bool(message.truncated);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListMessagesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListMessagesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.messages.push(NodeMessage.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nextPageToken = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.resumeToken = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.explanation = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.truncated = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ListMessagesResponse {
+    return {
+      messages: globalThis.Array.isArray(object?.messages)
+        ? object.messages.map((e: any) => NodeMessage.fromJSON(e))
+        : [],
+      nextPageToken: isSet(object.nextPageToken)
+        ? globalThis.String(object.nextPageToken)
+        : isSet(object.next_page_token)
+        ? globalThis.String(object.next_page_token)
+        : "",
+      resumeToken: isSet(object.resumeToken)
+        ? globalThis.String(object.resumeToken)
+        : isSet(object.resume_token)
+        ? globalThis.String(object.resume_token)
+        : "",
+      explanation: isSet(object.explanation) ? globalThis.String(object.explanation) : "",
+      truncated: isSet(object.truncated) ? globalThis.Boolean(object.truncated) : undefined,
+    };
+  },
+
+  toJSON(message: ListMessagesResponse): unknown {
+    const obj: any = {};
+    if (message.messages?.length) {
+      obj.messages = message.messages.map((e) => NodeMessage.toJSON(e));
+    }
+    if (message.nextPageToken !== "") {
+      obj.nextPageToken = message.nextPageToken;
+    }
+    if (message.resumeToken !== "") {
+      obj.resumeToken = message.resumeToken;
+    }
+    if (message.explanation !== "") {
+      obj.explanation = message.explanation;
+    }
+    if (message.truncated !== undefined) {
+      obj.truncated = message.truncated;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ListMessagesResponse>): ListMessagesResponse {
+    return ListMessagesResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListMessagesResponse>): ListMessagesResponse {
+    const message = createBaseListMessagesResponse();
+    message.messages = object.messages?.map((e) => NodeMessage.fromPartial(e)) || [];
+    message.nextPageToken = object.nextPageToken ?? "";
+    message.resumeToken = object.resumeToken ?? "";
+    message.explanation = object.explanation ?? "";
+    message.truncated = object.truncated ?? undefined;
+    return message;
+  },
+};
+
+function createBaseAddPeerRequest(): AddPeerRequest {
+  return { address: "" };
+}
+
+export const AddPeerRequest: MessageFns<AddPeerRequest> = {
+  encode(message: AddPeerRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.address !== "") {
+      writer.uint32(10).string(message.address);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AddPeerRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAddPeerRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AddPeerRequest {
+    return { address: isSet(object.address) ? globalThis.String(object.address) : "" };
+  },
+
+  toJSON(message: AddPeerRequest): unknown {
+    const obj: any = {};
+    if (message.address !== "") {
+      obj.address = message.address;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<AddPeerRequest>): AddPeerRequest {
+    return AddPeerRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AddPeerRequest>): AddPeerRequest {
+    const message = createBaseAddPeerRequest();
+    message.address = object.address ?? "";
+    return message;
+  },
+};
+
+function createBaseAddPeerResponse(): AddPeerResponse {
+  return { peer: undefined };
+}
+
+export const AddPeerResponse: MessageFns<AddPeerResponse> = {
+  encode(message: AddPeerResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.peer !== undefined) {
+      Peer.encode(message.peer, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AddPeerResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAddPeerResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.peer = Peer.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AddPeerResponse {
+    return { peer: isSet(object.peer) ? Peer.fromJSON(object.peer) : undefined };
+  },
+
+  toJSON(message: AddPeerResponse): unknown {
+    const obj: any = {};
+    if (message.peer !== undefined) {
+      obj.peer = Peer.toJSON(message.peer);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<AddPeerResponse>): AddPeerResponse {
+    return AddPeerResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AddPeerResponse>): AddPeerResponse {
+    const message = createBaseAddPeerResponse();
+    message.peer = (object.peer !== undefined && object.peer !== null) ? Peer.fromPartial(object.peer) : undefined;
+    return message;
+  },
+};
+
+function createBaseWatchRumorsRequest(): WatchRumorsRequest {
+  return {
+    resumeToken: "",
+    fromBeginning: false,
+    filter: undefined,
+    progressInterval: undefined,
+    reportCaughtUp: false,
+    ignoreFullDisk: undefined,
+  };
+}
+
+export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
+  encode(message: WatchRumorsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.resumeToken !== "") {
+      writer.uint32(10).string(message.resumeToken);
+    }
+    if (message.fromBeginning !== false) {
+      writer.uint32(16).bool(message.fromBeginning);
+    }
+    if (message.filter !== undefined) {
+      MessageFilter.encode(message.filter, writer.uint32(26).fork()).join();
+    }
+    if (message.progressInterval !== undefined) {
+      Duration.encode(message.progressInterval, writer.uint32(34).fork()).join();
+    }
+    if (message.reportCaughtUp !== false) {
+      writer.uint32(40).bool(message.reportCaughtUp);
+    }
+    if (message.ignoreFullDisk !== undefined) {
+      writer.uint32(48).bool(message.ignoreFullDisk);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WatchRumorsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWatchRumorsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.resumeToken = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.fromBeginning = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.filter = MessageFilter.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.progressInterval = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.reportCaughtUp = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.ignoreFullDisk = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): WatchRumorsRequest {
+    return {
+      resumeToken: isSet(object.resumeToken)
+        ? globalThis.String(object.resumeToken)
+        : isSet(object.resume_token)
+        ? globalThis.String(object.resume_token)
+        : "",
+      fromBeginning: isSet(object.fromBeginning)
+        ? globalThis.Boolean(object.fromBeginning)
+        : isSet(object.from_beginning)
+        ? globalThis.Boolean(object.from_beginning)
+        : false,
+      filter: isSet(object.filter) ? MessageFilter.fromJSON(object.filter) : undefined,
+      progressInterval: isSet(object.progressInterval)
+        ? Duration.fromJSON(object.progressInterval)
+        : isSet(object.progress_interval)
+        ? Duration.fromJSON(object.progress_interval)
+        : undefined,
+      reportCaughtUp: isSet(object.reportCaughtUp)
+        ? globalThis.Boolean(object.reportCaughtUp)
+        : isSet(object.report_caught_up)
+        ? globalThis.Boolean(object.report_caught_up)
+        : false,
+      ignoreFullDisk: isSet(object.ignoreFullDisk)
+        ? globalThis.Boolean(object.ignoreFullDisk)
+        : isSet(object.ignore_full_disk)
+        ? globalThis.Boolean(object.ignore_full_disk)
+        : undefined,
+    };
+  },
+
+  toJSON(message: WatchRumorsRequest): unknown {
+    const obj: any = {};
+    if (message.resumeToken !== "") {
+      obj.resumeToken = message.resumeToken;
+    }
+    if (message.fromBeginning !== false) {
+      obj.fromBeginning = message.fromBeginning;
+    }
+    if (message.filter !== undefined) {
+      obj.filter = MessageFilter.toJSON(message.filter);
+    }
+    if (message.progressInterval !== undefined) {
+      obj.progressInterval = Duration.toJSON(message.progressInterval);
+    }
+    if (message.reportCaughtUp !== false) {
+      obj.reportCaughtUp = message.reportCaughtUp;
+    }
+    if (message.ignoreFullDisk !== undefined) {
+      obj.ignoreFullDisk = message.ignoreFullDisk;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<WatchRumorsRequest>): WatchRumorsRequest {
+    return WatchRumorsRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<WatchRumorsRequest>): WatchRumorsRequest {
+    const message = createBaseWatchRumorsRequest();
+    message.resumeToken = object.resumeToken ?? "";
+    message.fromBeginning = object.fromBeginning ?? false;
+    message.filter = (object.filter !== undefined && object.filter !== null)
+      ? MessageFilter.fromPartial(object.filter)
+      : undefined;
+    message.progressInterval = (object.progressInterval !== undefined && object.progressInterval !== null)
+      ? Duration.fromPartial(object.progressInterval)
+      : undefined;
+    message.reportCaughtUp = object.reportCaughtUp ?? false;
+    message.ignoreFullDisk = object.ignoreFullDisk ?? undefined;
+    return message;
+  },
+};
+
+function createBaseWatchRumorsResponse(): WatchRumorsResponse {
+  return { event: undefined, resumeToken: "" };
+}
+
+export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
+  encode(message: WatchRumorsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    switch (message.event?.$case) {
+      case "subscribed":
+        Subscribed.encode(message.event.value, writer.uint32(10).fork()).join();
+        break;
+      case "batch":
+        MessageBatch.encode(message.event.value, writer.uint32(18).fork()).join();
+        break;
+      case "progress":
+        WatchProgress.encode(message.event.value, writer.uint32(26).fork()).join();
+        break;
+      case "caughtUp":
+        CaughtUp.encode(message.event.value, writer.uint32(42).fork()).join();
+        break;
+    }
+    if (message.resumeToken !== "") {
+      writer.uint32(34).string(message.resumeToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WatchRumorsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWatchRumorsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.event = { $case: "subscribed", value: Subscribed.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.event = { $case: "batch", value: MessageBatch.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.event = { $case: "progress", value: WatchProgress.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.event = { $case: "caughtUp", value: CaughtUp.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.resumeToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): WatchRumorsResponse {
+    return {
+      event: isSet(object.subscribed)
+        ? { $case: "subscribed", value: Subscribed.fromJSON(object.subscribed) }
+        : isSet(object.batch)
+        ? { $case: "batch", value: MessageBatch.fromJSON(object.batch) }
+        : isSet(object.progress)
+        ? { $case: "progress", value: WatchProgress.fromJSON(object.progress) }
+        : isSet(object.caughtUp)
+        ? { $case: "caughtUp", value: CaughtUp.fromJSON(object.caughtUp) }
+        : isSet(object.caught_up)
+        ? { $case: "caughtUp", value: CaughtUp.fromJSON(object.caught_up) }
+        : undefined,
+      resumeToken: isSet(object.resumeToken)
+        ? globalThis.String(object.resumeToken)
+        : isSet(object.resume_token)
+        ? globalThis.String(object.resume_token)
+        : "",
+    };
+  },
+
+  toJSON(message: WatchRumorsResponse): unknown {
+    const obj: any = {};
+    if (message.event?.$case === "subscribed") {
+      obj.subscribed = Subscribed.toJSON(message.event.value);
+    } else if (message.event?.$case === "batch") {
+      obj.batch = MessageBatch.toJSON(message.event.value);
+    } else if (message.event?.$case === "progress") {
+      obj.progress = WatchProgress.toJSON(message.event.value);
+    } else if (message.event?.$case === "caughtUp") {
+      obj.caughtUp = CaughtUp.toJSON(message.event.value);
+    }
+    if (message.resumeToken !== "") {
+      obj.resumeToken = message.resumeToken;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<WatchRumorsResponse>): WatchRumorsResponse {
+    return WatchRumorsResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<WatchRumorsResponse>): WatchRumorsResponse {
+    const message = createBaseWatchRumorsResponse();
+    switch (object.event?.$case) {
+      case "subscribed": {
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "subscribed", value: Subscribed.fromPartial(object.event.value) };
+        }
+        break;
+      }
+      case "batch": {
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "batch", value: MessageBatch.fromPartial(object.event.value) };
+        }
+        break;
+      }
+      case "progress": {
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "progress", value: WatchProgress.fromPartial(object.event.value) };
+        }
+        break;
+      }
+      case "caughtUp": {
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "caughtUp", value: CaughtUp.fromPartial(object.event.value) };
+        }
+        break;
+      }
+    }
+    message.resumeToken = object.resumeToken ?? "";
     return message;
   },
 };
@@ -2511,6 +3502,734 @@ export const NodeMessage: MessageFns<NodeMessage> = {
     message.node = object.node ?? "";
     message.epoch = object.epoch ?? undefined;
     message.bestEffort = object.bestEffort ?? false;
+    return message;
+  },
+};
+
+function createBaseGap(): Gap {
+  return { firstId: 0, lastId: 0, reason: 0 };
+}
+
+export const Gap: MessageFns<Gap> = {
+  encode(message: Gap, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.firstId !== 0) {
+      writer.uint32(8).uint32(message.firstId);
+    }
+    if (message.lastId !== 0) {
+      writer.uint32(16).uint32(message.lastId);
+    }
+    if (message.reason !== 0) {
+      writer.uint32(24).int32(message.reason);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Gap {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGap();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.firstId = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.lastId = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.reason = reader.int32() as any;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Gap {
+    return {
+      firstId: isSet(object.firstId)
+        ? globalThis.Number(object.firstId)
+        : isSet(object.first_id)
+        ? globalThis.Number(object.first_id)
+        : 0,
+      lastId: isSet(object.lastId)
+        ? globalThis.Number(object.lastId)
+        : isSet(object.last_id)
+        ? globalThis.Number(object.last_id)
+        : 0,
+      reason: isSet(object.reason) ? gapReasonFromJSON(object.reason) : 0,
+    };
+  },
+
+  toJSON(message: Gap): unknown {
+    const obj: any = {};
+    if (message.firstId !== 0) {
+      obj.firstId = Math.round(message.firstId);
+    }
+    if (message.lastId !== 0) {
+      obj.lastId = Math.round(message.lastId);
+    }
+    if (message.reason !== 0) {
+      obj.reason = gapReasonToJSON(message.reason);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<Gap>): Gap {
+    return Gap.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Gap>): Gap {
+    const message = createBaseGap();
+    message.firstId = object.firstId ?? 0;
+    message.lastId = object.lastId ?? 0;
+    message.reason = object.reason ?? 0;
+    return message;
+  },
+};
+
+function createBaseMessageFilter(): MessageFilter {
+  return { origin: "", kind: 0, conversation: "", topic: "" };
+}
+
+export const MessageFilter: MessageFns<MessageFilter> = {
+  encode(message: MessageFilter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.origin !== "") {
+      writer.uint32(10).string(message.origin);
+    }
+    if (message.kind !== 0) {
+      writer.uint32(16).int32(message.kind);
+    }
+    if (message.conversation !== "") {
+      writer.uint32(26).string(message.conversation);
+    }
+    if (message.topic !== "") {
+      writer.uint32(34).string(message.topic);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MessageFilter {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMessageFilter();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.origin = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.kind = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.conversation = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.topic = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MessageFilter {
+    return {
+      origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
+      kind: isSet(object.kind) ? messageKindFromJSON(object.kind) : 0,
+      conversation: isSet(object.conversation) ? globalThis.String(object.conversation) : "",
+      topic: isSet(object.topic) ? globalThis.String(object.topic) : "",
+    };
+  },
+
+  toJSON(message: MessageFilter): unknown {
+    const obj: any = {};
+    if (message.origin !== "") {
+      obj.origin = message.origin;
+    }
+    if (message.kind !== 0) {
+      obj.kind = messageKindToJSON(message.kind);
+    }
+    if (message.conversation !== "") {
+      obj.conversation = message.conversation;
+    }
+    if (message.topic !== "") {
+      obj.topic = message.topic;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MessageFilter>): MessageFilter {
+    return MessageFilter.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MessageFilter>): MessageFilter {
+    const message = createBaseMessageFilter();
+    message.origin = object.origin ?? "";
+    message.kind = object.kind ?? 0;
+    message.conversation = object.conversation ?? "";
+    message.topic = object.topic ?? "";
+    return message;
+  },
+};
+
+function createBasePeer(): Peer {
+  return { address: "", configured: false, lastHeardTime: undefined, dialect: 0, name: "", reachability: 0 };
+}
+
+export const Peer: MessageFns<Peer> = {
+  encode(message: Peer, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.address !== "") {
+      writer.uint32(10).string(message.address);
+    }
+    if (message.configured !== false) {
+      writer.uint32(16).bool(message.configured);
+    }
+    if (message.lastHeardTime !== undefined) {
+      Timestamp.encode(message.lastHeardTime, writer.uint32(26).fork()).join();
+    }
+    if (message.dialect !== 0) {
+      writer.uint32(32).int32(message.dialect);
+    }
+    if (message.name !== "") {
+      writer.uint32(42).string(message.name);
+    }
+    if (message.reachability !== 0) {
+      writer.uint32(48).int32(message.reachability);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Peer {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePeer();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.configured = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.lastHeardTime = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.dialect = reader.int32() as any;
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.reachability = reader.int32() as any;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Peer {
+    return {
+      address: isSet(object.address) ? globalThis.String(object.address) : "",
+      configured: isSet(object.configured) ? globalThis.Boolean(object.configured) : false,
+      lastHeardTime: isSet(object.lastHeardTime)
+        ? fromJsonTimestamp(object.lastHeardTime)
+        : isSet(object.last_heard_time)
+        ? fromJsonTimestamp(object.last_heard_time)
+        : undefined,
+      dialect: isSet(object.dialect) ? peerDialectFromJSON(object.dialect) : 0,
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      reachability: isSet(object.reachability) ? peerReachabilityFromJSON(object.reachability) : 0,
+    };
+  },
+
+  toJSON(message: Peer): unknown {
+    const obj: any = {};
+    if (message.address !== "") {
+      obj.address = message.address;
+    }
+    if (message.configured !== false) {
+      obj.configured = message.configured;
+    }
+    if (message.lastHeardTime !== undefined) {
+      obj.lastHeardTime = fromTimestamp(message.lastHeardTime).toISOString();
+    }
+    if (message.dialect !== 0) {
+      obj.dialect = peerDialectToJSON(message.dialect);
+    }
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.reachability !== 0) {
+      obj.reachability = peerReachabilityToJSON(message.reachability);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<Peer>): Peer {
+    return Peer.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Peer>): Peer {
+    const message = createBasePeer();
+    message.address = object.address ?? "";
+    message.configured = object.configured ?? false;
+    message.lastHeardTime = (object.lastHeardTime !== undefined && object.lastHeardTime !== null)
+      ? Timestamp.fromPartial(object.lastHeardTime)
+      : undefined;
+    message.dialect = object.dialect ?? 0;
+    message.name = object.name ?? "";
+    message.reachability = object.reachability ?? 0;
+    return message;
+  },
+};
+
+function createBaseSubscribed(): Subscribed {
+  return { logReset: false, virtualTime: false, versionVector: [], truncated: undefined };
+}
+
+export const Subscribed: MessageFns<Subscribed> = {
+  encode(message: Subscribed, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.logReset !== false) {
+      writer.uint32(8).bool(message.logReset);
+    }
+    if (message.virtualTime !== false) {
+      writer.uint32(16).bool(message.virtualTime);
+    }
+    for (const v of message.versionVector) {
+      VersionVectorEntry.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.truncated !== undefined) {
+      writer.uint32(32).bool(message.truncated);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Subscribed {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSubscribed();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.logReset = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.virtualTime = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.versionVector.push(VersionVectorEntry.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.truncated = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Subscribed {
+    return {
+      logReset: isSet(object.logReset)
+        ? globalThis.Boolean(object.logReset)
+        : isSet(object.log_reset)
+        ? globalThis.Boolean(object.log_reset)
+        : false,
+      virtualTime: isSet(object.virtualTime)
+        ? globalThis.Boolean(object.virtualTime)
+        : isSet(object.virtual_time)
+        ? globalThis.Boolean(object.virtual_time)
+        : false,
+      versionVector: globalThis.Array.isArray(object?.versionVector)
+        ? object.versionVector.map((e: any) => VersionVectorEntry.fromJSON(e))
+        : globalThis.Array.isArray(object?.version_vector)
+        ? object.version_vector.map((e: any) => VersionVectorEntry.fromJSON(e))
+        : [],
+      truncated: isSet(object.truncated) ? globalThis.Boolean(object.truncated) : undefined,
+    };
+  },
+
+  toJSON(message: Subscribed): unknown {
+    const obj: any = {};
+    if (message.logReset !== false) {
+      obj.logReset = message.logReset;
+    }
+    if (message.virtualTime !== false) {
+      obj.virtualTime = message.virtualTime;
+    }
+    if (message.versionVector?.length) {
+      obj.versionVector = message.versionVector.map((e) => VersionVectorEntry.toJSON(e));
+    }
+    if (message.truncated !== undefined) {
+      obj.truncated = message.truncated;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<Subscribed>): Subscribed {
+    return Subscribed.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Subscribed>): Subscribed {
+    const message = createBaseSubscribed();
+    message.logReset = object.logReset ?? false;
+    message.virtualTime = object.virtualTime ?? false;
+    message.versionVector = object.versionVector?.map((e) => VersionVectorEntry.fromPartial(e)) || [];
+    message.truncated = object.truncated ?? undefined;
+    return message;
+  },
+};
+
+function createBaseMessageBatch(): MessageBatch {
+  return { messages: [] };
+}
+
+export const MessageBatch: MessageFns<MessageBatch> = {
+  encode(message: MessageBatch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.messages) {
+      NodeMessage.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MessageBatch {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMessageBatch();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.messages.push(NodeMessage.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MessageBatch {
+    return {
+      messages: globalThis.Array.isArray(object?.messages)
+        ? object.messages.map((e: any) => NodeMessage.fromJSON(e))
+        : [],
+    };
+  },
+
+  toJSON(message: MessageBatch): unknown {
+    const obj: any = {};
+    if (message.messages?.length) {
+      obj.messages = message.messages.map((e) => NodeMessage.toJSON(e));
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MessageBatch>): MessageBatch {
+    return MessageBatch.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MessageBatch>): MessageBatch {
+    const message = createBaseMessageBatch();
+    message.messages = object.messages?.map((e) => NodeMessage.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseWatchProgress(): WatchProgress {
+  return { pendingMessage: "", stallDuration: undefined };
+}
+
+export const WatchProgress: MessageFns<WatchProgress> = {
+  encode(message: WatchProgress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.pendingMessage !== "") {
+      writer.uint32(10).string(message.pendingMessage);
+    }
+    if (message.stallDuration !== undefined) {
+      Duration.encode(message.stallDuration, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WatchProgress {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWatchProgress();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.pendingMessage = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.stallDuration = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): WatchProgress {
+    return {
+      pendingMessage: isSet(object.pendingMessage)
+        ? globalThis.String(object.pendingMessage)
+        : isSet(object.pending_message)
+        ? globalThis.String(object.pending_message)
+        : "",
+      stallDuration: isSet(object.stallDuration)
+        ? Duration.fromJSON(object.stallDuration)
+        : isSet(object.stall_duration)
+        ? Duration.fromJSON(object.stall_duration)
+        : undefined,
+    };
+  },
+
+  toJSON(message: WatchProgress): unknown {
+    const obj: any = {};
+    if (message.pendingMessage !== "") {
+      obj.pendingMessage = message.pendingMessage;
+    }
+    if (message.stallDuration !== undefined) {
+      obj.stallDuration = Duration.toJSON(message.stallDuration);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<WatchProgress>): WatchProgress {
+    return WatchProgress.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<WatchProgress>): WatchProgress {
+    const message = createBaseWatchProgress();
+    message.pendingMessage = object.pendingMessage ?? "";
+    message.stallDuration = (object.stallDuration !== undefined && object.stallDuration !== null)
+      ? Duration.fromPartial(object.stallDuration)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseCaughtUp(): CaughtUp {
+  return {};
+}
+
+export const CaughtUp: MessageFns<CaughtUp> = {
+  encode(_: CaughtUp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CaughtUp {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCaughtUp();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): CaughtUp {
+    return {};
+  },
+
+  toJSON(_: CaughtUp): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create(base?: DeepPartial<CaughtUp>): CaughtUp {
+    return CaughtUp.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<CaughtUp>): CaughtUp {
+    const message = createBaseCaughtUp();
     return message;
   },
 };
@@ -4430,331 +6149,6 @@ export const NodeStorage: MessageFns<NodeStorage> = {
   },
 };
 
-function createBaseSendMessageRequest(): SendMessageRequest {
-  return {
-    text: "",
-    data: undefined,
-    destination: "",
-    requestId: "",
-    minReplicas: 0,
-    timeout: undefined,
-    topic: "",
-    bestEffort: false,
-  };
-}
-
-export const SendMessageRequest: MessageFns<SendMessageRequest> = {
-  encode(message: SendMessageRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.text !== "") {
-      writer.uint32(10).string(message.text);
-    }
-    if (message.data !== undefined) {
-      writer.uint32(50).bytes(message.data);
-    }
-    if (message.destination !== "") {
-      writer.uint32(18).string(message.destination);
-    }
-    if (message.requestId !== "") {
-      writer.uint32(26).string(message.requestId);
-    }
-    if (message.minReplicas !== 0) {
-      writer.uint32(32).uint32(message.minReplicas);
-    }
-    if (message.timeout !== undefined) {
-      Duration.encode(message.timeout, writer.uint32(42).fork()).join();
-    }
-    if (message.topic !== "") {
-      writer.uint32(58).string(message.topic);
-    }
-    if (message.bestEffort !== false) {
-      writer.uint32(64).bool(message.bestEffort);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): SendMessageRequest {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseSendMessageRequest();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.text = reader.string();
-            continue;
-          }
-          case 6: {
-            if (tag !== 50) {
-              break;
-            }
-
-            message.data = reader.bytes();
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.destination = reader.string();
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.requestId = reader.string();
-            continue;
-          }
-          case 4: {
-            if (tag !== 32) {
-              break;
-            }
-
-            message.minReplicas = reader.uint32();
-            continue;
-          }
-          case 5: {
-            if (tag !== 42) {
-              break;
-            }
-
-            message.timeout = Duration.decode(reader, reader.uint32());
-            continue;
-          }
-          case 7: {
-            if (tag !== 58) {
-              break;
-            }
-
-            message.topic = reader.string();
-            continue;
-          }
-          case 8: {
-            if (tag !== 64) {
-              break;
-            }
-
-            message.bestEffort = reader.bool();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): SendMessageRequest {
-    return {
-      text: isSet(object.text) ? globalThis.String(object.text) : "",
-      data: isSet(object.data) ? bytesFromBase64(object.data) : undefined,
-      destination: isSet(object.destination) ? globalThis.String(object.destination) : "",
-      requestId: isSet(object.requestId)
-        ? globalThis.String(object.requestId)
-        : isSet(object.request_id)
-        ? globalThis.String(object.request_id)
-        : "",
-      minReplicas: isSet(object.minReplicas)
-        ? globalThis.Number(object.minReplicas)
-        : isSet(object.min_replicas)
-        ? globalThis.Number(object.min_replicas)
-        : 0,
-      timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
-      topic: isSet(object.topic) ? globalThis.String(object.topic) : "",
-      bestEffort: isSet(object.bestEffort)
-        ? globalThis.Boolean(object.bestEffort)
-        : isSet(object.best_effort)
-        ? globalThis.Boolean(object.best_effort)
-        : false,
-    };
-  },
-
-  toJSON(message: SendMessageRequest): unknown {
-    const obj: any = {};
-    if (message.text !== "") {
-      obj.text = message.text;
-    }
-    if (message.data !== undefined) {
-      obj.data = base64FromBytes(message.data);
-    }
-    if (message.destination !== "") {
-      obj.destination = message.destination;
-    }
-    if (message.requestId !== "") {
-      obj.requestId = message.requestId;
-    }
-    if (message.minReplicas !== 0) {
-      obj.minReplicas = Math.round(message.minReplicas);
-    }
-    if (message.timeout !== undefined) {
-      obj.timeout = Duration.toJSON(message.timeout);
-    }
-    if (message.topic !== "") {
-      obj.topic = message.topic;
-    }
-    if (message.bestEffort !== false) {
-      obj.bestEffort = message.bestEffort;
-    }
-    return obj;
-  },
-
-  create(base?: DeepPartial<SendMessageRequest>): SendMessageRequest {
-    return SendMessageRequest.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<SendMessageRequest>): SendMessageRequest {
-    const message = createBaseSendMessageRequest();
-    message.text = object.text ?? "";
-    message.data = object.data ?? undefined;
-    message.destination = object.destination ?? "";
-    message.requestId = object.requestId ?? "";
-    message.minReplicas = object.minReplicas ?? 0;
-    message.timeout = (object.timeout !== undefined && object.timeout !== null)
-      ? Duration.fromPartial(object.timeout)
-      : undefined;
-    message.topic = object.topic ?? "";
-    message.bestEffort = object.bestEffort ?? false;
-    return message;
-  },
-};
-
-function createBaseSendMessageResponse(): SendMessageResponse {
-  return { origin: "", id: 0, resumeToken: "", epoch: undefined };
-}
-
-export const SendMessageResponse: MessageFns<SendMessageResponse> = {
-  encode(message: SendMessageResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.origin !== "") {
-      writer.uint32(10).string(message.origin);
-    }
-    if (message.id !== 0) {
-      writer.uint32(16).uint32(message.id);
-    }
-    if (message.resumeToken !== "") {
-      writer.uint32(26).string(message.resumeToken);
-    }
-    if (message.epoch !== undefined) {
-      writer.uint32(82).string(message.epoch);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): SendMessageResponse {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseSendMessageResponse();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.origin = reader.string();
-            continue;
-          }
-          case 2: {
-            if (tag !== 16) {
-              break;
-            }
-
-            message.id = reader.uint32();
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.resumeToken = reader.string();
-            continue;
-          }
-          case 10: {
-            if (tag !== 82) {
-              break;
-            }
-
-            message.epoch = reader.string();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): SendMessageResponse {
-    return {
-      origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
-      id: isSet(object.id) ? globalThis.Number(object.id) : 0,
-      resumeToken: isSet(object.resumeToken)
-        ? globalThis.String(object.resumeToken)
-        : isSet(object.resume_token)
-        ? globalThis.String(object.resume_token)
-        : "",
-      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
-    };
-  },
-
-  toJSON(message: SendMessageResponse): unknown {
-    const obj: any = {};
-    if (message.origin !== "") {
-      obj.origin = message.origin;
-    }
-    if (message.id !== 0) {
-      obj.id = Math.round(message.id);
-    }
-    if (message.resumeToken !== "") {
-      obj.resumeToken = message.resumeToken;
-    }
-    if (message.epoch !== undefined) {
-      obj.epoch = message.epoch;
-    }
-    return obj;
-  },
-
-  create(base?: DeepPartial<SendMessageResponse>): SendMessageResponse {
-    return SendMessageResponse.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<SendMessageResponse>): SendMessageResponse {
-    const message = createBaseSendMessageResponse();
-    message.origin = object.origin ?? "";
-    message.id = object.id ?? 0;
-    message.resumeToken = object.resumeToken ?? "";
-    message.epoch = object.epoch ?? undefined;
-    return message;
-  },
-};
-
 function createBaseBatchSendMessagesRequest(): BatchSendMessagesRequest {
   return { texts: [], data: [], topic: "", requestId: "", minReplicas: 0, timeout: undefined };
 }
@@ -5059,1016 +6453,6 @@ export const BatchSendMessagesResponse: MessageFns<BatchSendMessagesResponse> = 
   },
 };
 
-function createBaseMessageFilter(): MessageFilter {
-  return { origin: "", kind: 0, conversation: "", topic: "" };
-}
-
-export const MessageFilter: MessageFns<MessageFilter> = {
-  encode(message: MessageFilter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.origin !== "") {
-      writer.uint32(10).string(message.origin);
-    }
-    if (message.kind !== 0) {
-      writer.uint32(16).int32(message.kind);
-    }
-    if (message.conversation !== "") {
-      writer.uint32(26).string(message.conversation);
-    }
-    if (message.topic !== "") {
-      writer.uint32(34).string(message.topic);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): MessageFilter {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseMessageFilter();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.origin = reader.string();
-            continue;
-          }
-          case 2: {
-            if (tag !== 16) {
-              break;
-            }
-
-            message.kind = reader.int32() as any;
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.conversation = reader.string();
-            continue;
-          }
-          case 4: {
-            if (tag !== 34) {
-              break;
-            }
-
-            message.topic = reader.string();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): MessageFilter {
-    return {
-      origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
-      kind: isSet(object.kind) ? messageKindFromJSON(object.kind) : 0,
-      conversation: isSet(object.conversation) ? globalThis.String(object.conversation) : "",
-      topic: isSet(object.topic) ? globalThis.String(object.topic) : "",
-    };
-  },
-
-  toJSON(message: MessageFilter): unknown {
-    const obj: any = {};
-    if (message.origin !== "") {
-      obj.origin = message.origin;
-    }
-    if (message.kind !== 0) {
-      obj.kind = messageKindToJSON(message.kind);
-    }
-    if (message.conversation !== "") {
-      obj.conversation = message.conversation;
-    }
-    if (message.topic !== "") {
-      obj.topic = message.topic;
-    }
-    return obj;
-  },
-
-  create(base?: DeepPartial<MessageFilter>): MessageFilter {
-    return MessageFilter.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<MessageFilter>): MessageFilter {
-    const message = createBaseMessageFilter();
-    message.origin = object.origin ?? "";
-    message.kind = object.kind ?? 0;
-    message.conversation = object.conversation ?? "";
-    message.topic = object.topic ?? "";
-    return message;
-  },
-};
-
-function createBaseListMessagesRequest(): ListMessagesRequest {
-  return { pageSize: 0, pageToken: "", filter: undefined, newestFirst: false, waitTimeout: undefined };
-}
-
-export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
-  encode(message: ListMessagesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.pageSize !== 0) {
-      writer.uint32(8).int32(message.pageSize);
-    }
-    if (message.pageToken !== "") {
-      writer.uint32(18).string(message.pageToken);
-    }
-    if (message.filter !== undefined) {
-      MessageFilter.encode(message.filter, writer.uint32(26).fork()).join();
-    }
-    if (message.newestFirst !== false) {
-      writer.uint32(32).bool(message.newestFirst);
-    }
-    if (message.waitTimeout !== undefined) {
-      Duration.encode(message.waitTimeout, writer.uint32(42).fork()).join();
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): ListMessagesRequest {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseListMessagesRequest();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 8) {
-              break;
-            }
-
-            message.pageSize = reader.int32();
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.pageToken = reader.string();
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.filter = MessageFilter.decode(reader, reader.uint32());
-            continue;
-          }
-          case 4: {
-            if (tag !== 32) {
-              break;
-            }
-
-            message.newestFirst = reader.bool();
-            continue;
-          }
-          case 5: {
-            if (tag !== 42) {
-              break;
-            }
-
-            message.waitTimeout = Duration.decode(reader, reader.uint32());
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): ListMessagesRequest {
-    return {
-      pageSize: isSet(object.pageSize)
-        ? globalThis.Number(object.pageSize)
-        : isSet(object.page_size)
-        ? globalThis.Number(object.page_size)
-        : 0,
-      pageToken: isSet(object.pageToken)
-        ? globalThis.String(object.pageToken)
-        : isSet(object.page_token)
-        ? globalThis.String(object.page_token)
-        : "",
-      filter: isSet(object.filter) ? MessageFilter.fromJSON(object.filter) : undefined,
-      newestFirst: isSet(object.newestFirst)
-        ? globalThis.Boolean(object.newestFirst)
-        : isSet(object.newest_first)
-        ? globalThis.Boolean(object.newest_first)
-        : false,
-      waitTimeout: isSet(object.waitTimeout)
-        ? Duration.fromJSON(object.waitTimeout)
-        : isSet(object.wait_timeout)
-        ? Duration.fromJSON(object.wait_timeout)
-        : undefined,
-    };
-  },
-
-  toJSON(message: ListMessagesRequest): unknown {
-    const obj: any = {};
-    if (message.pageSize !== 0) {
-      obj.pageSize = Math.round(message.pageSize);
-    }
-    if (message.pageToken !== "") {
-      obj.pageToken = message.pageToken;
-    }
-    if (message.filter !== undefined) {
-      obj.filter = MessageFilter.toJSON(message.filter);
-    }
-    if (message.newestFirst !== false) {
-      obj.newestFirst = message.newestFirst;
-    }
-    if (message.waitTimeout !== undefined) {
-      obj.waitTimeout = Duration.toJSON(message.waitTimeout);
-    }
-    return obj;
-  },
-
-  create(base?: DeepPartial<ListMessagesRequest>): ListMessagesRequest {
-    return ListMessagesRequest.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<ListMessagesRequest>): ListMessagesRequest {
-    const message = createBaseListMessagesRequest();
-    message.pageSize = object.pageSize ?? 0;
-    message.pageToken = object.pageToken ?? "";
-    message.filter = (object.filter !== undefined && object.filter !== null)
-      ? MessageFilter.fromPartial(object.filter)
-      : undefined;
-    message.newestFirst = object.newestFirst ?? false;
-    message.waitTimeout = (object.waitTimeout !== undefined && object.waitTimeout !== null)
-      ? Duration.fromPartial(object.waitTimeout)
-      : undefined;
-    return message;
-  },
-};
-
-function createBaseListMessagesResponse(): ListMessagesResponse {
-  return { messages: [], nextPageToken: "", resumeToken: "", explanation: "", truncated: undefined };
-}
-
-export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
-  encode(message: ListMessagesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.messages) {
-      NodeMessage.encode(v!, writer.uint32(10).fork()).join();
-    }
-    if (message.nextPageToken !== "") {
-      writer.uint32(18).string(message.nextPageToken);
-    }
-    if (message.resumeToken !== "") {
-      writer.uint32(26).string(message.resumeToken);
-    }
-    if (message.explanation !== "") {
-      writer.uint32(34).string(message.explanation);
-    }
-    if (message.truncated !== undefined) {
-      writer.uint32(40).bool(message.truncated);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): ListMessagesResponse {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseListMessagesResponse();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.messages.push(NodeMessage.decode(reader, reader.uint32()));
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.nextPageToken = reader.string();
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.resumeToken = reader.string();
-            continue;
-          }
-          case 4: {
-            if (tag !== 34) {
-              break;
-            }
-
-            message.explanation = reader.string();
-            continue;
-          }
-          case 5: {
-            if (tag !== 40) {
-              break;
-            }
-
-            message.truncated = reader.bool();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): ListMessagesResponse {
-    return {
-      messages: globalThis.Array.isArray(object?.messages)
-        ? object.messages.map((e: any) => NodeMessage.fromJSON(e))
-        : [],
-      nextPageToken: isSet(object.nextPageToken)
-        ? globalThis.String(object.nextPageToken)
-        : isSet(object.next_page_token)
-        ? globalThis.String(object.next_page_token)
-        : "",
-      resumeToken: isSet(object.resumeToken)
-        ? globalThis.String(object.resumeToken)
-        : isSet(object.resume_token)
-        ? globalThis.String(object.resume_token)
-        : "",
-      explanation: isSet(object.explanation) ? globalThis.String(object.explanation) : "",
-      truncated: isSet(object.truncated) ? globalThis.Boolean(object.truncated) : undefined,
-    };
-  },
-
-  toJSON(message: ListMessagesResponse): unknown {
-    const obj: any = {};
-    if (message.messages?.length) {
-      obj.messages = message.messages.map((e) => NodeMessage.toJSON(e));
-    }
-    if (message.nextPageToken !== "") {
-      obj.nextPageToken = message.nextPageToken;
-    }
-    if (message.resumeToken !== "") {
-      obj.resumeToken = message.resumeToken;
-    }
-    if (message.explanation !== "") {
-      obj.explanation = message.explanation;
-    }
-    if (message.truncated !== undefined) {
-      obj.truncated = message.truncated;
-    }
-    return obj;
-  },
-
-  create(base?: DeepPartial<ListMessagesResponse>): ListMessagesResponse {
-    return ListMessagesResponse.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<ListMessagesResponse>): ListMessagesResponse {
-    const message = createBaseListMessagesResponse();
-    message.messages = object.messages?.map((e) => NodeMessage.fromPartial(e)) || [];
-    message.nextPageToken = object.nextPageToken ?? "";
-    message.resumeToken = object.resumeToken ?? "";
-    message.explanation = object.explanation ?? "";
-    message.truncated = object.truncated ?? undefined;
-    return message;
-  },
-};
-
-function createBaseWatchRumorsRequest(): WatchRumorsRequest {
-  return {
-    resumeToken: "",
-    fromBeginning: false,
-    filter: undefined,
-    progressInterval: undefined,
-    reportCaughtUp: false,
-    ignoreFullDisk: undefined,
-  };
-}
-
-export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
-  encode(message: WatchRumorsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.resumeToken !== "") {
-      writer.uint32(10).string(message.resumeToken);
-    }
-    if (message.fromBeginning !== false) {
-      writer.uint32(16).bool(message.fromBeginning);
-    }
-    if (message.filter !== undefined) {
-      MessageFilter.encode(message.filter, writer.uint32(26).fork()).join();
-    }
-    if (message.progressInterval !== undefined) {
-      Duration.encode(message.progressInterval, writer.uint32(34).fork()).join();
-    }
-    if (message.reportCaughtUp !== false) {
-      writer.uint32(40).bool(message.reportCaughtUp);
-    }
-    if (message.ignoreFullDisk !== undefined) {
-      writer.uint32(48).bool(message.ignoreFullDisk);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): WatchRumorsRequest {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseWatchRumorsRequest();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.resumeToken = reader.string();
-            continue;
-          }
-          case 2: {
-            if (tag !== 16) {
-              break;
-            }
-
-            message.fromBeginning = reader.bool();
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.filter = MessageFilter.decode(reader, reader.uint32());
-            continue;
-          }
-          case 4: {
-            if (tag !== 34) {
-              break;
-            }
-
-            message.progressInterval = Duration.decode(reader, reader.uint32());
-            continue;
-          }
-          case 5: {
-            if (tag !== 40) {
-              break;
-            }
-
-            message.reportCaughtUp = reader.bool();
-            continue;
-          }
-          case 6: {
-            if (tag !== 48) {
-              break;
-            }
-
-            message.ignoreFullDisk = reader.bool();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): WatchRumorsRequest {
-    return {
-      resumeToken: isSet(object.resumeToken)
-        ? globalThis.String(object.resumeToken)
-        : isSet(object.resume_token)
-        ? globalThis.String(object.resume_token)
-        : "",
-      fromBeginning: isSet(object.fromBeginning)
-        ? globalThis.Boolean(object.fromBeginning)
-        : isSet(object.from_beginning)
-        ? globalThis.Boolean(object.from_beginning)
-        : false,
-      filter: isSet(object.filter) ? MessageFilter.fromJSON(object.filter) : undefined,
-      progressInterval: isSet(object.progressInterval)
-        ? Duration.fromJSON(object.progressInterval)
-        : isSet(object.progress_interval)
-        ? Duration.fromJSON(object.progress_interval)
-        : undefined,
-      reportCaughtUp: isSet(object.reportCaughtUp)
-        ? globalThis.Boolean(object.reportCaughtUp)
-        : isSet(object.report_caught_up)
-        ? globalThis.Boolean(object.report_caught_up)
-        : false,
-      ignoreFullDisk: isSet(object.ignoreFullDisk)
-        ? globalThis.Boolean(object.ignoreFullDisk)
-        : isSet(object.ignore_full_disk)
-        ? globalThis.Boolean(object.ignore_full_disk)
-        : undefined,
-    };
-  },
-
-  toJSON(message: WatchRumorsRequest): unknown {
-    const obj: any = {};
-    if (message.resumeToken !== "") {
-      obj.resumeToken = message.resumeToken;
-    }
-    if (message.fromBeginning !== false) {
-      obj.fromBeginning = message.fromBeginning;
-    }
-    if (message.filter !== undefined) {
-      obj.filter = MessageFilter.toJSON(message.filter);
-    }
-    if (message.progressInterval !== undefined) {
-      obj.progressInterval = Duration.toJSON(message.progressInterval);
-    }
-    if (message.reportCaughtUp !== false) {
-      obj.reportCaughtUp = message.reportCaughtUp;
-    }
-    if (message.ignoreFullDisk !== undefined) {
-      obj.ignoreFullDisk = message.ignoreFullDisk;
-    }
-    return obj;
-  },
-
-  create(base?: DeepPartial<WatchRumorsRequest>): WatchRumorsRequest {
-    return WatchRumorsRequest.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<WatchRumorsRequest>): WatchRumorsRequest {
-    const message = createBaseWatchRumorsRequest();
-    message.resumeToken = object.resumeToken ?? "";
-    message.fromBeginning = object.fromBeginning ?? false;
-    message.filter = (object.filter !== undefined && object.filter !== null)
-      ? MessageFilter.fromPartial(object.filter)
-      : undefined;
-    message.progressInterval = (object.progressInterval !== undefined && object.progressInterval !== null)
-      ? Duration.fromPartial(object.progressInterval)
-      : undefined;
-    message.reportCaughtUp = object.reportCaughtUp ?? false;
-    message.ignoreFullDisk = object.ignoreFullDisk ?? undefined;
-    return message;
-  },
-};
-
-function createBaseWatchRumorsResponse(): WatchRumorsResponse {
-  return { event: undefined, resumeToken: "" };
-}
-
-export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
-  encode(message: WatchRumorsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    switch (message.event?.$case) {
-      case "subscribed":
-        Subscribed.encode(message.event.value, writer.uint32(10).fork()).join();
-        break;
-      case "batch":
-        MessageBatch.encode(message.event.value, writer.uint32(18).fork()).join();
-        break;
-      case "progress":
-        WatchProgress.encode(message.event.value, writer.uint32(26).fork()).join();
-        break;
-      case "caughtUp":
-        CaughtUp.encode(message.event.value, writer.uint32(42).fork()).join();
-        break;
-    }
-    if (message.resumeToken !== "") {
-      writer.uint32(34).string(message.resumeToken);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): WatchRumorsResponse {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseWatchRumorsResponse();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.event = { $case: "subscribed", value: Subscribed.decode(reader, reader.uint32()) };
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.event = { $case: "batch", value: MessageBatch.decode(reader, reader.uint32()) };
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.event = { $case: "progress", value: WatchProgress.decode(reader, reader.uint32()) };
-            continue;
-          }
-          case 5: {
-            if (tag !== 42) {
-              break;
-            }
-
-            message.event = { $case: "caughtUp", value: CaughtUp.decode(reader, reader.uint32()) };
-            continue;
-          }
-          case 4: {
-            if (tag !== 34) {
-              break;
-            }
-
-            message.resumeToken = reader.string();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): WatchRumorsResponse {
-    return {
-      event: isSet(object.subscribed)
-        ? { $case: "subscribed", value: Subscribed.fromJSON(object.subscribed) }
-        : isSet(object.batch)
-        ? { $case: "batch", value: MessageBatch.fromJSON(object.batch) }
-        : isSet(object.progress)
-        ? { $case: "progress", value: WatchProgress.fromJSON(object.progress) }
-        : isSet(object.caughtUp)
-        ? { $case: "caughtUp", value: CaughtUp.fromJSON(object.caughtUp) }
-        : isSet(object.caught_up)
-        ? { $case: "caughtUp", value: CaughtUp.fromJSON(object.caught_up) }
-        : undefined,
-      resumeToken: isSet(object.resumeToken)
-        ? globalThis.String(object.resumeToken)
-        : isSet(object.resume_token)
-        ? globalThis.String(object.resume_token)
-        : "",
-    };
-  },
-
-  toJSON(message: WatchRumorsResponse): unknown {
-    const obj: any = {};
-    if (message.event?.$case === "subscribed") {
-      obj.subscribed = Subscribed.toJSON(message.event.value);
-    } else if (message.event?.$case === "batch") {
-      obj.batch = MessageBatch.toJSON(message.event.value);
-    } else if (message.event?.$case === "progress") {
-      obj.progress = WatchProgress.toJSON(message.event.value);
-    } else if (message.event?.$case === "caughtUp") {
-      obj.caughtUp = CaughtUp.toJSON(message.event.value);
-    }
-    if (message.resumeToken !== "") {
-      obj.resumeToken = message.resumeToken;
-    }
-    return obj;
-  },
-
-  create(base?: DeepPartial<WatchRumorsResponse>): WatchRumorsResponse {
-    return WatchRumorsResponse.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<WatchRumorsResponse>): WatchRumorsResponse {
-    const message = createBaseWatchRumorsResponse();
-    switch (object.event?.$case) {
-      case "subscribed": {
-        if (object.event?.value !== undefined && object.event?.value !== null) {
-          message.event = { $case: "subscribed", value: Subscribed.fromPartial(object.event.value) };
-        }
-        break;
-      }
-      case "batch": {
-        if (object.event?.value !== undefined && object.event?.value !== null) {
-          message.event = { $case: "batch", value: MessageBatch.fromPartial(object.event.value) };
-        }
-        break;
-      }
-      case "progress": {
-        if (object.event?.value !== undefined && object.event?.value !== null) {
-          message.event = { $case: "progress", value: WatchProgress.fromPartial(object.event.value) };
-        }
-        break;
-      }
-      case "caughtUp": {
-        if (object.event?.value !== undefined && object.event?.value !== null) {
-          message.event = { $case: "caughtUp", value: CaughtUp.fromPartial(object.event.value) };
-        }
-        break;
-      }
-    }
-    message.resumeToken = object.resumeToken ?? "";
-    return message;
-  },
-};
-
-function createBaseSubscribed(): Subscribed {
-  return { logReset: false, virtualTime: false, versionVector: [], truncated: undefined };
-}
-
-export const Subscribed: MessageFns<Subscribed> = {
-  encode(message: Subscribed, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.logReset !== false) {
-      writer.uint32(8).bool(message.logReset);
-    }
-    if (message.virtualTime !== false) {
-      writer.uint32(16).bool(message.virtualTime);
-    }
-    for (const v of message.versionVector) {
-      VersionVectorEntry.encode(v!, writer.uint32(26).fork()).join();
-    }
-    if (message.truncated !== undefined) {
-      writer.uint32(32).bool(message.truncated);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): Subscribed {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseSubscribed();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 8) {
-              break;
-            }
-
-            message.logReset = reader.bool();
-            continue;
-          }
-          case 2: {
-            if (tag !== 16) {
-              break;
-            }
-
-            message.virtualTime = reader.bool();
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.versionVector.push(VersionVectorEntry.decode(reader, reader.uint32()));
-            continue;
-          }
-          case 4: {
-            if (tag !== 32) {
-              break;
-            }
-
-            message.truncated = reader.bool();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): Subscribed {
-    return {
-      logReset: isSet(object.logReset)
-        ? globalThis.Boolean(object.logReset)
-        : isSet(object.log_reset)
-        ? globalThis.Boolean(object.log_reset)
-        : false,
-      virtualTime: isSet(object.virtualTime)
-        ? globalThis.Boolean(object.virtualTime)
-        : isSet(object.virtual_time)
-        ? globalThis.Boolean(object.virtual_time)
-        : false,
-      versionVector: globalThis.Array.isArray(object?.versionVector)
-        ? object.versionVector.map((e: any) => VersionVectorEntry.fromJSON(e))
-        : globalThis.Array.isArray(object?.version_vector)
-        ? object.version_vector.map((e: any) => VersionVectorEntry.fromJSON(e))
-        : [],
-      truncated: isSet(object.truncated) ? globalThis.Boolean(object.truncated) : undefined,
-    };
-  },
-
-  toJSON(message: Subscribed): unknown {
-    const obj: any = {};
-    if (message.logReset !== false) {
-      obj.logReset = message.logReset;
-    }
-    if (message.virtualTime !== false) {
-      obj.virtualTime = message.virtualTime;
-    }
-    if (message.versionVector?.length) {
-      obj.versionVector = message.versionVector.map((e) => VersionVectorEntry.toJSON(e));
-    }
-    if (message.truncated !== undefined) {
-      obj.truncated = message.truncated;
-    }
-    return obj;
-  },
-
-  create(base?: DeepPartial<Subscribed>): Subscribed {
-    return Subscribed.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<Subscribed>): Subscribed {
-    const message = createBaseSubscribed();
-    message.logReset = object.logReset ?? false;
-    message.virtualTime = object.virtualTime ?? false;
-    message.versionVector = object.versionVector?.map((e) => VersionVectorEntry.fromPartial(e)) || [];
-    message.truncated = object.truncated ?? undefined;
-    return message;
-  },
-};
-
-function createBaseCaughtUp(): CaughtUp {
-  return {};
-}
-
-export const CaughtUp: MessageFns<CaughtUp> = {
-  encode(_: CaughtUp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): CaughtUp {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseCaughtUp();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(_: any): CaughtUp {
-    return {};
-  },
-
-  toJSON(_: CaughtUp): unknown {
-    const obj: any = {};
-    return obj;
-  },
-
-  create(base?: DeepPartial<CaughtUp>): CaughtUp {
-    return CaughtUp.fromPartial(base ?? {});
-  },
-  fromPartial(_: DeepPartial<CaughtUp>): CaughtUp {
-    const message = createBaseCaughtUp();
-    return message;
-  },
-};
-
-function createBaseMessageBatch(): MessageBatch {
-  return { messages: [] };
-}
-
-export const MessageBatch: MessageFns<MessageBatch> = {
-  encode(message: MessageBatch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.messages) {
-      NodeMessage.encode(v!, writer.uint32(10).fork()).join();
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): MessageBatch {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseMessageBatch();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.messages.push(NodeMessage.decode(reader, reader.uint32()));
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): MessageBatch {
-    return {
-      messages: globalThis.Array.isArray(object?.messages)
-        ? object.messages.map((e: any) => NodeMessage.fromJSON(e))
-        : [],
-    };
-  },
-
-  toJSON(message: MessageBatch): unknown {
-    const obj: any = {};
-    if (message.messages?.length) {
-      obj.messages = message.messages.map((e) => NodeMessage.toJSON(e));
-    }
-    return obj;
-  },
-
-  create(base?: DeepPartial<MessageBatch>): MessageBatch {
-    return MessageBatch.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<MessageBatch>): MessageBatch {
-    const message = createBaseMessageBatch();
-    message.messages = object.messages?.map((e) => NodeMessage.fromPartial(e)) || [];
-    return message;
-  },
-};
-
 function createBaseHeartbeat(): Heartbeat {
   return {};
 }
@@ -6117,235 +6501,6 @@ export const Heartbeat: MessageFns<Heartbeat> = {
   },
   fromPartial(_: DeepPartial<Heartbeat>): Heartbeat {
     const message = createBaseHeartbeat();
-    return message;
-  },
-};
-
-function createBaseWatchProgress(): WatchProgress {
-  return { pendingMessage: "", stallDuration: undefined };
-}
-
-export const WatchProgress: MessageFns<WatchProgress> = {
-  encode(message: WatchProgress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.pendingMessage !== "") {
-      writer.uint32(10).string(message.pendingMessage);
-    }
-    if (message.stallDuration !== undefined) {
-      Duration.encode(message.stallDuration, writer.uint32(18).fork()).join();
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): WatchProgress {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseWatchProgress();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.pendingMessage = reader.string();
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.stallDuration = Duration.decode(reader, reader.uint32());
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): WatchProgress {
-    return {
-      pendingMessage: isSet(object.pendingMessage)
-        ? globalThis.String(object.pendingMessage)
-        : isSet(object.pending_message)
-        ? globalThis.String(object.pending_message)
-        : "",
-      stallDuration: isSet(object.stallDuration)
-        ? Duration.fromJSON(object.stallDuration)
-        : isSet(object.stall_duration)
-        ? Duration.fromJSON(object.stall_duration)
-        : undefined,
-    };
-  },
-
-  toJSON(message: WatchProgress): unknown {
-    const obj: any = {};
-    if (message.pendingMessage !== "") {
-      obj.pendingMessage = message.pendingMessage;
-    }
-    if (message.stallDuration !== undefined) {
-      obj.stallDuration = Duration.toJSON(message.stallDuration);
-    }
-    return obj;
-  },
-
-  create(base?: DeepPartial<WatchProgress>): WatchProgress {
-    return WatchProgress.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<WatchProgress>): WatchProgress {
-    const message = createBaseWatchProgress();
-    message.pendingMessage = object.pendingMessage ?? "";
-    message.stallDuration = (object.stallDuration !== undefined && object.stallDuration !== null)
-      ? Duration.fromPartial(object.stallDuration)
-      : undefined;
-    return message;
-  },
-};
-
-function createBaseAddPeerRequest(): AddPeerRequest {
-  return { address: "" };
-}
-
-export const AddPeerRequest: MessageFns<AddPeerRequest> = {
-  encode(message: AddPeerRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.address !== "") {
-      writer.uint32(10).string(message.address);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): AddPeerRequest {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseAddPeerRequest();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.address = reader.string();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): AddPeerRequest {
-    return { address: isSet(object.address) ? globalThis.String(object.address) : "" };
-  },
-
-  toJSON(message: AddPeerRequest): unknown {
-    const obj: any = {};
-    if (message.address !== "") {
-      obj.address = message.address;
-    }
-    return obj;
-  },
-
-  create(base?: DeepPartial<AddPeerRequest>): AddPeerRequest {
-    return AddPeerRequest.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<AddPeerRequest>): AddPeerRequest {
-    const message = createBaseAddPeerRequest();
-    message.address = object.address ?? "";
-    return message;
-  },
-};
-
-function createBaseAddPeerResponse(): AddPeerResponse {
-  return { peer: undefined };
-}
-
-export const AddPeerResponse: MessageFns<AddPeerResponse> = {
-  encode(message: AddPeerResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.peer !== undefined) {
-      Peer.encode(message.peer, writer.uint32(10).fork()).join();
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): AddPeerResponse {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseAddPeerResponse();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.peer = Peer.decode(reader, reader.uint32());
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): AddPeerResponse {
-    return { peer: isSet(object.peer) ? Peer.fromJSON(object.peer) : undefined };
-  },
-
-  toJSON(message: AddPeerResponse): unknown {
-    const obj: any = {};
-    if (message.peer !== undefined) {
-      obj.peer = Peer.toJSON(message.peer);
-    }
-    return obj;
-  },
-
-  create(base?: DeepPartial<AddPeerResponse>): AddPeerResponse {
-    return AddPeerResponse.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<AddPeerResponse>): AddPeerResponse {
-    const message = createBaseAddPeerResponse();
-    message.peer = (object.peer !== undefined && object.peer !== null) ? Peer.fromPartial(object.peer) : undefined;
     return message;
   },
 };
@@ -6647,161 +6802,6 @@ export const ListPeersResponse: MessageFns<ListPeersResponse> = {
     const message = createBaseListPeersResponse();
     message.peers = object.peers?.map((e) => Peer.fromPartial(e)) || [];
     message.nextPageToken = object.nextPageToken ?? "";
-    return message;
-  },
-};
-
-function createBasePeer(): Peer {
-  return { address: "", configured: false, lastHeardTime: undefined, dialect: 0, name: "", reachability: 0 };
-}
-
-export const Peer: MessageFns<Peer> = {
-  encode(message: Peer, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.address !== "") {
-      writer.uint32(10).string(message.address);
-    }
-    if (message.configured !== false) {
-      writer.uint32(16).bool(message.configured);
-    }
-    if (message.lastHeardTime !== undefined) {
-      Timestamp.encode(message.lastHeardTime, writer.uint32(26).fork()).join();
-    }
-    if (message.dialect !== 0) {
-      writer.uint32(32).int32(message.dialect);
-    }
-    if (message.name !== "") {
-      writer.uint32(42).string(message.name);
-    }
-    if (message.reachability !== 0) {
-      writer.uint32(48).int32(message.reachability);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): Peer {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBasePeer();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.address = reader.string();
-            continue;
-          }
-          case 2: {
-            if (tag !== 16) {
-              break;
-            }
-
-            message.configured = reader.bool();
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.lastHeardTime = Timestamp.decode(reader, reader.uint32());
-            continue;
-          }
-          case 4: {
-            if (tag !== 32) {
-              break;
-            }
-
-            message.dialect = reader.int32() as any;
-            continue;
-          }
-          case 5: {
-            if (tag !== 42) {
-              break;
-            }
-
-            message.name = reader.string();
-            continue;
-          }
-          case 6: {
-            if (tag !== 48) {
-              break;
-            }
-
-            message.reachability = reader.int32() as any;
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): Peer {
-    return {
-      address: isSet(object.address) ? globalThis.String(object.address) : "",
-      configured: isSet(object.configured) ? globalThis.Boolean(object.configured) : false,
-      lastHeardTime: isSet(object.lastHeardTime)
-        ? fromJsonTimestamp(object.lastHeardTime)
-        : isSet(object.last_heard_time)
-        ? fromJsonTimestamp(object.last_heard_time)
-        : undefined,
-      dialect: isSet(object.dialect) ? peerDialectFromJSON(object.dialect) : 0,
-      name: isSet(object.name) ? globalThis.String(object.name) : "",
-      reachability: isSet(object.reachability) ? peerReachabilityFromJSON(object.reachability) : 0,
-    };
-  },
-
-  toJSON(message: Peer): unknown {
-    const obj: any = {};
-    if (message.address !== "") {
-      obj.address = message.address;
-    }
-    if (message.configured !== false) {
-      obj.configured = message.configured;
-    }
-    if (message.lastHeardTime !== undefined) {
-      obj.lastHeardTime = fromTimestamp(message.lastHeardTime).toISOString();
-    }
-    if (message.dialect !== 0) {
-      obj.dialect = peerDialectToJSON(message.dialect);
-    }
-    if (message.name !== "") {
-      obj.name = message.name;
-    }
-    if (message.reachability !== 0) {
-      obj.reachability = peerReachabilityToJSON(message.reachability);
-    }
-    return obj;
-  },
-
-  create(base?: DeepPartial<Peer>): Peer {
-    return Peer.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<Peer>): Peer {
-    const message = createBasePeer();
-    message.address = object.address ?? "";
-    message.configured = object.configured ?? false;
-    message.lastHeardTime = (object.lastHeardTime !== undefined && object.lastHeardTime !== null)
-      ? Timestamp.fromPartial(object.lastHeardTime)
-      : undefined;
-    message.dialect = object.dialect ?? 0;
-    message.name = object.name ?? "";
-    message.reachability = object.reachability ?? 0;
     return message;
   },
 };
@@ -12400,15 +12400,6 @@ export const NodeServiceDefinition = {
   name: "NodeService",
   fullName: "peerster.v1.NodeService",
   methods: {
-    /** Returns the node's identity, settings and packet counters. */
-    getNode: {
-      name: "GetNode",
-      requestType: GetNodeRequest as typeof GetNodeRequest,
-      requestStream: false,
-      responseType: GetNodeResponse as typeof GetNodeResponse,
-      responseStream: false,
-      options: {},
-    },
     /**
      * Publishes a message to all nodes, or sends a private message to one node.
      *
@@ -12474,6 +12465,93 @@ export const NodeServiceDefinition = {
       options: {},
     },
     /**
+     * Lists the messages in the node's log, oldest first by default.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
+     *   `newest_first` are set.
+     * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+     *   token belongs to a different log. Metadata: `oldestOffset`.
+     * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
+     * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+     */
+    listMessages: {
+      name: "ListMessages",
+      requestType: ListMessagesRequest as typeof ListMessagesRequest,
+      requestStream: false,
+      responseType: ListMessagesResponse as typeof ListMessagesResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
+     * Adds a configured peer to the node.
+     *
+     * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
+     * effect. A node with a data directory keeps the peer across restarts.
+     *
+     * A host name stands for all of its addresses except the node's own, and the response contains the first of those
+     * peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
+     * name and are silent.
+     *
+     * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+     * links the two nodes, and faults apply to the new link.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
+     * - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+     */
+    addPeer: {
+      name: "AddPeer",
+      requestType: AddPeerRequest as typeof AddPeerRequest,
+      requestStream: false,
+      responseType: AddPeerResponse as typeof AddPeerResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
+     * Streams messages as the node accepts them, including simple and private messages.
+     *
+     * The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
+     * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+     *
+     * The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
+     * by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
+     *
+     * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
+     * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+     * MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+     * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+     *   delivered. Metadata: `oldestOffset`.
+     *   A network server also returns this error, without metadata, for a resume token from a different network.
+     * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+     * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+     *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
+     * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+     */
+    watchRumors: {
+      name: "WatchRumors",
+      requestType: WatchRumorsRequest as typeof WatchRumorsRequest,
+      requestStream: false,
+      responseType: WatchRumorsResponse as typeof WatchRumorsResponse,
+      responseStream: true,
+      options: {},
+    },
+    /** Returns the node's identity, settings and packet counters. */
+    getNode: {
+      name: "GetNode",
+      requestType: GetNodeRequest as typeof GetNodeRequest,
+      requestStream: false,
+      responseType: GetNodeResponse as typeof GetNodeResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
      * Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
      * than SendMessage. To send a private message, use SendMessage.
      *
@@ -12517,84 +12595,6 @@ export const NodeServiceDefinition = {
       requestType: BatchSendMessagesRequest as typeof BatchSendMessagesRequest,
       requestStream: false,
       responseType: BatchSendMessagesResponse as typeof BatchSendMessagesResponse,
-      responseStream: false,
-      options: {},
-    },
-    /**
-     * Lists the messages in the node's log, oldest first by default.
-     *
-     * Errors:
-     *
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
-     *   `newest_first` are set.
-     * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
-     *   token belongs to a different log. Metadata: `oldestOffset`.
-     * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-     * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-     */
-    listMessages: {
-      name: "ListMessages",
-      requestType: ListMessagesRequest as typeof ListMessagesRequest,
-      requestStream: false,
-      responseType: ListMessagesResponse as typeof ListMessagesResponse,
-      responseStream: false,
-      options: {},
-    },
-    /**
-     * Streams messages as the node accepts them, including simple and private messages.
-     *
-     * The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
-     * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
-     *
-     * The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
-     * by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
-     *
-     * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-     * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-     * MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
-     *
-     * Errors:
-     *
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-     * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
-     *   delivered. Metadata: `oldestOffset`.
-     *   A network server also returns this error, without metadata, for a resume token from a different network.
-     * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
-     * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
-     *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-     * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-     */
-    watchRumors: {
-      name: "WatchRumors",
-      requestType: WatchRumorsRequest as typeof WatchRumorsRequest,
-      requestStream: false,
-      responseType: WatchRumorsResponse as typeof WatchRumorsResponse,
-      responseStream: true,
-      options: {},
-    },
-    /**
-     * Adds a configured peer to the node.
-     *
-     * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
-     * effect. A node with a data directory keeps the peer across restarts.
-     *
-     * A host name stands for all of its addresses except the node's own, and the response contains the first of those
-     * peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
-     * name and are silent.
-     *
-     * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
-     * links the two nodes, and faults apply to the new link.
-     *
-     * Errors:
-     *
-     * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
-     * - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
-     */
-    addPeer: {
-      name: "AddPeer",
-      requestType: AddPeerRequest as typeof AddPeerRequest,
-      requestStream: false,
-      responseType: AddPeerResponse as typeof AddPeerResponse,
       responseStream: false,
       options: {},
     },
@@ -13000,8 +13000,6 @@ export const NodeServiceDefinition = {
 } as const;
 
 export interface NodeServiceImplementation<CallContextExt = {}> {
-  /** Returns the node's identity, settings and packet counters. */
-  getNode(request: GetNodeRequest, context: CallContext & CallContextExt): Promise<DeepPartial<GetNodeResponse>>;
   /**
    * Publishes a message to all nodes, or sends a private message to one node.
    *
@@ -13063,6 +13061,71 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<SendMessageResponse>>;
   /**
+   * Lists the messages in the node's log, oldest first by default.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
+   *   `newest_first` are set.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+   *   token belongs to a different log. Metadata: `oldestOffset`.
+   * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
+   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+   */
+  listMessages(
+    request: ListMessagesRequest,
+    context: CallContext & CallContextExt,
+  ): Promise<DeepPartial<ListMessagesResponse>>;
+  /**
+   * Adds a configured peer to the node.
+   *
+   * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
+   * effect. A node with a data directory keeps the peer across restarts.
+   *
+   * A host name stands for all of its addresses except the node's own, and the response contains the first of those
+   * peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
+   * name and are silent.
+   *
+   * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+   * links the two nodes, and faults apply to the new link.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
+   * - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+   */
+  addPeer(request: AddPeerRequest, context: CallContext & CallContextExt): Promise<DeepPartial<AddPeerResponse>>;
+  /**
+   * Streams messages as the node accepts them, including simple and private messages.
+   *
+   * The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
+   * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+   *
+   * The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
+   * by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
+   *
+   * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
+   * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+   * MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+   *   delivered. Metadata: `oldestOffset`.
+   *   A network server also returns this error, without metadata, for a resume token from a different network.
+   * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+   * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+   *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
+   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+   */
+  watchRumors(
+    request: WatchRumorsRequest,
+    context: CallContext & CallContextExt,
+  ): ServerStreamingMethodResult<DeepPartial<WatchRumorsResponse>>;
+  /** Returns the node's identity, settings and packet counters. */
+  getNode(request: GetNodeRequest, context: CallContext & CallContextExt): Promise<DeepPartial<GetNodeResponse>>;
+  /**
    * Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
    * than SendMessage. To send a private message, use SendMessage.
    *
@@ -13105,69 +13168,6 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
     request: BatchSendMessagesRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<BatchSendMessagesResponse>>;
-  /**
-   * Lists the messages in the node's log, oldest first by default.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
-   *   `newest_first` are set.
-   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
-   *   token belongs to a different log. Metadata: `oldestOffset`.
-   * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-   */
-  listMessages(
-    request: ListMessagesRequest,
-    context: CallContext & CallContextExt,
-  ): Promise<DeepPartial<ListMessagesResponse>>;
-  /**
-   * Streams messages as the node accepts them, including simple and private messages.
-   *
-   * The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
-   * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
-   *
-   * The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
-   * by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
-   *
-   * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-   * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-   * MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
-   *   delivered. Metadata: `oldestOffset`.
-   *   A network server also returns this error, without metadata, for a resume token from a different network.
-   * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
-   * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
-   *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-   */
-  watchRumors(
-    request: WatchRumorsRequest,
-    context: CallContext & CallContextExt,
-  ): ServerStreamingMethodResult<DeepPartial<WatchRumorsResponse>>;
-  /**
-   * Adds a configured peer to the node.
-   *
-   * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
-   * effect. A node with a data directory keeps the peer across restarts.
-   *
-   * A host name stands for all of its addresses except the node's own, and the response contains the first of those
-   * peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
-   * name and are silent.
-   *
-   * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
-   * links the two nodes, and faults apply to the new link.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
-   * - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
-   */
-  addPeer(request: AddPeerRequest, context: CallContext & CallContextExt): Promise<DeepPartial<AddPeerResponse>>;
   /**
    * Removes a peer from the node.
    *
@@ -13473,8 +13473,6 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
 }
 
 export interface NodeServiceClient<CallOptionsExt = {}> {
-  /** Returns the node's identity, settings and packet counters. */
-  getNode(request: DeepPartial<GetNodeRequest>, options?: CallOptions & CallOptionsExt): Promise<GetNodeResponse>;
   /**
    * Publishes a message to all nodes, or sends a private message to one node.
    *
@@ -13536,6 +13534,71 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
     options?: CallOptions & CallOptionsExt,
   ): Promise<SendMessageResponse>;
   /**
+   * Lists the messages in the node's log, oldest first by default.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
+   *   `newest_first` are set.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+   *   token belongs to a different log. Metadata: `oldestOffset`.
+   * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
+   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+   */
+  listMessages(
+    request: DeepPartial<ListMessagesRequest>,
+    options?: CallOptions & CallOptionsExt,
+  ): Promise<ListMessagesResponse>;
+  /**
+   * Adds a configured peer to the node.
+   *
+   * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
+   * effect. A node with a data directory keeps the peer across restarts.
+   *
+   * A host name stands for all of its addresses except the node's own, and the response contains the first of those
+   * peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
+   * name and are silent.
+   *
+   * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+   * links the two nodes, and faults apply to the new link.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
+   * - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+   */
+  addPeer(request: DeepPartial<AddPeerRequest>, options?: CallOptions & CallOptionsExt): Promise<AddPeerResponse>;
+  /**
+   * Streams messages as the node accepts them, including simple and private messages.
+   *
+   * The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
+   * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+   *
+   * The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
+   * by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
+   *
+   * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
+   * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+   * MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+   *   delivered. Metadata: `oldestOffset`.
+   *   A network server also returns this error, without metadata, for a resume token from a different network.
+   * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+   * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+   *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
+   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+   */
+  watchRumors(
+    request: DeepPartial<WatchRumorsRequest>,
+    options?: CallOptions & CallOptionsExt,
+  ): AsyncIterable<WatchRumorsResponse>;
+  /** Returns the node's identity, settings and packet counters. */
+  getNode(request: DeepPartial<GetNodeRequest>, options?: CallOptions & CallOptionsExt): Promise<GetNodeResponse>;
+  /**
    * Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
    * than SendMessage. To send a private message, use SendMessage.
    *
@@ -13578,69 +13641,6 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
     request: DeepPartial<BatchSendMessagesRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<BatchSendMessagesResponse>;
-  /**
-   * Lists the messages in the node's log, oldest first by default.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
-   *   `newest_first` are set.
-   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
-   *   token belongs to a different log. Metadata: `oldestOffset`.
-   * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-   */
-  listMessages(
-    request: DeepPartial<ListMessagesRequest>,
-    options?: CallOptions & CallOptionsExt,
-  ): Promise<ListMessagesResponse>;
-  /**
-   * Streams messages as the node accepts them, including simple and private messages.
-   *
-   * The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
-   * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
-   *
-   * The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
-   * by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
-   *
-   * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-   * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-   * MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
-   *   delivered. Metadata: `oldestOffset`.
-   *   A network server also returns this error, without metadata, for a resume token from a different network.
-   * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
-   * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
-   *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-   */
-  watchRumors(
-    request: DeepPartial<WatchRumorsRequest>,
-    options?: CallOptions & CallOptionsExt,
-  ): AsyncIterable<WatchRumorsResponse>;
-  /**
-   * Adds a configured peer to the node.
-   *
-   * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
-   * effect. A node with a data directory keeps the peer across restarts.
-   *
-   * A host name stands for all of its addresses except the node's own, and the response contains the first of those
-   * peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
-   * name and are silent.
-   *
-   * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
-   * links the two nodes, and faults apply to the new link.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
-   * - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
-   */
-  addPeer(request: DeepPartial<AddPeerRequest>, options?: CallOptions & CallOptionsExt): Promise<AddPeerResponse>;
   /**
    * Removes a peer from the node.
    *

@@ -146,34 +146,6 @@ return the message at this offset. Both IDs are 0 for a private message or an un
 """
 global___GapReason = GapReason
 
-class _SyncMode:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
-
-class _SyncModeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_SyncMode.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
-    SYNC_MODE_UNSPECIFIED: _SyncMode.ValueType  # 0
-    """Default value. Indicates that the field is not set."""
-    SYNC_MODE_ALWAYS: _SyncMode.ValueType  # 1
-    """Each message is synced to disk before it is acknowledged, so it survives a power failure."""
-    SYNC_MODE_INTERVAL: _SyncMode.ValueType  # 2
-    """Each message is written before it is acknowledged, and the log is synced periodically. A process crash loses
-    nothing, but a power failure can lose the messages from the last 100 ms.
-    """
-
-class SyncMode(_SyncMode, metaclass=_SyncModeEnumTypeWrapper):
-    """The durability guarantee that a node provides before it acknowledges a message."""
-
-SYNC_MODE_UNSPECIFIED: SyncMode.ValueType  # 0
-"""Default value. Indicates that the field is not set."""
-SYNC_MODE_ALWAYS: SyncMode.ValueType  # 1
-"""Each message is synced to disk before it is acknowledged, so it survives a power failure."""
-SYNC_MODE_INTERVAL: SyncMode.ValueType  # 2
-"""Each message is written before it is acknowledged, and the log is synced periodically. A process crash loses
-nothing, but a power failure can lose the messages from the last 100 ms.
-"""
-global___SyncMode = SyncMode
-
 class _PeerDialect:
     ValueType = typing.NewType("ValueType", builtins.int)
     V: typing_extensions.TypeAlias = ValueType
@@ -233,6 +205,34 @@ discovered peer is also unreachable once it has finished a graceful stop or has 
 PEER_REACHABILITY_UNKNOWN: PeerReachability.ValueType  # 3
 """There is not enough traffic to decide. For example, no rumor has been sent to the peer and no packet has arrived."""
 global___PeerReachability = PeerReachability
+
+class _SyncMode:
+    ValueType = typing.NewType("ValueType", builtins.int)
+    V: typing_extensions.TypeAlias = ValueType
+
+class _SyncModeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_SyncMode.ValueType], builtins.type):
+    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+    SYNC_MODE_UNSPECIFIED: _SyncMode.ValueType  # 0
+    """Default value. Indicates that the field is not set."""
+    SYNC_MODE_ALWAYS: _SyncMode.ValueType  # 1
+    """Each message is synced to disk before it is acknowledged, so it survives a power failure."""
+    SYNC_MODE_INTERVAL: _SyncMode.ValueType  # 2
+    """Each message is written before it is acknowledged, and the log is synced periodically. A process crash loses
+    nothing, but a power failure can lose the messages from the last 100 ms.
+    """
+
+class SyncMode(_SyncMode, metaclass=_SyncModeEnumTypeWrapper):
+    """The durability guarantee that a node provides before it acknowledges a message."""
+
+SYNC_MODE_UNSPECIFIED: SyncMode.ValueType  # 0
+"""Default value. Indicates that the field is not set."""
+SYNC_MODE_ALWAYS: SyncMode.ValueType  # 1
+"""Each message is synced to disk before it is acknowledged, so it survives a power failure."""
+SYNC_MODE_INTERVAL: SyncMode.ValueType  # 2
+"""Each message is written before it is acknowledged, and the log is synced periodically. A process crash loses
+nothing, but a power failure can lose the messages from the last 100 ms.
+"""
+global___SyncMode = SyncMode
 
 class _MemberState:
     ValueType = typing.NewType("ValueType", builtins.int)
@@ -477,32 +477,347 @@ of the node that refused it.
 global___EventKind = EventKind
 
 @typing.final
-class Gap(google.protobuf.message.Message):
-    """A range of one origin's rumors that a node has skipped. The node never delivers these rumors. Some of the IDs may
-    belong to route rumors, which have no payload.
-    """
+class SendMessageRequest(google.protobuf.message.Message):
+    """Request message for NodeService.SendMessage."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    FIRST_ID_FIELD_NUMBER: builtins.int
-    LAST_ID_FIELD_NUMBER: builtins.int
-    REASON_FIELD_NUMBER: builtins.int
-    first_id: builtins.int
-    """The first skipped ID."""
-    last_id: builtins.int
-    """The last skipped ID. The origin's next message has a higher ID."""
-    reason: global___GapReason.ValueType
-    """The reason why the rumors were skipped."""
+    TEXT_FIELD_NUMBER: builtins.int
+    DATA_FIELD_NUMBER: builtins.int
+    DESTINATION_FIELD_NUMBER: builtins.int
+    REQUEST_ID_FIELD_NUMBER: builtins.int
+    MIN_REPLICAS_FIELD_NUMBER: builtins.int
+    TIMEOUT_FIELD_NUMBER: builtins.int
+    TOPIC_FIELD_NUMBER: builtins.int
+    BEST_EFFORT_FIELD_NUMBER: builtins.int
+    text: builtins.str
+    """The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
+    Exactly one of `text` and `data` is required.
+    """
+    data: builtins.bytes
+    """The payload of a binary message, 1 to 8,192 arbitrary bytes. Not supported in the course mode."""
+    destination: builtins.str
+    """Optional. The name of the node that should receive the message privately. If empty, the message is published to all
+    nodes.
+    """
+    request_id: builtins.str
+    """Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
+    destination returns the original response and does not publish the message again. The node keeps the last 4,096
+    request IDs, and persists them if it has a data directory. Except in the course mode, a retry at a node that has
+    lost these IDs returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
+    """
+    min_replicas: builtins.int
+    """Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
+    node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
+    memory if it has no data directory. If 0 or 1, the call does not wait for peers. Larger values are valid only for
+    rumors. With membership, a node can rely on `minNeighbors` + 1 replicas (5 by default), and confirms at most
+    `maxNeighbors` + 1 (8 by default), however large the cluster is.
+    """
+    topic: builtins.str
+    """Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
+    and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
+    Not supported in the course mode. Cannot be combined with `destination`.
+    """
+    best_effort: builtins.bool
+    """Optional. If true, the private message is sent like a datagram, and can be lost, repeated or reordered. The call
+    never waits for a route, the congestion window or the disk. The message itself waits up to 1 s for a route and up
+    to 250 ms for the window. After that, the node drops and counts the message, although the call has succeeded.
+
+    No node stores the message, so it reaches only the watchers that are connected to the destination when it
+    arrives. Requires `destination`, and cannot be combined with `request_id`.
+
+    A message to the node's own name goes directly to its watchers. A course node treats the message as an ordinary
+    private message, and so do the nodes behind it on the route.
+    """
+    @property
+    def timeout(self) -> google.protobuf.duration_pb2.Duration:
+        """Optional. The maximum total time to wait for the node to become ready, for a route, for enough neighbors, for room
+        in the backlog and the write buffer, and for `min_replicas` replicas. The timeout does not interrupt the write of a
+        published message to this node's disk, or the wait for an earlier call with the same `request_id`. If unset, the
+        call waits until its deadline.
+        """
+
     def __init__(
         self,
         *,
-        first_id: builtins.int = ...,
-        last_id: builtins.int = ...,
-        reason: global___GapReason.ValueType = ...,
+        text: builtins.str = ...,
+        data: builtins.bytes = ...,
+        destination: builtins.str = ...,
+        request_id: builtins.str = ...,
+        min_replicas: builtins.int = ...,
+        timeout: google.protobuf.duration_pb2.Duration | None = ...,
+        topic: builtins.str = ...,
+        best_effort: builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["first_id", b"first_id", "last_id", b"last_id", "reason", b"reason"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["data", b"data", "payload", b"payload", "text", b"text", "timeout", b"timeout"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["best_effort", b"best_effort", "data", b"data", "destination", b"destination", "min_replicas", b"min_replicas", "payload", b"payload", "request_id", b"request_id", "text", b"text", "timeout", b"timeout", "topic", b"topic"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["text", "data"] | None: ...
 
-global___Gap = Gap
+global___SendMessageRequest = SendMessageRequest
+
+@typing.final
+class SendMessageResponse(google.protobuf.message.Message):
+    """Response message for NodeService.SendMessage."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    ORIGIN_FIELD_NUMBER: builtins.int
+    ID_FIELD_NUMBER: builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: builtins.int
+    EPOCH_FIELD_NUMBER: builtins.int
+    origin: builtins.str
+    """The name of the node that published the message."""
+    id: builtins.int
+    """The ID that was assigned to the rumor. Always 0 for simple and private messages."""
+    resume_token: builtins.str
+    """An opaque token for the log position after this message. Pass it to WatchRumors to receive all later messages."""
+    epoch: builtins.str
+    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode."""
+    def __init__(
+        self,
+        *,
+        origin: builtins.str = ...,
+        id: builtins.int = ...,
+        resume_token: builtins.str = ...,
+        epoch: builtins.str | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "origin", b"origin", "resume_token", b"resume_token"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
+
+global___SendMessageResponse = SendMessageResponse
+
+@typing.final
+class ListMessagesRequest(google.protobuf.message.Message):
+    """Request message for NodeService.ListMessages."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    PAGE_SIZE_FIELD_NUMBER: builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    FILTER_FIELD_NUMBER: builtins.int
+    NEWEST_FIRST_FIELD_NUMBER: builtins.int
+    WAIT_TIMEOUT_FIELD_NUMBER: builtins.int
+    page_size: builtins.int
+    """Optional. The maximum number of messages to return. The default is 100, and values above 1,000 are reduced to
+    1,000. A page can be shorter because its size is also limited to about 1 MiB.
+    """
+    page_token: builtins.str
+    """Optional. The `next_page_token` from a previous response, or any resume token from this node. If empty, the first
+    page is returned.
+    """
+    newest_first: builtins.bool
+    """Optional. If true, messages are listed from newest to oldest. Use the same value for every page of a listing."""
+    @property
+    def filter(self) -> global___MessageFilter:
+        """Optional. The criteria that messages must match. If unset, all messages are returned."""
+
+    @property
+    def wait_timeout(self) -> google.protobuf.duration_pb2.Duration:
+        """Optional. The maximum time to wait for a matching message if none is available yet (long polling). If the timeout
+        expires, the call returns an empty page. On an emulated network, the timeout is in virtual time, which advances
+        while the call waits. If unset, the call returns immediately. Cannot be combined with `newest_first`.
+        """
+
+    def __init__(
+        self,
+        *,
+        page_size: builtins.int = ...,
+        page_token: builtins.str = ...,
+        filter: global___MessageFilter | None = ...,
+        newest_first: builtins.bool = ...,
+        wait_timeout: google.protobuf.duration_pb2.Duration | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["filter", b"filter", "wait_timeout", b"wait_timeout"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["filter", b"filter", "newest_first", b"newest_first", "page_size", b"page_size", "page_token", b"page_token", "wait_timeout", b"wait_timeout"]) -> None: ...
+
+global___ListMessagesRequest = ListMessagesRequest
+
+@typing.final
+class ListMessagesResponse(google.protobuf.message.Message):
+    """Response message for NodeService.ListMessages."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    MESSAGES_FIELD_NUMBER: builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: builtins.int
+    EXPLANATION_FIELD_NUMBER: builtins.int
+    TRUNCATED_FIELD_NUMBER: builtins.int
+    next_page_token: builtins.str
+    """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. With a filter, a
+    page can be empty even though more pages follow.
+    """
+    resume_token: builtins.str
+    """An opaque token for the log position after the newest message that this page covers. Pass it to WatchRumors to
+    continue without gaps or duplicates.
+    """
+    explanation: builtins.str
+    """Experimental. A human-readable explanation of why matching private messages have not reached the node, and of
+    reused IDs under which the node is missing a message. Only a network server sets this field, and only if
+    `wait_timeout` expired. See NetworkService.Explain.
+    """
+    truncated: builtins.bool
+    """True if the listing reaches the beginning of the log, and retention has deleted older messages that may have matched
+    the filter. Set only if `page_token` is empty or, with `newest_first`, on the last page.
+    """
+    @property
+    def messages(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeMessage]:
+        """The matching messages, oldest first unless `newest_first` was set."""
+
+    def __init__(
+        self,
+        *,
+        messages: collections.abc.Iterable[global___NodeMessage] | None = ...,
+        next_page_token: builtins.str = ...,
+        resume_token: builtins.str = ...,
+        explanation: builtins.str = ...,
+        truncated: builtins.bool | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["_truncated", b"_truncated", "truncated", b"truncated"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_truncated", b"_truncated", "explanation", b"explanation", "messages", b"messages", "next_page_token", b"next_page_token", "resume_token", b"resume_token", "truncated", b"truncated"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_truncated", b"_truncated"]) -> typing.Literal["truncated"] | None: ...
+
+global___ListMessagesResponse = ListMessagesResponse
+
+@typing.final
+class AddPeerRequest(google.protobuf.message.Message):
+    """Request message for NodeService.AddPeer."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    ADDRESS_FIELD_NUMBER: builtins.int
+    address: builtins.str
+    """Required. The gossip address of the peer to add, as `host:port` or `[ipv6]:port`."""
+    def __init__(
+        self,
+        *,
+        address: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["address", b"address"]) -> None: ...
+
+global___AddPeerRequest = AddPeerRequest
+
+@typing.final
+class AddPeerResponse(google.protobuf.message.Message):
+    """Response message for NodeService.AddPeer."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    PEER_FIELD_NUMBER: builtins.int
+    @property
+    def peer(self) -> global___Peer:
+        """The peer that was added."""
+
+    def __init__(
+        self,
+        *,
+        peer: global___Peer | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["peer", b"peer"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["peer", b"peer"]) -> None: ...
+
+global___AddPeerResponse = AddPeerResponse
+
+@typing.final
+class WatchRumorsRequest(google.protobuf.message.Message):
+    """Request message for NodeService.WatchRumors."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    RESUME_TOKEN_FIELD_NUMBER: builtins.int
+    FROM_BEGINNING_FIELD_NUMBER: builtins.int
+    FILTER_FIELD_NUMBER: builtins.int
+    PROGRESS_INTERVAL_FIELD_NUMBER: builtins.int
+    REPORT_CAUGHT_UP_FIELD_NUMBER: builtins.int
+    IGNORE_FULL_DISK_FIELD_NUMBER: builtins.int
+    resume_token: builtins.str
+    """Optional. A resume token from an earlier response or message. The stream starts after that position. If empty,
+    `from_beginning` determines where the stream starts.
+    """
+    from_beginning: builtins.bool
+    """Optional. If true, the stream starts at the oldest message in the log. If false, the stream delivers only new
+    messages. Ignored if `resume_token` is set.
+    """
+    report_caught_up: builtins.bool
+    """Optional. If true, the stream includes one `caught_up` event. See CaughtUp. A watch of all nodes of a network
+    (`*`) fails with INVALID_ARGUMENT if this field is set.
+    """
+    ignore_full_disk: builtins.bool
+    """Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
+    field if the caller cannot move to another node.
+    """
+    @property
+    def filter(self) -> global___MessageFilter:
+        """Optional. The criteria that messages must match. If unset, all messages are delivered."""
+
+    @property
+    def progress_interval(self) -> google.protobuf.duration_pb2.Duration:
+        """Optional. The interval between `progress` responses while the stream is idle. The default is 10 seconds, and the
+        minimum is 100 ms.
+        """
+
+    def __init__(
+        self,
+        *,
+        resume_token: builtins.str = ...,
+        from_beginning: builtins.bool = ...,
+        filter: global___MessageFilter | None = ...,
+        progress_interval: google.protobuf.duration_pb2.Duration | None = ...,
+        report_caught_up: builtins.bool = ...,
+        ignore_full_disk: builtins.bool | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "from_beginning", b"from_beginning", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval", "report_caught_up", b"report_caught_up", "resume_token", b"resume_token"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_ignore_full_disk", b"_ignore_full_disk"]) -> typing.Literal["ignore_full_disk"] | None: ...
+
+global___WatchRumorsRequest = WatchRumorsRequest
+
+@typing.final
+class WatchRumorsResponse(google.protobuf.message.Message):
+    """Response message for NodeService.WatchRumors."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    SUBSCRIBED_FIELD_NUMBER: builtins.int
+    BATCH_FIELD_NUMBER: builtins.int
+    PROGRESS_FIELD_NUMBER: builtins.int
+    CAUGHT_UP_FIELD_NUMBER: builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: builtins.int
+    resume_token: builtins.str
+    """An opaque token for the log position after this response. Pass it to WatchRumors to resume after a disconnect."""
+    @property
+    def subscribed(self) -> global___Subscribed:
+        """Confirms that the watch is established. This is always the first response, and every matching message that the
+        node accepts afterward is delivered.
+        """
+
+    @property
+    def batch(self) -> global___MessageBatch:
+        """One or more messages, in log order."""
+
+    @property
+    def progress(self) -> global___WatchProgress:
+        """A heartbeat that indicates that there are no new matching messages up to `resume_token`."""
+
+    @property
+    def caught_up(self) -> global___CaughtUp:
+        """The watch has caught up. Sent once, and only if the request sets `report_caught_up`."""
+
+    def __init__(
+        self,
+        *,
+        subscribed: global___Subscribed | None = ...,
+        batch: global___MessageBatch | None = ...,
+        progress: global___WatchProgress | None = ...,
+        caught_up: global___CaughtUp | None = ...,
+        resume_token: builtins.str = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["batch", b"batch", "caught_up", b"caught_up", "event", b"event", "progress", b"progress", "subscribed", b"subscribed"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["batch", b"batch", "caught_up", b"caught_up", "event", b"event", "progress", b"progress", "resume_token", b"resume_token", "subscribed", b"subscribed"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["subscribed", "batch", "progress", "caught_up"] | None: ...
+
+global___WatchRumorsResponse = WatchRumorsResponse
 
 @typing.final
 class NodeMessage(google.protobuf.message.Message):
@@ -602,6 +917,228 @@ class NodeMessage(google.protobuf.message.Message):
     def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["text", "data"] | None: ...
 
 global___NodeMessage = NodeMessage
+
+@typing.final
+class Gap(google.protobuf.message.Message):
+    """A range of one origin's rumors that a node has skipped. The node never delivers these rumors. Some of the IDs may
+    belong to route rumors, which have no payload.
+    """
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    FIRST_ID_FIELD_NUMBER: builtins.int
+    LAST_ID_FIELD_NUMBER: builtins.int
+    REASON_FIELD_NUMBER: builtins.int
+    first_id: builtins.int
+    """The first skipped ID."""
+    last_id: builtins.int
+    """The last skipped ID. The origin's next message has a higher ID."""
+    reason: global___GapReason.ValueType
+    """The reason why the rumors were skipped."""
+    def __init__(
+        self,
+        *,
+        first_id: builtins.int = ...,
+        last_id: builtins.int = ...,
+        reason: global___GapReason.ValueType = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["first_id", b"first_id", "last_id", b"last_id", "reason", b"reason"]) -> None: ...
+
+global___Gap = Gap
+
+@typing.final
+class MessageFilter(google.protobuf.message.Message):
+    """Criteria for selecting messages. A message must match every field that is set."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    ORIGIN_FIELD_NUMBER: builtins.int
+    KIND_FIELD_NUMBER: builtins.int
+    CONVERSATION_FIELD_NUMBER: builtins.int
+    TOPIC_FIELD_NUMBER: builtins.int
+    origin: builtins.str
+    """Optional. Matches only messages that were published by the node with this name."""
+    kind: global___MessageKind.ValueType
+    """Optional. Matches only messages of this type. MESSAGE_KIND_RUMOR also matches gaps, so that a reader of rumors
+    cannot miss any unnoticed.
+    """
+    conversation: builtins.str
+    """Optional. Matches only private messages that were sent to or from the node with this name. If this field is set,
+    `kind` must be unset or MESSAGE_KIND_PRIVATE.
+    """
+    topic: builtins.str
+    """Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
+    topic. Not supported in the course mode. Cannot be combined with a filter for private or simple messages.
+    """
+    def __init__(
+        self,
+        *,
+        origin: builtins.str = ...,
+        kind: global___MessageKind.ValueType = ...,
+        conversation: builtins.str = ...,
+        topic: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["conversation", b"conversation", "kind", b"kind", "origin", b"origin", "topic", b"topic"]) -> None: ...
+
+global___MessageFilter = MessageFilter
+
+@typing.final
+class Peer(google.protobuf.message.Message):
+    """A neighbor with which a node exchanges packets directly."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    ADDRESS_FIELD_NUMBER: builtins.int
+    CONFIGURED_FIELD_NUMBER: builtins.int
+    LAST_HEARD_TIME_FIELD_NUMBER: builtins.int
+    DIALECT_FIELD_NUMBER: builtins.int
+    NAME_FIELD_NUMBER: builtins.int
+    REACHABILITY_FIELD_NUMBER: builtins.int
+    address: builtins.str
+    """The peer's gossip address, as `ip:port`."""
+    configured: builtins.bool
+    """True if a user added the peer. False if the node discovered the peer from an incoming packet."""
+    dialect: global___PeerDialect.ValueType
+    """The peer's packet encoding, as detected from its Status packets. Unspecified until the encoding has been detected."""
+    name: builtins.str
+    """The name that the peer has announced. Empty if the name is unknown. Nodes of the EPFL course (CS-438) do not announce
+    their names.
+    """
+    reachability: global___PeerReachability.ValueType
+    """Whether the peer responds, as far as the existing traffic shows."""
+    @property
+    def last_heard_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """The time at which the node last received a packet from the peer. Unset if no packet has been received."""
+
+    def __init__(
+        self,
+        *,
+        address: builtins.str = ...,
+        configured: builtins.bool = ...,
+        last_heard_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        dialect: global___PeerDialect.ValueType = ...,
+        name: builtins.str = ...,
+        reachability: global___PeerReachability.ValueType = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["last_heard_time", b"last_heard_time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["address", b"address", "configured", b"configured", "dialect", b"dialect", "last_heard_time", b"last_heard_time", "name", b"name", "reachability", b"reachability"]) -> None: ...
+
+global___Peer = Peer
+
+@typing.final
+class Subscribed(google.protobuf.message.Message):
+    """The first response of WatchRumors and WatchEvents, which confirms that the watch is established."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    LOG_RESET_FIELD_NUMBER: builtins.int
+    VIRTUAL_TIME_FIELD_NUMBER: builtins.int
+    VERSION_VECTOR_FIELD_NUMBER: builtins.int
+    TRUNCATED_FIELD_NUMBER: builtins.int
+    log_reset: builtins.bool
+    """True if the resume token belongs to a different log, for example because the node restarted without its data or was
+    restored from a backup. In that case, the stream starts at the beginning of the current log.
+    """
+    virtual_time: builtins.bool
+    """Experimental. True if the node runs in an emulated network. By default, virtual time advances only while a call is
+    waiting, for example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
+    """
+    truncated: builtins.bool
+    """True if the stream starts at the beginning of the log, because of `from_beginning` or `log_reset`, and retention has
+    deleted older messages that may have matched the filter. Set only by WatchRumors on a single node.
+    """
+    @property
+    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
+        """The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
+        starts with new messages. After a later `log_reset`, a client can skip these rumors as old if they have an epoch.
+        """
+
+    def __init__(
+        self,
+        *,
+        log_reset: builtins.bool = ...,
+        virtual_time: builtins.bool = ...,
+        version_vector: collections.abc.Iterable[global___VersionVectorEntry] | None = ...,
+        truncated: builtins.bool | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["_truncated", b"_truncated", "truncated", b"truncated"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_truncated", b"_truncated", "log_reset", b"log_reset", "truncated", b"truncated", "version_vector", b"version_vector", "virtual_time", b"virtual_time"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_truncated", b"_truncated"]) -> typing.Literal["truncated"] | None: ...
+
+global___Subscribed = Subscribed
+
+@typing.final
+class MessageBatch(google.protobuf.message.Message):
+    """A group of messages that is delivered in one WatchRumors response."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    MESSAGES_FIELD_NUMBER: builtins.int
+    @property
+    def messages(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeMessage]:
+        """The messages, in log order. A batch contains the messages that are ready when it is sent, at least 1 and at most
+        1,024. The node never delays a message to fill a batch.
+        """
+
+    def __init__(
+        self,
+        *,
+        messages: collections.abc.Iterable[global___NodeMessage] | None = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["messages", b"messages"]) -> None: ...
+
+global___MessageBatch = MessageBatch
+
+@typing.final
+class WatchProgress(google.protobuf.message.Message):
+    """A heartbeat that WatchRumors sends while the stream is idle."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    PENDING_MESSAGE_FIELD_NUMBER: builtins.int
+    STALL_DURATION_FIELD_NUMBER: builtins.int
+    pending_message: builtins.str
+    """Experimental. A description of a matching message that would arrive if virtual time advanced. Set only in an
+    emulated network, and only if no fault blocks the message.
+    """
+    @property
+    def stall_duration(self) -> google.protobuf.duration_pb2.Duration:
+        """Experimental. The real time for which the heartbeats of this stream have reported a pending message without any
+        change in virtual time. A growing value indicates that no client is advancing the clock.
+        """
+
+    def __init__(
+        self,
+        *,
+        pending_message: builtins.str = ...,
+        stall_duration: google.protobuf.duration_pb2.Duration | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["stall_duration", b"stall_duration"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["pending_message", b"pending_message", "stall_duration", b"stall_duration"]) -> None: ...
+
+global___WatchProgress = WatchProgress
+
+@typing.final
+class CaughtUp(google.protobuf.message.Message):
+    """The marker that a watch has delivered the node's log and the messages that the node was missing from its reachable
+    neighbors. A restarted application can wait for the marker before it acts on the state that it has rebuilt.
+
+    After a node starts, the marker follows the messages that each neighbor had when it first reported to the node. Later
+    messages do not delay the marker, but may precede it. If the node has caught up before, the marker follows the
+    messages that the node is known to be missing when the watch starts. On an external node, it follows the current log.
+
+    The marker does not prove that the node has every message, because an isolated node sends it too. The node stops
+    waiting after 10 anti-entropy periods without progress, but waits at least 5 seconds, or 20 seconds if a message is
+    known to be missing. In an emulated network, these times are virtual, and the watch does not advance the clock.
+    """
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+
+global___CaughtUp = CaughtUp
 
 @typing.final
 class VersionVectorEntry(google.protobuf.message.Message):
@@ -1103,117 +1640,6 @@ class NodeStorage(google.protobuf.message.Message):
 global___NodeStorage = NodeStorage
 
 @typing.final
-class SendMessageRequest(google.protobuf.message.Message):
-    """Request message for NodeService.SendMessage."""
-
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
-
-    TEXT_FIELD_NUMBER: builtins.int
-    DATA_FIELD_NUMBER: builtins.int
-    DESTINATION_FIELD_NUMBER: builtins.int
-    REQUEST_ID_FIELD_NUMBER: builtins.int
-    MIN_REPLICAS_FIELD_NUMBER: builtins.int
-    TIMEOUT_FIELD_NUMBER: builtins.int
-    TOPIC_FIELD_NUMBER: builtins.int
-    BEST_EFFORT_FIELD_NUMBER: builtins.int
-    text: builtins.str
-    """The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
-    Exactly one of `text` and `data` is required.
-    """
-    data: builtins.bytes
-    """The payload of a binary message, 1 to 8,192 arbitrary bytes. Not supported in the course mode."""
-    destination: builtins.str
-    """Optional. The name of the node that should receive the message privately. If empty, the message is published to all
-    nodes.
-    """
-    request_id: builtins.str
-    """Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
-    destination returns the original response and does not publish the message again. The node keeps the last 4,096
-    request IDs, and persists them if it has a data directory. Except in the course mode, a retry at a node that has
-    lost these IDs returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
-    """
-    min_replicas: builtins.int
-    """Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
-    node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
-    memory if it has no data directory. If 0 or 1, the call does not wait for peers. Larger values are valid only for
-    rumors. With membership, a node can rely on `minNeighbors` + 1 replicas (5 by default), and confirms at most
-    `maxNeighbors` + 1 (8 by default), however large the cluster is.
-    """
-    topic: builtins.str
-    """Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
-    and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
-    Not supported in the course mode. Cannot be combined with `destination`.
-    """
-    best_effort: builtins.bool
-    """Optional. If true, the private message is sent like a datagram, and can be lost, repeated or reordered. The call
-    never waits for a route, the congestion window or the disk. The message itself waits up to 1 s for a route and up
-    to 250 ms for the window. After that, the node drops and counts the message, although the call has succeeded.
-
-    No node stores the message, so it reaches only the watchers that are connected to the destination when it
-    arrives. Requires `destination`, and cannot be combined with `request_id`.
-
-    A message to the node's own name goes directly to its watchers. A course node treats the message as an ordinary
-    private message, and so do the nodes behind it on the route.
-    """
-    @property
-    def timeout(self) -> google.protobuf.duration_pb2.Duration:
-        """Optional. The maximum total time to wait for the node to become ready, for a route, for enough neighbors, for room
-        in the backlog and the write buffer, and for `min_replicas` replicas. The timeout does not interrupt the write of a
-        published message to this node's disk, or the wait for an earlier call with the same `request_id`. If unset, the
-        call waits until its deadline.
-        """
-
-    def __init__(
-        self,
-        *,
-        text: builtins.str = ...,
-        data: builtins.bytes = ...,
-        destination: builtins.str = ...,
-        request_id: builtins.str = ...,
-        min_replicas: builtins.int = ...,
-        timeout: google.protobuf.duration_pb2.Duration | None = ...,
-        topic: builtins.str = ...,
-        best_effort: builtins.bool = ...,
-    ) -> None: ...
-    def HasField(self, field_name: typing.Literal["data", b"data", "payload", b"payload", "text", b"text", "timeout", b"timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["best_effort", b"best_effort", "data", b"data", "destination", b"destination", "min_replicas", b"min_replicas", "payload", b"payload", "request_id", b"request_id", "text", b"text", "timeout", b"timeout", "topic", b"topic"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["text", "data"] | None: ...
-
-global___SendMessageRequest = SendMessageRequest
-
-@typing.final
-class SendMessageResponse(google.protobuf.message.Message):
-    """Response message for NodeService.SendMessage."""
-
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
-
-    ORIGIN_FIELD_NUMBER: builtins.int
-    ID_FIELD_NUMBER: builtins.int
-    RESUME_TOKEN_FIELD_NUMBER: builtins.int
-    EPOCH_FIELD_NUMBER: builtins.int
-    origin: builtins.str
-    """The name of the node that published the message."""
-    id: builtins.int
-    """The ID that was assigned to the rumor. Always 0 for simple and private messages."""
-    resume_token: builtins.str
-    """An opaque token for the log position after this message. Pass it to WatchRumors to receive all later messages."""
-    epoch: builtins.str
-    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode."""
-    def __init__(
-        self,
-        *,
-        origin: builtins.str = ...,
-        id: builtins.int = ...,
-        resume_token: builtins.str = ...,
-        epoch: builtins.str | None = ...,
-    ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "origin", b"origin", "resume_token", b"resume_token"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
-
-global___SendMessageResponse = SendMessageResponse
-
-@typing.final
 class BatchSendMessagesRequest(google.protobuf.message.Message):
     """Request message for NodeService.BatchSendMessages.
 
@@ -1314,321 +1740,6 @@ class BatchSendMessagesResponse(google.protobuf.message.Message):
 global___BatchSendMessagesResponse = BatchSendMessagesResponse
 
 @typing.final
-class MessageFilter(google.protobuf.message.Message):
-    """Criteria for selecting messages. A message must match every field that is set."""
-
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
-
-    ORIGIN_FIELD_NUMBER: builtins.int
-    KIND_FIELD_NUMBER: builtins.int
-    CONVERSATION_FIELD_NUMBER: builtins.int
-    TOPIC_FIELD_NUMBER: builtins.int
-    origin: builtins.str
-    """Optional. Matches only messages that were published by the node with this name."""
-    kind: global___MessageKind.ValueType
-    """Optional. Matches only messages of this type. MESSAGE_KIND_RUMOR also matches gaps, so that a reader of rumors
-    cannot miss any unnoticed.
-    """
-    conversation: builtins.str
-    """Optional. Matches only private messages that were sent to or from the node with this name. If this field is set,
-    `kind` must be unset or MESSAGE_KIND_PRIVATE.
-    """
-    topic: builtins.str
-    """Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
-    topic. Not supported in the course mode. Cannot be combined with a filter for private or simple messages.
-    """
-    def __init__(
-        self,
-        *,
-        origin: builtins.str = ...,
-        kind: global___MessageKind.ValueType = ...,
-        conversation: builtins.str = ...,
-        topic: builtins.str = ...,
-    ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["conversation", b"conversation", "kind", b"kind", "origin", b"origin", "topic", b"topic"]) -> None: ...
-
-global___MessageFilter = MessageFilter
-
-@typing.final
-class ListMessagesRequest(google.protobuf.message.Message):
-    """Request message for NodeService.ListMessages."""
-
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
-
-    PAGE_SIZE_FIELD_NUMBER: builtins.int
-    PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    FILTER_FIELD_NUMBER: builtins.int
-    NEWEST_FIRST_FIELD_NUMBER: builtins.int
-    WAIT_TIMEOUT_FIELD_NUMBER: builtins.int
-    page_size: builtins.int
-    """Optional. The maximum number of messages to return. The default is 100, and values above 1,000 are reduced to
-    1,000. A page can be shorter because its size is also limited to about 1 MiB.
-    """
-    page_token: builtins.str
-    """Optional. The `next_page_token` from a previous response, or any resume token from this node. If empty, the first
-    page is returned.
-    """
-    newest_first: builtins.bool
-    """Optional. If true, messages are listed from newest to oldest. Use the same value for every page of a listing."""
-    @property
-    def filter(self) -> global___MessageFilter:
-        """Optional. The criteria that messages must match. If unset, all messages are returned."""
-
-    @property
-    def wait_timeout(self) -> google.protobuf.duration_pb2.Duration:
-        """Optional. The maximum time to wait for a matching message if none is available yet (long polling). If the timeout
-        expires, the call returns an empty page. On an emulated network, the timeout is in virtual time, which advances
-        while the call waits. If unset, the call returns immediately. Cannot be combined with `newest_first`.
-        """
-
-    def __init__(
-        self,
-        *,
-        page_size: builtins.int = ...,
-        page_token: builtins.str = ...,
-        filter: global___MessageFilter | None = ...,
-        newest_first: builtins.bool = ...,
-        wait_timeout: google.protobuf.duration_pb2.Duration | None = ...,
-    ) -> None: ...
-    def HasField(self, field_name: typing.Literal["filter", b"filter", "wait_timeout", b"wait_timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["filter", b"filter", "newest_first", b"newest_first", "page_size", b"page_size", "page_token", b"page_token", "wait_timeout", b"wait_timeout"]) -> None: ...
-
-global___ListMessagesRequest = ListMessagesRequest
-
-@typing.final
-class ListMessagesResponse(google.protobuf.message.Message):
-    """Response message for NodeService.ListMessages."""
-
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
-
-    MESSAGES_FIELD_NUMBER: builtins.int
-    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    RESUME_TOKEN_FIELD_NUMBER: builtins.int
-    EXPLANATION_FIELD_NUMBER: builtins.int
-    TRUNCATED_FIELD_NUMBER: builtins.int
-    next_page_token: builtins.str
-    """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. With a filter, a
-    page can be empty even though more pages follow.
-    """
-    resume_token: builtins.str
-    """An opaque token for the log position after the newest message that this page covers. Pass it to WatchRumors to
-    continue without gaps or duplicates.
-    """
-    explanation: builtins.str
-    """Experimental. A human-readable explanation of why matching private messages have not reached the node, and of
-    reused IDs under which the node is missing a message. Only a network server sets this field, and only if
-    `wait_timeout` expired. See NetworkService.Explain.
-    """
-    truncated: builtins.bool
-    """True if the listing reaches the beginning of the log, and retention has deleted older messages that may have matched
-    the filter. Set only if `page_token` is empty or, with `newest_first`, on the last page.
-    """
-    @property
-    def messages(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeMessage]:
-        """The matching messages, oldest first unless `newest_first` was set."""
-
-    def __init__(
-        self,
-        *,
-        messages: collections.abc.Iterable[global___NodeMessage] | None = ...,
-        next_page_token: builtins.str = ...,
-        resume_token: builtins.str = ...,
-        explanation: builtins.str = ...,
-        truncated: builtins.bool | None = ...,
-    ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_truncated", b"_truncated", "truncated", b"truncated"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_truncated", b"_truncated", "explanation", b"explanation", "messages", b"messages", "next_page_token", b"next_page_token", "resume_token", b"resume_token", "truncated", b"truncated"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_truncated", b"_truncated"]) -> typing.Literal["truncated"] | None: ...
-
-global___ListMessagesResponse = ListMessagesResponse
-
-@typing.final
-class WatchRumorsRequest(google.protobuf.message.Message):
-    """Request message for NodeService.WatchRumors."""
-
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
-
-    RESUME_TOKEN_FIELD_NUMBER: builtins.int
-    FROM_BEGINNING_FIELD_NUMBER: builtins.int
-    FILTER_FIELD_NUMBER: builtins.int
-    PROGRESS_INTERVAL_FIELD_NUMBER: builtins.int
-    REPORT_CAUGHT_UP_FIELD_NUMBER: builtins.int
-    IGNORE_FULL_DISK_FIELD_NUMBER: builtins.int
-    resume_token: builtins.str
-    """Optional. A resume token from an earlier response or message. The stream starts after that position. If empty,
-    `from_beginning` determines where the stream starts.
-    """
-    from_beginning: builtins.bool
-    """Optional. If true, the stream starts at the oldest message in the log. If false, the stream delivers only new
-    messages. Ignored if `resume_token` is set.
-    """
-    report_caught_up: builtins.bool
-    """Optional. If true, the stream includes one `caught_up` event. See CaughtUp. A watch of all nodes of a network
-    (`*`) fails with INVALID_ARGUMENT if this field is set.
-    """
-    ignore_full_disk: builtins.bool
-    """Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
-    field if the caller cannot move to another node.
-    """
-    @property
-    def filter(self) -> global___MessageFilter:
-        """Optional. The criteria that messages must match. If unset, all messages are delivered."""
-
-    @property
-    def progress_interval(self) -> google.protobuf.duration_pb2.Duration:
-        """Optional. The interval between `progress` responses while the stream is idle. The default is 10 seconds, and the
-        minimum is 100 ms.
-        """
-
-    def __init__(
-        self,
-        *,
-        resume_token: builtins.str = ...,
-        from_beginning: builtins.bool = ...,
-        filter: global___MessageFilter | None = ...,
-        progress_interval: google.protobuf.duration_pb2.Duration | None = ...,
-        report_caught_up: builtins.bool = ...,
-        ignore_full_disk: builtins.bool | None = ...,
-    ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "from_beginning", b"from_beginning", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval", "report_caught_up", b"report_caught_up", "resume_token", b"resume_token"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_ignore_full_disk", b"_ignore_full_disk"]) -> typing.Literal["ignore_full_disk"] | None: ...
-
-global___WatchRumorsRequest = WatchRumorsRequest
-
-@typing.final
-class WatchRumorsResponse(google.protobuf.message.Message):
-    """Response message for NodeService.WatchRumors."""
-
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
-
-    SUBSCRIBED_FIELD_NUMBER: builtins.int
-    BATCH_FIELD_NUMBER: builtins.int
-    PROGRESS_FIELD_NUMBER: builtins.int
-    CAUGHT_UP_FIELD_NUMBER: builtins.int
-    RESUME_TOKEN_FIELD_NUMBER: builtins.int
-    resume_token: builtins.str
-    """An opaque token for the log position after this response. Pass it to WatchRumors to resume after a disconnect."""
-    @property
-    def subscribed(self) -> global___Subscribed:
-        """Confirms that the watch is established. This is always the first response, and every matching message that the
-        node accepts afterward is delivered.
-        """
-
-    @property
-    def batch(self) -> global___MessageBatch:
-        """One or more messages, in log order."""
-
-    @property
-    def progress(self) -> global___WatchProgress:
-        """A heartbeat that indicates that there are no new matching messages up to `resume_token`."""
-
-    @property
-    def caught_up(self) -> global___CaughtUp:
-        """The watch has caught up. Sent once, and only if the request sets `report_caught_up`."""
-
-    def __init__(
-        self,
-        *,
-        subscribed: global___Subscribed | None = ...,
-        batch: global___MessageBatch | None = ...,
-        progress: global___WatchProgress | None = ...,
-        caught_up: global___CaughtUp | None = ...,
-        resume_token: builtins.str = ...,
-    ) -> None: ...
-    def HasField(self, field_name: typing.Literal["batch", b"batch", "caught_up", b"caught_up", "event", b"event", "progress", b"progress", "subscribed", b"subscribed"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["batch", b"batch", "caught_up", b"caught_up", "event", b"event", "progress", b"progress", "resume_token", b"resume_token", "subscribed", b"subscribed"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["subscribed", "batch", "progress", "caught_up"] | None: ...
-
-global___WatchRumorsResponse = WatchRumorsResponse
-
-@typing.final
-class Subscribed(google.protobuf.message.Message):
-    """The first response of WatchRumors and WatchEvents, which confirms that the watch is established."""
-
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
-
-    LOG_RESET_FIELD_NUMBER: builtins.int
-    VIRTUAL_TIME_FIELD_NUMBER: builtins.int
-    VERSION_VECTOR_FIELD_NUMBER: builtins.int
-    TRUNCATED_FIELD_NUMBER: builtins.int
-    log_reset: builtins.bool
-    """True if the resume token belongs to a different log, for example because the node restarted without its data or was
-    restored from a backup. In that case, the stream starts at the beginning of the current log.
-    """
-    virtual_time: builtins.bool
-    """Experimental. True if the node runs in an emulated network. By default, virtual time advances only while a call is
-    waiting, for example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
-    """
-    truncated: builtins.bool
-    """True if the stream starts at the beginning of the log, because of `from_beginning` or `log_reset`, and retention has
-    deleted older messages that may have matched the filter. Set only by WatchRumors on a single node.
-    """
-    @property
-    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
-        """The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
-        starts with new messages. After a later `log_reset`, a client can skip these rumors as old if they have an epoch.
-        """
-
-    def __init__(
-        self,
-        *,
-        log_reset: builtins.bool = ...,
-        virtual_time: builtins.bool = ...,
-        version_vector: collections.abc.Iterable[global___VersionVectorEntry] | None = ...,
-        truncated: builtins.bool | None = ...,
-    ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_truncated", b"_truncated", "truncated", b"truncated"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_truncated", b"_truncated", "log_reset", b"log_reset", "truncated", b"truncated", "version_vector", b"version_vector", "virtual_time", b"virtual_time"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_truncated", b"_truncated"]) -> typing.Literal["truncated"] | None: ...
-
-global___Subscribed = Subscribed
-
-@typing.final
-class CaughtUp(google.protobuf.message.Message):
-    """The marker that a watch has delivered the node's log and the messages that the node was missing from its reachable
-    neighbors. A restarted application can wait for the marker before it acts on the state that it has rebuilt.
-
-    After a node starts, the marker follows the messages that each neighbor had when it first reported to the node. Later
-    messages do not delay the marker, but may precede it. If the node has caught up before, the marker follows the
-    messages that the node is known to be missing when the watch starts. On an external node, it follows the current log.
-
-    The marker does not prove that the node has every message, because an isolated node sends it too. The node stops
-    waiting after 10 anti-entropy periods without progress, but waits at least 5 seconds, or 20 seconds if a message is
-    known to be missing. In an emulated network, these times are virtual, and the watch does not advance the clock.
-    """
-
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
-
-    def __init__(
-        self,
-    ) -> None: ...
-
-global___CaughtUp = CaughtUp
-
-@typing.final
-class MessageBatch(google.protobuf.message.Message):
-    """A group of messages that is delivered in one WatchRumors response."""
-
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
-
-    MESSAGES_FIELD_NUMBER: builtins.int
-    @property
-    def messages(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeMessage]:
-        """The messages, in log order. A batch contains the messages that are ready when it is sent, at least 1 and at most
-        1,024. The node never delays a message to fill a batch.
-        """
-
-    def __init__(
-        self,
-        *,
-        messages: collections.abc.Iterable[global___NodeMessage] | None = ...,
-    ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["messages", b"messages"]) -> None: ...
-
-global___MessageBatch = MessageBatch
-
-@typing.final
 class Heartbeat(google.protobuf.message.Message):
     """A response that a stream sends after 10 seconds of real time without another response, so that proxies do not close
     the stream. It is never the first response. Clients must skip heartbeats and any kind of response that they do not
@@ -1642,74 +1753,6 @@ class Heartbeat(google.protobuf.message.Message):
     ) -> None: ...
 
 global___Heartbeat = Heartbeat
-
-@typing.final
-class WatchProgress(google.protobuf.message.Message):
-    """A heartbeat that WatchRumors sends while the stream is idle."""
-
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
-
-    PENDING_MESSAGE_FIELD_NUMBER: builtins.int
-    STALL_DURATION_FIELD_NUMBER: builtins.int
-    pending_message: builtins.str
-    """Experimental. A description of a matching message that would arrive if virtual time advanced. Set only in an
-    emulated network, and only if no fault blocks the message.
-    """
-    @property
-    def stall_duration(self) -> google.protobuf.duration_pb2.Duration:
-        """Experimental. The real time for which the heartbeats of this stream have reported a pending message without any
-        change in virtual time. A growing value indicates that no client is advancing the clock.
-        """
-
-    def __init__(
-        self,
-        *,
-        pending_message: builtins.str = ...,
-        stall_duration: google.protobuf.duration_pb2.Duration | None = ...,
-    ) -> None: ...
-    def HasField(self, field_name: typing.Literal["stall_duration", b"stall_duration"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["pending_message", b"pending_message", "stall_duration", b"stall_duration"]) -> None: ...
-
-global___WatchProgress = WatchProgress
-
-@typing.final
-class AddPeerRequest(google.protobuf.message.Message):
-    """Request message for NodeService.AddPeer."""
-
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
-
-    ADDRESS_FIELD_NUMBER: builtins.int
-    address: builtins.str
-    """Required. The gossip address of the peer to add, as `host:port` or `[ipv6]:port`."""
-    def __init__(
-        self,
-        *,
-        address: builtins.str = ...,
-    ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["address", b"address"]) -> None: ...
-
-global___AddPeerRequest = AddPeerRequest
-
-@typing.final
-class AddPeerResponse(google.protobuf.message.Message):
-    """Response message for NodeService.AddPeer."""
-
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
-
-    PEER_FIELD_NUMBER: builtins.int
-    @property
-    def peer(self) -> global___Peer:
-        """The peer that was added."""
-
-    def __init__(
-        self,
-        *,
-        peer: global___Peer | None = ...,
-    ) -> None: ...
-    def HasField(self, field_name: typing.Literal["peer", b"peer"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["peer", b"peer"]) -> None: ...
-
-global___AddPeerResponse = AddPeerResponse
 
 @typing.final
 class RemovePeerRequest(google.protobuf.message.Message):
@@ -1788,49 +1831,6 @@ class ListPeersResponse(google.protobuf.message.Message):
     def ClearField(self, field_name: typing.Literal["next_page_token", b"next_page_token", "peers", b"peers"]) -> None: ...
 
 global___ListPeersResponse = ListPeersResponse
-
-@typing.final
-class Peer(google.protobuf.message.Message):
-    """A neighbor with which a node exchanges packets directly."""
-
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
-
-    ADDRESS_FIELD_NUMBER: builtins.int
-    CONFIGURED_FIELD_NUMBER: builtins.int
-    LAST_HEARD_TIME_FIELD_NUMBER: builtins.int
-    DIALECT_FIELD_NUMBER: builtins.int
-    NAME_FIELD_NUMBER: builtins.int
-    REACHABILITY_FIELD_NUMBER: builtins.int
-    address: builtins.str
-    """The peer's gossip address, as `ip:port`."""
-    configured: builtins.bool
-    """True if a user added the peer. False if the node discovered the peer from an incoming packet."""
-    dialect: global___PeerDialect.ValueType
-    """The peer's packet encoding, as detected from its Status packets. Unspecified until the encoding has been detected."""
-    name: builtins.str
-    """The name that the peer has announced. Empty if the name is unknown. Nodes of the EPFL course (CS-438) do not announce
-    their names.
-    """
-    reachability: global___PeerReachability.ValueType
-    """Whether the peer responds, as far as the existing traffic shows."""
-    @property
-    def last_heard_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
-        """The time at which the node last received a packet from the peer. Unset if no packet has been received."""
-
-    def __init__(
-        self,
-        *,
-        address: builtins.str = ...,
-        configured: builtins.bool = ...,
-        last_heard_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
-        dialect: global___PeerDialect.ValueType = ...,
-        name: builtins.str = ...,
-        reachability: global___PeerReachability.ValueType = ...,
-    ) -> None: ...
-    def HasField(self, field_name: typing.Literal["last_heard_time", b"last_heard_time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["address", b"address", "configured", b"configured", "dialect", b"dialect", "last_heard_time", b"last_heard_time", "name", b"name", "reachability", b"reachability"]) -> None: ...
-
-global___Peer = Peer
 
 @typing.final
 class Member(google.protobuf.message.Message):

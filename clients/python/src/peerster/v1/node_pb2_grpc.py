@@ -36,35 +36,35 @@ class NodeServiceStub(object):
         Args:
             channel: A grpc.Channel.
         """
-        self.GetNode = channel.unary_unary(
-                '/peerster.v1.NodeService/GetNode',
-                request_serializer=peerster_dot_v1_dot_node__pb2.GetNodeRequest.SerializeToString,
-                response_deserializer=peerster_dot_v1_dot_node__pb2.GetNodeResponse.FromString,
-                _registered_method=True)
         self.SendMessage = channel.unary_unary(
                 '/peerster.v1.NodeService/SendMessage',
                 request_serializer=peerster_dot_v1_dot_node__pb2.SendMessageRequest.SerializeToString,
                 response_deserializer=peerster_dot_v1_dot_node__pb2.SendMessageResponse.FromString,
-                _registered_method=True)
-        self.BatchSendMessages = channel.unary_unary(
-                '/peerster.v1.NodeService/BatchSendMessages',
-                request_serializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesRequest.SerializeToString,
-                response_deserializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesResponse.FromString,
                 _registered_method=True)
         self.ListMessages = channel.unary_unary(
                 '/peerster.v1.NodeService/ListMessages',
                 request_serializer=peerster_dot_v1_dot_node__pb2.ListMessagesRequest.SerializeToString,
                 response_deserializer=peerster_dot_v1_dot_node__pb2.ListMessagesResponse.FromString,
                 _registered_method=True)
+        self.AddPeer = channel.unary_unary(
+                '/peerster.v1.NodeService/AddPeer',
+                request_serializer=peerster_dot_v1_dot_node__pb2.AddPeerRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1_dot_node__pb2.AddPeerResponse.FromString,
+                _registered_method=True)
         self.WatchRumors = channel.unary_stream(
                 '/peerster.v1.NodeService/WatchRumors',
                 request_serializer=peerster_dot_v1_dot_node__pb2.WatchRumorsRequest.SerializeToString,
                 response_deserializer=peerster_dot_v1_dot_node__pb2.WatchRumorsResponse.FromString,
                 _registered_method=True)
-        self.AddPeer = channel.unary_unary(
-                '/peerster.v1.NodeService/AddPeer',
-                request_serializer=peerster_dot_v1_dot_node__pb2.AddPeerRequest.SerializeToString,
-                response_deserializer=peerster_dot_v1_dot_node__pb2.AddPeerResponse.FromString,
+        self.GetNode = channel.unary_unary(
+                '/peerster.v1.NodeService/GetNode',
+                request_serializer=peerster_dot_v1_dot_node__pb2.GetNodeRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1_dot_node__pb2.GetNodeResponse.FromString,
+                _registered_method=True)
+        self.BatchSendMessages = channel.unary_unary(
+                '/peerster.v1.NodeService/BatchSendMessages',
+                request_serializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesResponse.FromString,
                 _registered_method=True)
         self.RemovePeer = channel.unary_unary(
                 '/peerster.v1.NodeService/RemovePeer',
@@ -178,13 +178,6 @@ class NodeServiceServicer(object):
     inspect the node's state.
     """
 
-    def GetNode(self, request, context):
-        """Returns the node's identity, settings and packet counters.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
     def SendMessage(self, request, context):
         """Publishes a message to all nodes, or sends a private message to one node.
 
@@ -245,6 +238,79 @@ class NodeServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ListMessages(self, request, context):
+        """Lists the messages in the node's log, oldest first by default.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
+        `newest_first` are set.
+        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+        token belongs to a different log. Metadata: `oldestOffset`.
+        - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
+        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def AddPeer(self, request, context):
+        """Adds a configured peer to the node.
+
+        If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
+        effect. A node with a data directory keeps the peer across restarts.
+
+        A host name stands for all of its addresses except the node's own, and the response contains the first of those
+        peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
+        name and are silent.
+
+        In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+        links the two nodes, and faults apply to the new link.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
+        - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def WatchRumors(self, request, context):
+        """Streams messages as the node accepts them, including simple and private messages.
+
+        The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
+        log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+
+        The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
+        by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
+
+        To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
+        continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+        MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+        delivered. Metadata: `oldestOffset`.
+        A network server also returns this error, without metadata, for a resume token from a different network.
+        - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+        - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+        backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
+        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetNode(self, request, context):
+        """Returns the node's identity, settings and packet counters.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def BatchSendMessages(self, request, context):
         """Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
         than SendMessage. To send a private message, use SendMessage.
@@ -283,72 +349,6 @@ class NodeServiceServicer(object):
         writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
         new request ID.
         - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
-    def ListMessages(self, request, context):
-        """Lists the messages in the node's log, oldest first by default.
-
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
-        `newest_first` are set.
-        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
-        token belongs to a different log. Metadata: `oldestOffset`.
-        - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
-    def WatchRumors(self, request, context):
-        """Streams messages as the node accepts them, including simple and private messages.
-
-        The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
-        log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
-
-        The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
-        by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
-
-        To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-        continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-        MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
-
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
-        delivered. Metadata: `oldestOffset`.
-        A network server also returns this error, without metadata, for a resume token from a different network.
-        - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
-        - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
-        backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
-    def AddPeer(self, request, context):
-        """Adds a configured peer to the node.
-
-        If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
-        effect. A node with a data directory keeps the peer across restarts.
-
-        A host name stands for all of its addresses except the node's own, and the response contains the first of those
-        peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
-        name and are silent.
-
-        In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
-        links the two nodes, and faults apply to the new link.
-
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
-        - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -677,35 +677,35 @@ class NodeServiceServicer(object):
 
 def add_NodeServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
-            'GetNode': grpc.unary_unary_rpc_method_handler(
-                    servicer.GetNode,
-                    request_deserializer=peerster_dot_v1_dot_node__pb2.GetNodeRequest.FromString,
-                    response_serializer=peerster_dot_v1_dot_node__pb2.GetNodeResponse.SerializeToString,
-            ),
             'SendMessage': grpc.unary_unary_rpc_method_handler(
                     servicer.SendMessage,
                     request_deserializer=peerster_dot_v1_dot_node__pb2.SendMessageRequest.FromString,
                     response_serializer=peerster_dot_v1_dot_node__pb2.SendMessageResponse.SerializeToString,
-            ),
-            'BatchSendMessages': grpc.unary_unary_rpc_method_handler(
-                    servicer.BatchSendMessages,
-                    request_deserializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesRequest.FromString,
-                    response_serializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesResponse.SerializeToString,
             ),
             'ListMessages': grpc.unary_unary_rpc_method_handler(
                     servicer.ListMessages,
                     request_deserializer=peerster_dot_v1_dot_node__pb2.ListMessagesRequest.FromString,
                     response_serializer=peerster_dot_v1_dot_node__pb2.ListMessagesResponse.SerializeToString,
             ),
+            'AddPeer': grpc.unary_unary_rpc_method_handler(
+                    servicer.AddPeer,
+                    request_deserializer=peerster_dot_v1_dot_node__pb2.AddPeerRequest.FromString,
+                    response_serializer=peerster_dot_v1_dot_node__pb2.AddPeerResponse.SerializeToString,
+            ),
             'WatchRumors': grpc.unary_stream_rpc_method_handler(
                     servicer.WatchRumors,
                     request_deserializer=peerster_dot_v1_dot_node__pb2.WatchRumorsRequest.FromString,
                     response_serializer=peerster_dot_v1_dot_node__pb2.WatchRumorsResponse.SerializeToString,
             ),
-            'AddPeer': grpc.unary_unary_rpc_method_handler(
-                    servicer.AddPeer,
-                    request_deserializer=peerster_dot_v1_dot_node__pb2.AddPeerRequest.FromString,
-                    response_serializer=peerster_dot_v1_dot_node__pb2.AddPeerResponse.SerializeToString,
+            'GetNode': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetNode,
+                    request_deserializer=peerster_dot_v1_dot_node__pb2.GetNodeRequest.FromString,
+                    response_serializer=peerster_dot_v1_dot_node__pb2.GetNodeResponse.SerializeToString,
+            ),
+            'BatchSendMessages': grpc.unary_unary_rpc_method_handler(
+                    servicer.BatchSendMessages,
+                    request_deserializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesRequest.FromString,
+                    response_serializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesResponse.SerializeToString,
             ),
             'RemovePeer': grpc.unary_unary_rpc_method_handler(
                     servicer.RemovePeer,
@@ -826,33 +826,6 @@ class NodeService(object):
     """
 
     @staticmethod
-    def GetNode(request,
-            target,
-            options=(),
-            channel_credentials=None,
-            call_credentials=None,
-            insecure=False,
-            compression=None,
-            wait_for_ready=None,
-            timeout=None,
-            metadata=None):
-        return grpc.experimental.unary_unary(
-            request,
-            target,
-            '/peerster.v1.NodeService/GetNode',
-            peerster_dot_v1_dot_node__pb2.GetNodeRequest.SerializeToString,
-            peerster_dot_v1_dot_node__pb2.GetNodeResponse.FromString,
-            options,
-            channel_credentials,
-            insecure,
-            call_credentials,
-            compression,
-            wait_for_ready,
-            timeout,
-            metadata,
-            _registered_method=True)
-
-    @staticmethod
     def SendMessage(request,
             target,
             options=(),
@@ -869,33 +842,6 @@ class NodeService(object):
             '/peerster.v1.NodeService/SendMessage',
             peerster_dot_v1_dot_node__pb2.SendMessageRequest.SerializeToString,
             peerster_dot_v1_dot_node__pb2.SendMessageResponse.FromString,
-            options,
-            channel_credentials,
-            insecure,
-            call_credentials,
-            compression,
-            wait_for_ready,
-            timeout,
-            metadata,
-            _registered_method=True)
-
-    @staticmethod
-    def BatchSendMessages(request,
-            target,
-            options=(),
-            channel_credentials=None,
-            call_credentials=None,
-            insecure=False,
-            compression=None,
-            wait_for_ready=None,
-            timeout=None,
-            metadata=None):
-        return grpc.experimental.unary_unary(
-            request,
-            target,
-            '/peerster.v1.NodeService/BatchSendMessages',
-            peerster_dot_v1_dot_node__pb2.BatchSendMessagesRequest.SerializeToString,
-            peerster_dot_v1_dot_node__pb2.BatchSendMessagesResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -934,6 +880,33 @@ class NodeService(object):
             _registered_method=True)
 
     @staticmethod
+    def AddPeer(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/peerster.v1.NodeService/AddPeer',
+            peerster_dot_v1_dot_node__pb2.AddPeerRequest.SerializeToString,
+            peerster_dot_v1_dot_node__pb2.AddPeerResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
     def WatchRumors(request,
             target,
             options=(),
@@ -961,7 +934,7 @@ class NodeService(object):
             _registered_method=True)
 
     @staticmethod
-    def AddPeer(request,
+    def GetNode(request,
             target,
             options=(),
             channel_credentials=None,
@@ -974,9 +947,36 @@ class NodeService(object):
         return grpc.experimental.unary_unary(
             request,
             target,
-            '/peerster.v1.NodeService/AddPeer',
-            peerster_dot_v1_dot_node__pb2.AddPeerRequest.SerializeToString,
-            peerster_dot_v1_dot_node__pb2.AddPeerResponse.FromString,
+            '/peerster.v1.NodeService/GetNode',
+            peerster_dot_v1_dot_node__pb2.GetNodeRequest.SerializeToString,
+            peerster_dot_v1_dot_node__pb2.GetNodeResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def BatchSendMessages(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/peerster.v1.NodeService/BatchSendMessages',
+            peerster_dot_v1_dot_node__pb2.BatchSendMessagesRequest.SerializeToString,
+            peerster_dot_v1_dot_node__pb2.BatchSendMessagesResponse.FromString,
             options,
             channel_credentials,
             insecure,

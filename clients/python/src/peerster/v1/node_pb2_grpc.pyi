@@ -62,12 +62,6 @@ class NodeServiceStub:
     """
 
     def __init__(self, channel: typing.Union[grpc.Channel, grpc.aio.Channel]) -> None: ...
-    GetNode: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.GetNodeRequest,
-        peerster.v1.node_pb2.GetNodeResponse,
-    ]
-    """Returns the node's identity, settings and packet counters."""
-
     SendMessage: grpc.UnaryUnaryMultiCallable[
         peerster.v1.node_pb2.SendMessageRequest,
         peerster.v1.node_pb2.SendMessageResponse,
@@ -128,6 +122,78 @@ class NodeServiceStub:
       `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
     """
 
+    ListMessages: grpc.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.ListMessagesRequest,
+        peerster.v1.node_pb2.ListMessagesResponse,
+    ]
+    """Lists the messages in the node's log, oldest first by default.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
+      `newest_first` are set.
+    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+      token belongs to a different log. Metadata: `oldestOffset`.
+    - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
+    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+    """
+
+    AddPeer: grpc.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.AddPeerRequest,
+        peerster.v1.node_pb2.AddPeerResponse,
+    ]
+    """Adds a configured peer to the node.
+
+    If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
+    effect. A node with a data directory keeps the peer across restarts.
+
+    A host name stands for all of its addresses except the node's own, and the response contains the first of those
+    peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
+    name and are silent.
+
+    In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+    links the two nodes, and faults apply to the new link.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
+    - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+    """
+
+    WatchRumors: grpc.UnaryStreamMultiCallable[
+        peerster.v1.node_pb2.WatchRumorsRequest,
+        peerster.v1.node_pb2.WatchRumorsResponse,
+    ]
+    """Streams messages as the node accepts them, including simple and private messages.
+
+    The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
+    log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+
+    The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
+    by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
+
+    To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
+    continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+    MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+      delivered. Metadata: `oldestOffset`.
+      A network server also returns this error, without metadata, for a resume token from a different network.
+    - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+    - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+      backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
+    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+    """
+
+    GetNode: grpc.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.GetNodeRequest,
+        peerster.v1.node_pb2.GetNodeResponse,
+    ]
+    """Returns the node's identity, settings and packet counters."""
+
     BatchSendMessages: grpc.UnaryUnaryMultiCallable[
         peerster.v1.node_pb2.BatchSendMessagesRequest,
         peerster.v1.node_pb2.BatchSendMessagesResponse,
@@ -169,72 +235,6 @@ class NodeServiceStub:
       writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
       new request ID.
     - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
-    """
-
-    ListMessages: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ListMessagesRequest,
-        peerster.v1.node_pb2.ListMessagesResponse,
-    ]
-    """Lists the messages in the node's log, oldest first by default.
-
-    Errors:
-
-    - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
-      `newest_first` are set.
-    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
-      token belongs to a different log. Metadata: `oldestOffset`.
-    - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-    """
-
-    WatchRumors: grpc.UnaryStreamMultiCallable[
-        peerster.v1.node_pb2.WatchRumorsRequest,
-        peerster.v1.node_pb2.WatchRumorsResponse,
-    ]
-    """Streams messages as the node accepts them, including simple and private messages.
-
-    The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
-    log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
-
-    The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
-    by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
-
-    To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-    continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-    MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
-
-    Errors:
-
-    - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
-      delivered. Metadata: `oldestOffset`.
-      A network server also returns this error, without metadata, for a resume token from a different network.
-    - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
-    - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
-      backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-    """
-
-    AddPeer: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.AddPeerRequest,
-        peerster.v1.node_pb2.AddPeerResponse,
-    ]
-    """Adds a configured peer to the node.
-
-    If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
-    effect. A node with a data directory keeps the peer across restarts.
-
-    A host name stands for all of its addresses except the node's own, and the response contains the first of those
-    peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
-    name and are silent.
-
-    In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
-    links the two nodes, and faults apply to the new link.
-
-    Errors:
-
-    - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
-    - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
     """
 
     RemovePeer: grpc.UnaryUnaryMultiCallable[
@@ -559,12 +559,6 @@ class NodeServiceAsyncStub:
     inspect the node's state.
     """
 
-    GetNode: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.GetNodeRequest,
-        peerster.v1.node_pb2.GetNodeResponse,
-    ]
-    """Returns the node's identity, settings and packet counters."""
-
     SendMessage: grpc.aio.UnaryUnaryMultiCallable[
         peerster.v1.node_pb2.SendMessageRequest,
         peerster.v1.node_pb2.SendMessageResponse,
@@ -625,6 +619,78 @@ class NodeServiceAsyncStub:
       `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
     """
 
+    ListMessages: grpc.aio.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.ListMessagesRequest,
+        peerster.v1.node_pb2.ListMessagesResponse,
+    ]
+    """Lists the messages in the node's log, oldest first by default.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
+      `newest_first` are set.
+    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+      token belongs to a different log. Metadata: `oldestOffset`.
+    - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
+    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+    """
+
+    AddPeer: grpc.aio.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.AddPeerRequest,
+        peerster.v1.node_pb2.AddPeerResponse,
+    ]
+    """Adds a configured peer to the node.
+
+    If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
+    effect. A node with a data directory keeps the peer across restarts.
+
+    A host name stands for all of its addresses except the node's own, and the response contains the first of those
+    peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
+    name and are silent.
+
+    In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+    links the two nodes, and faults apply to the new link.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
+    - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+    """
+
+    WatchRumors: grpc.aio.UnaryStreamMultiCallable[
+        peerster.v1.node_pb2.WatchRumorsRequest,
+        peerster.v1.node_pb2.WatchRumorsResponse,
+    ]
+    """Streams messages as the node accepts them, including simple and private messages.
+
+    The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
+    log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+
+    The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
+    by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
+
+    To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
+    continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+    MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+      delivered. Metadata: `oldestOffset`.
+      A network server also returns this error, without metadata, for a resume token from a different network.
+    - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+    - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+      backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
+    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+    """
+
+    GetNode: grpc.aio.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.GetNodeRequest,
+        peerster.v1.node_pb2.GetNodeResponse,
+    ]
+    """Returns the node's identity, settings and packet counters."""
+
     BatchSendMessages: grpc.aio.UnaryUnaryMultiCallable[
         peerster.v1.node_pb2.BatchSendMessagesRequest,
         peerster.v1.node_pb2.BatchSendMessagesResponse,
@@ -666,72 +732,6 @@ class NodeServiceAsyncStub:
       writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
       new request ID.
     - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
-    """
-
-    ListMessages: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ListMessagesRequest,
-        peerster.v1.node_pb2.ListMessagesResponse,
-    ]
-    """Lists the messages in the node's log, oldest first by default.
-
-    Errors:
-
-    - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
-      `newest_first` are set.
-    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
-      token belongs to a different log. Metadata: `oldestOffset`.
-    - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-    """
-
-    WatchRumors: grpc.aio.UnaryStreamMultiCallable[
-        peerster.v1.node_pb2.WatchRumorsRequest,
-        peerster.v1.node_pb2.WatchRumorsResponse,
-    ]
-    """Streams messages as the node accepts them, including simple and private messages.
-
-    The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
-    log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
-
-    The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
-    by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
-
-    To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-    continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-    MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
-
-    Errors:
-
-    - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
-      delivered. Metadata: `oldestOffset`.
-      A network server also returns this error, without metadata, for a resume token from a different network.
-    - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
-    - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
-      backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-    """
-
-    AddPeer: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.AddPeerRequest,
-        peerster.v1.node_pb2.AddPeerResponse,
-    ]
-    """Adds a configured peer to the node.
-
-    If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
-    effect. A node with a data directory keeps the peer across restarts.
-
-    A host name stands for all of its addresses except the node's own, and the response contains the first of those
-    peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
-    name and are silent.
-
-    In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
-    links the two nodes, and faults apply to the new link.
-
-    Errors:
-
-    - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
-    - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
     """
 
     RemovePeer: grpc.aio.UnaryUnaryMultiCallable[
@@ -1057,14 +1057,6 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
     """
 
     @abc.abstractmethod
-    def GetNode(
-        self,
-        request: peerster.v1.node_pb2.GetNodeRequest,
-        context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.GetNodeResponse, collections.abc.Awaitable[peerster.v1.node_pb2.GetNodeResponse]]:
-        """Returns the node's identity, settings and packet counters."""
-
-    @abc.abstractmethod
     def SendMessage(
         self,
         request: peerster.v1.node_pb2.SendMessageRequest,
@@ -1127,6 +1119,86 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         """
 
     @abc.abstractmethod
+    def ListMessages(
+        self,
+        request: peerster.v1.node_pb2.ListMessagesRequest,
+        context: _ServicerContext,
+    ) -> typing.Union[peerster.v1.node_pb2.ListMessagesResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ListMessagesResponse]]:
+        """Lists the messages in the node's log, oldest first by default.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
+          `newest_first` are set.
+        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+          token belongs to a different log. Metadata: `oldestOffset`.
+        - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
+        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+        """
+
+    @abc.abstractmethod
+    def AddPeer(
+        self,
+        request: peerster.v1.node_pb2.AddPeerRequest,
+        context: _ServicerContext,
+    ) -> typing.Union[peerster.v1.node_pb2.AddPeerResponse, collections.abc.Awaitable[peerster.v1.node_pb2.AddPeerResponse]]:
+        """Adds a configured peer to the node.
+
+        If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
+        effect. A node with a data directory keeps the peer across restarts.
+
+        A host name stands for all of its addresses except the node's own, and the response contains the first of those
+        peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
+        name and are silent.
+
+        In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+        links the two nodes, and faults apply to the new link.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
+        - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+        """
+
+    @abc.abstractmethod
+    def WatchRumors(
+        self,
+        request: peerster.v1.node_pb2.WatchRumorsRequest,
+        context: _ServicerContext,
+    ) -> typing.Union[collections.abc.Iterator[peerster.v1.node_pb2.WatchRumorsResponse], collections.abc.AsyncIterator[peerster.v1.node_pb2.WatchRumorsResponse]]:
+        """Streams messages as the node accepts them, including simple and private messages.
+
+        The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
+        log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+
+        The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
+        by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
+
+        To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
+        continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+        MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+          delivered. Metadata: `oldestOffset`.
+          A network server also returns this error, without metadata, for a resume token from a different network.
+        - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+        - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+          backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
+        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+        """
+
+    @abc.abstractmethod
+    def GetNode(
+        self,
+        request: peerster.v1.node_pb2.GetNodeRequest,
+        context: _ServicerContext,
+    ) -> typing.Union[peerster.v1.node_pb2.GetNodeResponse, collections.abc.Awaitable[peerster.v1.node_pb2.GetNodeResponse]]:
+        """Returns the node's identity, settings and packet counters."""
+
+    @abc.abstractmethod
     def BatchSendMessages(
         self,
         request: peerster.v1.node_pb2.BatchSendMessagesRequest,
@@ -1169,78 +1241,6 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
           writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
           new request ID.
         - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
-        """
-
-    @abc.abstractmethod
-    def ListMessages(
-        self,
-        request: peerster.v1.node_pb2.ListMessagesRequest,
-        context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.ListMessagesResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ListMessagesResponse]]:
-        """Lists the messages in the node's log, oldest first by default.
-
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
-          `newest_first` are set.
-        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
-          token belongs to a different log. Metadata: `oldestOffset`.
-        - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-        """
-
-    @abc.abstractmethod
-    def WatchRumors(
-        self,
-        request: peerster.v1.node_pb2.WatchRumorsRequest,
-        context: _ServicerContext,
-    ) -> typing.Union[collections.abc.Iterator[peerster.v1.node_pb2.WatchRumorsResponse], collections.abc.AsyncIterator[peerster.v1.node_pb2.WatchRumorsResponse]]:
-        """Streams messages as the node accepts them, including simple and private messages.
-
-        The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
-        log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
-
-        The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
-        by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
-
-        To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-        continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-        MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
-
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
-          delivered. Metadata: `oldestOffset`.
-          A network server also returns this error, without metadata, for a resume token from a different network.
-        - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
-        - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
-          backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
-        """
-
-    @abc.abstractmethod
-    def AddPeer(
-        self,
-        request: peerster.v1.node_pb2.AddPeerRequest,
-        context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.AddPeerResponse, collections.abc.Awaitable[peerster.v1.node_pb2.AddPeerResponse]]:
-        """Adds a configured peer to the node.
-
-        If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
-        effect. A node with a data directory keeps the peer across restarts.
-
-        A host name stands for all of its addresses except the node's own, and the response contains the first of those
-        peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
-        name and are silent.
-
-        In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
-        links the two nodes, and faults apply to the new link.
-
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
-        - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
         """
 
     @abc.abstractmethod
