@@ -18,42 +18,8 @@ export const protobufFileName = "peerster/v1/node.proto";
  * The gRPC API that every Peerster node serves on its UIPort. The node also serves gRPC reflection (v1 and v1alpha) and
  * grpc.health.v1, so tools such as `grpcurl` and `buf curl` work without the .proto files.
  *
- * Errors use the canonical gRPC status codes. Each error includes a google.rpc.ErrorInfo with the domain "peerster" and
- * a machine-readable reason. Each method lists its errors in the form `CODE (REASON)`. The following errors are common
- * to many methods and are not repeated:
- *
- * - INVALID_ARGUMENT (INVALID_REQUEST): A field has an invalid value, for example a negative page size or a malformed
- *   token.
- * - UNAUTHENTICATED (UNAUTHENTICATED): The node requires a client certificate or a bearer token, and the call has no
- *   valid credentials.
- * - PERMISSION_DENIED (MISSING_SCOPE): The caller's credentials lack the required scope. Metadata: `requiredScope`,
- *   `scope`.
- * - RESOURCE_EXHAUSTED (TOO_MANY_CONNECTIONS): Too many other connections have a call in progress. The server's
- *   `--max-connections` flag raises the limit. Metadata: `limit`.
- * - RESOURCE_EXHAUSTED (TOO_MANY_STREAMS): The connection already has 4,096 streaming calls.
- * - RESOURCE_EXHAUSTED (MEMORY_BUDGET_EXCEEDED): The calls in progress use all the memory that the server allows them.
- *   Retry later. A call whose client has stopped reading ends without the reason. Metadata: `limit`.
- * - RESOURCE_EXHAUSTED (REQUEST_TOO_LARGE): The request exceeds 4 MiB. Only JSON calls include the reason.
- * - UNAVAILABLE (CLOSED): The node is shutting down. In a network, the node may also be down or paused.
- * - UNIMPLEMENTED (UNSUPPORTED): The node does not support the operation, for example because it runs an external
- *   program.
- * - FAILED_PRECONDITION (DISK_FAILED): The node's disk is full or has failed.
- * - UNKNOWN (WRITE_FAILED): The node accepted the change but could not write it to disk. If the disk is full, the node
- *   writes the change when space becomes available. After any other disk error, the node stops.
- * - FAILED_PRECONDITION (PROGRAM_FAILED): The node runs an external program, and that program failed.
- * - INTERNAL (INTERNAL): The node encountered an unexpected error. See the node's standard error for details.
- *
- * A failed call has no effect unless the method documents otherwise. The exceptions are INTERNAL, WRITE_FAILED and
- * PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage or BatchSendMessages safely, set
- * `request_id`.
- *
- * In every enum, the UNSPECIFIED value means that the field is not set. Each field documents its own default.
- *
- * This package is stable. Later versions only add methods, fields, enum values and error reasons, so clients must
- * tolerate values that they do not know.
- *
- * The exceptions are marked "Experimental": trace events, and the fields that only the testbed sets. A minor release
- * may change their meaning or stop setting them. Their names and numbers remain, so generated code still compiles.
+ * Most clients need only the first four methods: SendMessage, ListMessages, AddPeer and WatchRumors. The section
+ * "Errors and conventions" applies to every method. It follows the methods in node.proto and in the API reference.
  */
 
 /** The type of a message in a node's log. */
@@ -743,7 +709,49 @@ export function eventKindToJSON(object: EventKind): string {
   }
 }
 
-/** Request message for NodeService.SendMessage. */
+/**
+ * Request message for NodeService.SendMessage.
+ *
+ * A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
+ * of its reachable peers. Any message waits in the same way while too much data is waiting for the disk. Without
+ * `timeout` and without a deadline, this wait has no time limit.
+ *
+ * The first rumor of a node that has no record of its own messages on disk waits until the peers have returned the
+ * node's messages from before a restart, so that all nodes deliver those messages first. The rumor is published anyway
+ * after 0.5 seconds without progress, after 5 seconds in total, or at the timeout.
+ *
+ * A private message can also wait for a route or for acknowledgments (see `destination`). With `best_effort`, the call
+ * waits for none of these things, and no node retransmits the message.
+ *
+ * Errors:
+ *
+ * - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
+ * - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
+ * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
+ * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
+ *   set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
+ *   `best_effort` is set without a valid `destination` or with `request_id`.
+ * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
+ *   `best_effort` is set, but the node runs in simple mode.
+ * - NOT_FOUND (NO_ROUTE): The node found no route to the destination, or the destination is a member that has failed
+ *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
+ * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
+ *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
+ * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
+ *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
+ * - FAILED_PRECONDITION (MESSAGE_DISCARDED): The message was published, but `min_replicas` cannot be confirmed,
+ *   because this node or too many neighbors have deleted or skipped it. It may have been delivered. Do not retry.
+ *   Metadata: `id`, and `replicaCount`, the number of nodes that are known to still have the message.
+ * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
+ * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+ *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+ *   `backlogCount` or `destination`, and `retryAfterSeconds`.
+ * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+ *   when the stop began, the error has the metadata `replicaCount` and `id`.
+ * - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or, in the course mode, finish its route discovery
+ *   in time, or fewer than `min_replicas` nodes received the message in time. The message was still published unless
+ *   `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
+ */
 export interface SendMessageRequest {
   /**
    * The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
@@ -757,6 +765,17 @@ export interface SendMessageRequest {
   /**
    * Optional. The name of the node that should receive the message privately. If empty, the message is published to all
    * nodes.
+   *
+   * If the node has no route for a private message, the call looks for one until its timeout or its deadline, or for 10
+   * seconds if it has neither. An emulated node also stops after 10 seconds if the call has only a deadline. In the
+   * course mode, the discovery ends after 2.5 seconds. In the default mode, a call through NetworkService fails at once
+   * if the network has no node with that name.
+   *
+   * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
+   * the call waits for that route until its deadline.
+   *
+   * The call does not wait for delivery. The node retransmits the message, but it can be lost. While 256 private
+   * messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
    */
   destination: string;
   /**
@@ -815,7 +834,18 @@ export interface SendMessageResponse {
   epoch?: string | undefined;
 }
 
-/** Request message for NodeService.ListMessages. */
+/**
+ * Request message for NodeService.ListMessages.
+ *
+ * Errors:
+ *
+ * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
+ *   `newest_first` are set.
+ * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+ *   token belongs to a different log. Metadata: `oldestOffset`.
+ * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
+ * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+ */
 export interface ListMessagesRequest {
   /**
    * Optional. The maximum number of messages to return. The default is 100, and values above 1,000 are reduced to
@@ -868,9 +898,25 @@ export interface ListMessagesResponse {
   truncated?: boolean | undefined;
 }
 
-/** Request message for NodeService.AddPeer. */
+/**
+ * Request message for NodeService.AddPeer.
+ *
+ * Errors:
+ *
+ * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
+ * - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+ */
 export interface AddPeerRequest {
-  /** Required. The gossip address of the peer to add, as `host:port` or `[ipv6]:port`. */
+  /**
+   * Required. The gossip address of the peer to add, as `host:port` or `[ipv6]:port`.
+   *
+   * A host name stands for all of its addresses except the node's own, and the response contains the first of those
+   * peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
+   * name and are silent.
+   *
+   * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+   * links the two nodes, and faults apply to the new link.
+   */
   address: string;
 }
 
@@ -880,7 +926,28 @@ export interface AddPeerResponse {
   peer: Peer | undefined;
 }
 
-/** Request message for NodeService.WatchRumors. */
+/**
+ * Request message for NodeService.WatchRumors.
+ *
+ * In addition to the log, the stream delivers the matching best-effort messages that arrive while it is open. If the
+ * client falls behind by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts
+ * them as `busy`.
+ *
+ * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
+ * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+ * MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
+ *
+ * Errors:
+ *
+ * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+ * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+ *   delivered. Metadata: `oldestOffset`.
+ *   A network server also returns this error, without metadata, for a resume token from a different network.
+ * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+ * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+ *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
+ * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+ */
 export interface WatchRumorsRequest {
   /**
    * Optional. A resume token from an earlier response or message. The stream starts after that position. If empty,
@@ -1132,7 +1199,7 @@ export interface VersionVectorEntry {
   lastId: number;
   /**
    * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). A version vector has one entry
-   * per origin and epoch, and GetVersionVector lists the latest epoch that the node has seen last. AwaitRumors
+   * per origin and epoch, and GetVersionVector lists the latest epoch that the node has seen last. AwaitRumorsRequest
    * describes the meaning of a request that omits the epoch.
    */
   epoch?: string | undefined;
@@ -1367,6 +1434,37 @@ export interface NodeStorage {
  *
  * A batch contains either text messages or binary messages. `texts` and `data` are not a `oneof`, because a `oneof`
  * cannot contain repeated fields. A request that sets both fails with INVALID_REQUEST.
+ *
+ * Errors:
+ *
+ * - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
+ *   counts from 0.
+ * - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
+ * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
+ * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
+ *   long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
+ * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode.
+ * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
+ *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
+ * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
+ *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
+ * - FAILED_PRECONDITION (MESSAGE_DISCARDED): The batch was published, but `min_replicas` cannot be confirmed, because
+ *   this node or too many neighbors have deleted or skipped part of it. Do not retry. Metadata: `id`, the ID of the
+ *   last message, and `replicaCount`, the number of nodes that are known to still have the whole batch.
+ * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
+ *   that would have no ID.
+ * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+ *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+ *   `backlogCount`, `retryAfterSeconds`.
+ * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+ *   when the stop began, the error has the metadata `replicaCount` and `id`.
+ * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
+ *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+ *   `replicaCount`, and `id`, the ID of the last message.
+ * - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
+ *   writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
+ *   new request ID.
+ * - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
  */
 export interface BatchSendMessagesRequest {
   /**
@@ -1427,7 +1525,13 @@ export interface BatchSendMessagesResponse {
 export interface Heartbeat {
 }
 
-/** Request message for NodeService.RemovePeer. */
+/**
+ * Request message for NodeService.RemovePeer.
+ *
+ * Errors:
+ *
+ * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed or cannot be resolved.
+ */
 export interface RemovePeerRequest {
   /** Required. The gossip address of the peer to remove, as `host:port` or `[ipv6]:port`. */
   address: string;
@@ -1501,7 +1605,15 @@ export interface MemberFilter_TagsEntry {
   value: string;
 }
 
-/** Request message for NodeService.ListMembers. */
+/**
+ * Request message for NodeService.ListMembers.
+ *
+ * Errors:
+ *
+ * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
+ * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
+ *   `revision` is set.
+ */
 export interface ListMembersRequest {
   /**
    * Optional. The maximum number of members to return. The default is 1,000, and values above 10,000 are reduced to
@@ -1534,7 +1646,14 @@ export interface ListMembersResponse {
   revision: string;
 }
 
-/** Request message for NodeService.WatchMembers. */
+/**
+ * Request message for NodeService.WatchMembers.
+ *
+ * Errors:
+ *
+ * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
+ * - UNAVAILABLE (CLOSED): The node shut down.
+ */
 export interface WatchMembersRequest {
 }
 
@@ -1584,7 +1703,18 @@ export interface MemberChange {
   time: Timestamp | undefined;
 }
 
-/** Request message for NodeService.Join. */
+/**
+ * Request message for NodeService.Join.
+ *
+ * Errors:
+ *
+ * - FAILED_PRECONDITION (INVALID_STATE): This node, or the node at every address, runs without membership.
+ * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no addresses or more than 64.
+ * - INVALID_ARGUMENT (INVALID_ADDRESS): An address is malformed or cannot be resolved, and no other address remains.
+ * - ALREADY_EXISTS (NAME_IN_USE): A live member has this node's name. The node stops. Metadata: `address`.
+ * - DEADLINE_EXCEEDED (TIMED_OUT): No member responded in time. A node with a different cluster name or key does not
+ *   respond. The node keeps trying the addresses in the background.
+ */
 export interface JoinRequest {
   /**
    * Required. The gossip addresses of 1 to 64 members, as `host:port` or `[ipv6]:port`. A host name stands for all of
@@ -1608,7 +1738,15 @@ export interface JoinResponse {
   reachedAddresses: string[];
 }
 
-/** Request message for NodeService.UpdateTags. */
+/**
+ * Request message for NodeService.UpdateTags.
+ *
+ * Errors:
+ *
+ * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
+ * - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
+ *   tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+ */
 export interface UpdateTagsRequest {
   /**
    * Optional. The tags to add or overwrite. A key consists of ASCII letters, digits, `.`, `_`, `-` and `/`, and starts
@@ -1636,7 +1774,16 @@ export interface UpdateTagsResponse_TagsEntry {
   value: string;
 }
 
-/** Request message for NodeService.ForceLeave. */
+/**
+ * Request message for NodeService.ForceLeave.
+ *
+ * Errors:
+ *
+ * - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
+ *   `--join` or `--membership`.
+ * - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
+ * - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
+ */
 export interface ForceLeaveRequest {
   /** Required. The name of the failed member. */
   name: string;
@@ -1646,7 +1793,17 @@ export interface ForceLeaveRequest {
 export interface ForceLeaveResponse {
 }
 
-/** Request message for NodeService.SearchFiles. */
+/**
+ * Request message for NodeService.SearchFiles.
+ *
+ * Errors:
+ *
+ * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no keywords, the keywords exceed 8,192 bytes in total, or the
+ *   budget is too large.
+ * - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
+ * - RESOURCE_EXHAUSTED (TOO_MANY_SEARCHES): The node is already running 64 searches.
+ * - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
+ */
 export interface SearchFilesRequest {
   /**
    * The keywords to search for, up to 8,192 bytes in total. A file matches if its name contains any keyword. Matching
@@ -1719,7 +1876,13 @@ export interface SearchEnded {
   fullMatchCount: number;
 }
 
-/** Request message for NodeService.CancelSearch. */
+/**
+ * Request message for NodeService.CancelSearch.
+ *
+ * Errors:
+ *
+ * - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
+ */
 export interface CancelSearchRequest {
   /** Required. The ID of the search to cancel, from `SearchStarted.search_id`. */
   searchId: number;
@@ -1748,7 +1911,13 @@ export interface ListRoutesResponse {
   nextPageToken: string;
 }
 
-/** Request message for NodeService.AnnounceRoute. */
+/**
+ * Request message for NodeService.AnnounceRoute.
+ *
+ * Errors:
+ *
+ * - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
+ */
 export interface AnnounceRouteRequest {
 }
 
@@ -1770,7 +1939,20 @@ export interface Route {
   rumorId: number;
 }
 
-/** Request message for NodeService.ShareFile. */
+/**
+ * Request message for NodeService.ShareFile.
+ *
+ * Errors:
+ *
+ * - INVALID_ARGUMENT (INVALID_REQUEST): The requests are not in the order that ShareFile describes.
+ * - INVALID_ARGUMENT (INVALID_FILE): The name is invalid, the path is not a regular file in the shared directory, or
+ *   the file is empty or larger than 1 GiB.
+ * - NOT_FOUND (UNKNOWN_FILE): The path does not exist.
+ * - FAILED_PRECONDITION (UNREADABLE_FILE): The node cannot read the file.
+ * - ABORTED (FILE_CHANGED): The file changed while the node was reading it.
+ * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node already shares 65,536 files.
+ * - PERMISSION_DENIED (MISSING_SCOPE): The request uses `path`, and the caller lacks the `admin` scope.
+ */
 export interface ShareFileRequest {
   /**
    * The content of this request. The first request must contain `path` or `name`. Requests after `name` must contain
@@ -1837,11 +2019,28 @@ export interface ListFilesResponse {
   nextPageToken: string;
 }
 
-/** Request message for NodeService.DownloadFile. */
+/**
+ * Request message for NodeService.DownloadFile.
+ *
+ * Errors:
+ *
+ * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+ * - INVALID_ARGUMENT (INVALID_FILE): The file name is invalid.
+ * - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
+ * - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
+ * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads, or has 65,536 files.
+ * - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived for at least the `downloadIdleTimeout` setting.
+ * - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
+ * - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
+ */
 export interface DownloadFileRequest {
   /** Required. The metahash of the file to download, as 64 hexadecimal digits. */
   metahash: string;
-  /** Required. The name under which to save the file, up to 255 bytes. Directory components are removed. */
+  /**
+   * Required. The name under which to save the file, up to 255 bytes. Directory components are removed.
+   *
+   * The download replaces a file with the same name only when it is complete. Until then, ListFiles returns both files.
+   */
   name: string;
   /**
    * Optional. The names of the nodes to download from. If empty, the node uses the sources that its earlier searches
@@ -1899,7 +2098,14 @@ export interface DownloadSource {
   unresponsive: boolean;
 }
 
-/** Request message for NodeService.ReadFile. */
+/**
+ * Request message for NodeService.ReadFile.
+ *
+ * Errors:
+ *
+ * - NOT_FOUND (UNKNOWN_FILE): The node has no file with this metahash.
+ * - FAILED_PRECONDITION (INVALID_STATE): The file has not been downloaded completely.
+ */
 export interface ReadFileRequest {
   /** Required. The metahash of the file to read, as 64 hexadecimal digits. */
   metahash: string;
@@ -1911,7 +2117,13 @@ export interface ReadFileResponse {
   data: Uint8Array;
 }
 
-/** Request message for NodeService.CancelDownload. */
+/**
+ * Request message for NodeService.CancelDownload.
+ *
+ * Errors:
+ *
+ * - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
+ */
 export interface CancelDownloadRequest {
   /** Required. The metahash of the file that is being downloaded, as 64 hexadecimal digits. */
   metahash: string;
@@ -1921,7 +2133,14 @@ export interface CancelDownloadRequest {
 export interface CancelDownloadResponse {
 }
 
-/** Request message for NodeService.DeleteFile. */
+/**
+ * Request message for NodeService.DeleteFile.
+ *
+ * Errors:
+ *
+ * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+ * - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
+ */
 export interface DeleteFileRequest {
   /** Required. The metahash of the file to delete, as 64 hexadecimal digits. */
   metahash: string;
@@ -1946,11 +2165,30 @@ export interface GetVersionVectorResponse {
   versionVector: VersionVectorEntry[];
 }
 
-/** Request message for NodeService.AwaitRumors. */
+/**
+ * Request message for NodeService.AwaitRumors.
+ *
+ * Errors:
+ *
+ * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
+ * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
+ *   IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
+ *   `missingOriginCount`.
+ * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+ *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
+ *   Only the testbed detects this. A standalone node accepts either message.
+ */
 export interface AwaitRumorsRequest {
   /**
    * The rumors to wait for. For each entry, the node must have every rumor from `origin` up to `last_id`, which must be
    * at least 1. If the list is empty, the call returns immediately.
+   *
+   * IDs start at 1 in each epoch, so the meaning of an entry without an epoch depends on the server:
+   *
+   * - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
+   *   origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
+   * - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
+   *   message from an earlier run of the origin, even if the origin has a data directory.
    */
   versionVector: VersionVectorEntry[];
   /** Optional. The maximum time to wait. If unset, the call waits until its deadline. */
@@ -1963,7 +2201,14 @@ export interface AwaitRumorsResponse {
   versionVector: VersionVectorEntry[];
 }
 
-/** Request message for NodeService.WatchEvents. */
+/**
+ * Request message for NodeService.WatchEvents.
+ *
+ * Errors:
+ *
+ * - INVALID_ARGUMENT (INVALID_REQUEST): The request contains an unknown event kind.
+ * - UNAVAILABLE (CLOSED): The node shut down.
+ */
 export interface WatchEventsRequest {
   /** Optional. The event types to stream. If empty, all events are streamed. */
   kinds: EventKind[];
@@ -2068,7 +2313,16 @@ export interface TraceEvent {
   bestEffort: boolean;
 }
 
-/** Request message for NodeService.Shutdown. */
+/**
+ * Request message for NodeService.Shutdown.
+ *
+ * Errors:
+ *
+ * - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
+ *   responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
+ *   Publishing the message again can create a duplicate, because its acknowledgment may only be late. For broadcasts,
+ *   set `min_replicas` to 2 to wait for the acknowledgment when you send. Metadata: `remainingMessages`.
+ */
 export interface ShutdownRequest {
 }
 
@@ -12405,56 +12659,12 @@ export const NodeServiceDefinition = {
      *
      * The call returns when this node has accepted the message. If the node has a data directory, the call also waits
      * until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
-     * waits until that many nodes have the message.
+     * waits until that many nodes have the message. The call does not wait for delivery. To retry safely, set
+     * `request_id`.
      *
-     * A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
-     * of its reachable peers. Any message waits in the same way while too much data is waiting for the disk. Without
-     * `timeout` and without a deadline, this wait has no time limit.
-     *
-     * The first rumor of a node that has no record of its own messages on disk waits until the peers have returned the
-     * node's messages from before a restart, so that all nodes deliver those messages first. The rumor is published anyway
-     * after 0.5 seconds without progress, after 5 seconds in total, or at the timeout.
-     *
-     * If the node has no route for a private message, the call looks for one until its timeout or its deadline, or for 10
-     * seconds if it has neither. An emulated node also stops after 10 seconds if the call has only a deadline. In the course
-     * mode, the discovery ends after 2.5 seconds. In the default mode, a call through NetworkService fails at once if the
-     * network has no node with that name.
-     *
-     * The call does not wait for delivery. The node retransmits the message, but it can be lost.
-     * While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
-     * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
-     * the call waits for that route until its deadline.
-     *
-     * With `best_effort`, the call waits for none of these things, and no node retransmits the message.
-     *
-     * Errors:
-     *
-     * - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
-     * - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
-     * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
-     *   set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
-     *   `best_effort` is set without a valid `destination` or with `request_id`.
-     * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
-     *   `best_effort` is set, but the node runs in simple mode.
-     * - NOT_FOUND (NO_ROUTE): The node found no route to the destination, or the destination is a member that has failed
-     *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
-     * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
-     *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
-     * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
-     *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
-     * - FAILED_PRECONDITION (MESSAGE_DISCARDED): The message was published, but `min_replicas` cannot be confirmed,
-     *   because this node or too many neighbors have deleted or skipped it. It may have been delivered. Do not retry.
-     *   Metadata: `id`, and `replicaCount`, the number of nodes that are known to still have the message.
-     * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
-     * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
-     *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-     *   `backlogCount` or `destination`, and `retryAfterSeconds`.
-     * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
-     *   when the stop began, the error has the metadata `replicaCount` and `id`.
-     * - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or, in the course mode, finish its route discovery
-     *   in time, or fewer than `min_replicas` nodes received the message in time. The message was still published unless
-     *   `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
+     * Fails with INVALID_ARGUMENT if the payload is empty or exceeds 8,192 bytes, with NOT_FOUND if there is no route to
+     * the destination, and with RESOURCE_EXHAUSTED if the peers or the disk do not catch up in time. See
+     * SendMessageRequest for details and other errors.
      */
     sendMessage: {
       name: "SendMessage",
@@ -12467,14 +12677,11 @@ export const NodeServiceDefinition = {
     /**
      * Lists the messages in the node's log, oldest first by default.
      *
-     * Errors:
+     * The call returns one page of messages. To receive later messages as they arrive, pass the response's `resume_token`
+     * to WatchRumors.
      *
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
-     *   `newest_first` are set.
-     * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
-     *   token belongs to a different log. Metadata: `oldestOffset`.
-     * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-     * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+     * Fails with INVALID_ARGUMENT if the page token or the filter is invalid, and with OUT_OF_RANGE if the page token has
+     * expired. See ListMessagesRequest for the error reasons.
      */
     listMessages: {
       name: "ListMessages",
@@ -12490,17 +12697,8 @@ export const NodeServiceDefinition = {
      * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
      * effect. A node with a data directory keeps the peer across restarts.
      *
-     * A host name stands for all of its addresses except the node's own, and the response contains the first of those
-     * peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
-     * name and are silent.
-     *
-     * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
-     * links the two nodes, and faults apply to the new link.
-     *
-     * Errors:
-     *
-     * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
-     * - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+     * Fails with INVALID_ARGUMENT if the address is malformed, cannot be resolved, or is the node's own address. See
+     * AddPeerRequest for details and other errors.
      */
     addPeer: {
       name: "AddPeer",
@@ -12516,23 +12714,9 @@ export const NodeServiceDefinition = {
      * The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
      * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
      *
-     * The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
-     * by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
-     *
-     * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-     * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-     * MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
-     *
-     * Errors:
-     *
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-     * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
-     *   delivered. Metadata: `oldestOffset`.
-     *   A network server also returns this error, without metadata, for a resume token from a different network.
-     * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
-     * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
-     *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-     * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+     * Fails with UNAVAILABLE if the node shuts down. In that case, reconnect with the last resume token. Fails with
+     * OUT_OF_RANGE if retention may have deleted a message that the stream has not delivered. See WatchRumorsRequest for
+     * details and other errors.
      */
     watchRumors: {
       name: "WatchRumors",
@@ -12555,40 +12739,12 @@ export const NodeServiceDefinition = {
      * Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
      * than SendMessage. To send a private message, use SendMessage.
      *
-     * The node accepts either all messages or none. The call waits for the backlog, for storage and for `min_replicas`
-     * as SendMessage does, and the messages share one disk sync. In simple mode, messages have no IDs and are not
-     * retransmitted, so peers can lose part of a large batch.
+     * The node accepts either all messages or none. The call waits for the backlog, for storage and for `min_replicas` as
+     * SendMessage does (see SendMessageRequest), and the messages share one disk sync. In simple mode, messages have no
+     * IDs and are not retransmitted, so peers can lose part of a large batch.
      *
-     * Errors:
-     *
-     * - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
-     *   counts from 0.
-     * - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
-     * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
-     *   long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
-     * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode.
-     * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
-     *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
-     * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
-     *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
-     * - FAILED_PRECONDITION (MESSAGE_DISCARDED): The batch was published, but `min_replicas` cannot be confirmed, because
-     *   this node or too many neighbors have deleted or skipped part of it. Do not retry. Metadata: `id`, the ID of the
-     *   last message, and `replicaCount`, the number of nodes that are known to still have the whole batch.
-     * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
-     *   that would have no ID.
-     * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
-     *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-     *   `backlogCount`, `retryAfterSeconds`.
-     * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
-     *   when the stop began, the error has the metadata `replicaCount` and `id`.
-     * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
-     *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
-     *   `replicaCount`, and `id`, the ID of the last message.
-     * - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
-     *   writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
-     *   new request ID.
-     * - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
+     * Fails with INVALID_ARGUMENT if the batch or a payload is empty or too large, and with RESOURCE_EXHAUSTED if the
+     * peers or the disk do not catch up in time. See BatchSendMessagesRequest for the error reasons.
      */
     batchSendMessages: {
       name: "BatchSendMessages",
@@ -12605,9 +12761,7 @@ export const NodeServiceDefinition = {
      * again as a discovered peer. In a testbed network, the link between the two nodes is removed when neither has the
      * other as a peer. Removing a host name removes all of its addresses.
      *
-     * Errors:
-     *
-     * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed or cannot be resolved.
+     * Fails with INVALID_ARGUMENT if the address is invalid. See RemovePeerRequest for details.
      */
     removePeer: {
       name: "RemovePeer",
@@ -12632,11 +12786,7 @@ export const NodeServiceDefinition = {
      * The result is this node's view, which can lag behind the views of other members. Members that have failed or left
      * remain in the list until the `memberExpiry` setting has passed.
      *
-     * Errors:
-     *
-     * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
-     *   `revision` is set.
+     * Fails with FAILED_PRECONDITION if the node runs without membership. See ListMembersRequest for the error reasons.
      */
     listMembers: {
       name: "ListMembers",
@@ -12654,10 +12804,8 @@ export const NodeServiceDefinition = {
      * sends a new snapshot with their number in `missed_change_count`. After a disconnect, call the method again to get a
      * new snapshot. The stream does not advance virtual time; use ListMembers with `wait_timeout` for that.
      *
-     * Errors:
-     *
-     * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
-     * - UNAVAILABLE (CLOSED): The node shut down.
+     * Fails with FAILED_PRECONDITION if the node runs without membership, and with UNAVAILABLE if the node shuts down.
+     * See WatchMembersRequest for the error reasons.
      */
     watchMembers: {
       name: "WatchMembers",
@@ -12673,14 +12821,9 @@ export const NodeServiceDefinition = {
      * The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
      * addresses are not persisted, so use `--join` for the seeds that the node needs after a restart.
      *
-     * Errors:
-     *
-     * - FAILED_PRECONDITION (INVALID_STATE): This node, or the node at every address, runs without membership.
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no addresses or more than 64.
-     * - INVALID_ARGUMENT (INVALID_ADDRESS): An address is malformed or cannot be resolved, and no other address remains.
-     * - ALREADY_EXISTS (NAME_IN_USE): A live member has this node's name. The node stops. Metadata: `address`.
-     * - DEADLINE_EXCEEDED (TIMED_OUT): No member responded in time. A node with a different cluster name or key does not
-     *   respond. The node keeps trying the addresses in the background.
+     * Fails with FAILED_PRECONDITION if the node runs without membership, and with DEADLINE_EXCEEDED if no member
+     * responds in time. If a live member has this node's name, the call fails with ALREADY_EXISTS and the node stops. See
+     * JoinRequest for the error reasons.
      */
     join: {
       name: "Join",
@@ -12696,11 +12839,8 @@ export const NodeServiceDefinition = {
      * The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
      * not wait for them. Tags are not persisted, so a restarted node has the tags of its `--tag` flags.
      *
-     * Errors:
-     *
-     * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
-     * - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
-     *   tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+     * Fails with FAILED_PRECONDITION if the node runs without membership, and with INVALID_ARGUMENT if a tag is malformed
+     * or the tags would exceed 512 bytes. See UpdateTagsRequest for the error reasons.
      */
     updateTags: {
       name: "UpdateTags",
@@ -12718,12 +12858,8 @@ export const NodeServiceDefinition = {
      * listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for
      * example behind a partition, becomes alive again when it reconnects. Requires the `admin` scope.
      *
-     * Errors:
-     *
-     * - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
-     *   `--join` or `--membership`.
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
-     * - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
+     * Fails with FAILED_PRECONDITION if the member is alive, and with NOT_FOUND if the name is unknown. See
+     * ForceLeaveRequest for the error reasons.
      */
     forceLeave: {
       name: "ForceLeave",
@@ -12740,13 +12876,8 @@ export const NodeServiceDefinition = {
      * the call does not stop the search. Use CancelSearch to stop the search, or call SearchFiles with `search_id` to
      * receive its results again.
      *
-     * Errors:
-     *
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no keywords, the keywords exceed 8,192 bytes in total, or the
-     *   budget is too large.
-     * - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
-     * - RESOURCE_EXHAUSTED (TOO_MANY_SEARCHES): The node is already running 64 searches.
-     * - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
+     * Fails with INVALID_ARGUMENT if a new search has no keywords, and with NOT_FOUND if the search ID is unknown. See
+     * SearchFilesRequest for the error reasons.
      */
     searchFiles: {
       name: "SearchFiles",
@@ -12759,9 +12890,7 @@ export const NodeServiceDefinition = {
     /**
      * Cancels a file search. The call has no effect if the search has already ended.
      *
-     * Errors:
-     *
-     * - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
+     * Fails with NOT_FOUND if the search ID is unknown. See CancelSearchRequest for details.
      */
     cancelSearch: {
       name: "CancelSearch",
@@ -12786,9 +12915,7 @@ export const NodeServiceDefinition = {
      * Use this method so that course nodes can send private messages to a node that has published nothing. To announce
      * routes periodically, start the node with `--rtimer`.
      *
-     * Errors:
-     *
-     * - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
+     * Fails with FAILED_PRECONDITION in simple mode. See AnnounceRouteRequest for details.
      */
     announceRoute: {
       name: "AnnounceRoute",
@@ -12805,16 +12932,8 @@ export const NodeServiceDefinition = {
      * the content into its chunk store, so later changes to the original file have no effect. The file replaces any file
      * with the same name. A node with a data directory keeps its files across restarts.
      *
-     * Errors:
-     *
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The requests are not in the order described above.
-     * - INVALID_ARGUMENT (INVALID_FILE): The name is invalid, the path is not a regular file in the shared directory, or
-     *   the file is empty or larger than 1 GiB.
-     * - NOT_FOUND (UNKNOWN_FILE): The path does not exist.
-     * - FAILED_PRECONDITION (UNREADABLE_FILE): The node cannot read the file.
-     * - ABORTED (FILE_CHANGED): The file changed while the node was reading it.
-     * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node already shares 65,536 files.
-     * - PERMISSION_DENIED (MISSING_SCOPE): The request uses `path`, and the caller lacks the `admin` scope.
+     * Fails with INVALID_ARGUMENT if the file is empty or larger than 1 GiB, and with NOT_FOUND if the path does not
+     * exist. See ShareFileRequest for the error reasons.
      */
     shareFile: {
       name: "ShareFile",
@@ -12840,18 +12959,8 @@ export const NodeServiceDefinition = {
      * does not stop the download. Use CancelDownload to stop the download, or repeat the request to follow its progress
      * again. The node keeps the chunks of a failed download, so a retry resumes the download.
      *
-     * The download replaces a file with the same name only when it is complete. Until then, ListFiles returns both files.
-     *
-     * Errors:
-     *
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
-     * - INVALID_ARGUMENT (INVALID_FILE): The file name is invalid.
-     * - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
-     * - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
-     * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads, or has 65,536 files.
-     * - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived for at least the `downloadIdleTimeout` setting.
-     * - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
-     * - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
+     * Fails with NOT_FOUND if no node is known to have the file, and with DEADLINE_EXCEEDED if the sources stop
+     * responding. See DownloadFileRequest for details and other errors.
      */
     downloadFile: {
       name: "DownloadFile",
@@ -12864,10 +12973,8 @@ export const NodeServiceDefinition = {
     /**
      * Streams the content of a file that the node has shared or downloaded.
      *
-     * Errors:
-     *
-     * - NOT_FOUND (UNKNOWN_FILE): The node has no file with this metahash.
-     * - FAILED_PRECONDITION (INVALID_STATE): The file has not been downloaded completely.
+     * Fails with NOT_FOUND if the file is unknown, and with FAILED_PRECONDITION if its download is incomplete. See
+     * ReadFileRequest for the error reasons.
      */
     readFile: {
       name: "ReadFile",
@@ -12880,9 +12987,7 @@ export const NodeServiceDefinition = {
     /**
      * Cancels a download. The node keeps the chunks that it has already received.
      *
-     * Errors:
-     *
-     * - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
+     * Fails with NOT_FOUND if the file is not being downloaded. See CancelDownloadRequest for details.
      */
     cancelDownload: {
       name: "CancelDownload",
@@ -12898,10 +13003,7 @@ export const NodeServiceDefinition = {
      * The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
      * downloads directories and on other nodes are not affected.
      *
-     * Errors:
-     *
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
-     * - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
+     * Fails with NOT_FOUND if the file is unknown. See DeleteFileRequest for the error reasons.
      */
     deleteFile: {
       name: "DeleteFile",
@@ -12929,23 +13031,10 @@ export const NodeServiceDefinition = {
     /**
      * Waits until the node has received all rumors up to the given version vector.
      *
-     * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. IDs start at 1 in
-     * each epoch, so the meaning of an entry without an epoch depends on the server:
+     * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned.
      *
-     * - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
-     *   origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
-     * - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
-     *   message from an earlier run of the origin, even if the origin has a data directory.
-     *
-     * Errors:
-     *
-     * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
-     * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
-     *   IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
-     *   `missingOriginCount`.
-     * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-     *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
-     *   Only the testbed detects this. A standalone node accepts either message.
+     * Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
+     * errors.
      */
     awaitRumors: {
       name: "AwaitRumors",
@@ -12961,10 +13050,7 @@ export const NodeServiceDefinition = {
      * The first response is always `subscribed`. The node queues up to 1,024 events for a slow client. If the queue is
      * full, the node drops further events and reports their number in `missed_event_count`.
      *
-     * Errors:
-     *
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The request contains an unknown event kind.
-     * - UNAVAILABLE (CLOSED): The node shut down.
+     * Fails with UNAVAILABLE if the node shuts down. See WatchEventsRequest for the error reasons.
      */
     watchEvents: {
       name: "WatchEvents",
@@ -12981,12 +13067,8 @@ export const NodeServiceDefinition = {
      * the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
      * failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
      *
-     * Errors:
-     *
-     * - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
-     *   responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
-     *   Publishing the message again can create a duplicate, because its acknowledgment may only be late. For broadcasts,
-     *   set `min_replicas` to 2 to wait for the acknowledgment when you send. Metadata: `remainingMessages`.
+     * Fails with DATA_LOSS if the node could not hand over a message that it has only in memory. See ShutdownRequest for
+     * details.
      */
     shutdown: {
       name: "Shutdown",
@@ -13005,56 +13087,12 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *
    * The call returns when this node has accepted the message. If the node has a data directory, the call also waits
    * until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
-   * waits until that many nodes have the message.
+   * waits until that many nodes have the message. The call does not wait for delivery. To retry safely, set
+   * `request_id`.
    *
-   * A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
-   * of its reachable peers. Any message waits in the same way while too much data is waiting for the disk. Without
-   * `timeout` and without a deadline, this wait has no time limit.
-   *
-   * The first rumor of a node that has no record of its own messages on disk waits until the peers have returned the
-   * node's messages from before a restart, so that all nodes deliver those messages first. The rumor is published anyway
-   * after 0.5 seconds without progress, after 5 seconds in total, or at the timeout.
-   *
-   * If the node has no route for a private message, the call looks for one until its timeout or its deadline, or for 10
-   * seconds if it has neither. An emulated node also stops after 10 seconds if the call has only a deadline. In the course
-   * mode, the discovery ends after 2.5 seconds. In the default mode, a call through NetworkService fails at once if the
-   * network has no node with that name.
-   *
-   * The call does not wait for delivery. The node retransmits the message, but it can be lost.
-   * While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
-   * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
-   * the call waits for that route until its deadline.
-   *
-   * With `best_effort`, the call waits for none of these things, and no node retransmits the message.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
-   * - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
-   * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
-   *   set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
-   *   `best_effort` is set without a valid `destination` or with `request_id`.
-   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
-   *   `best_effort` is set, but the node runs in simple mode.
-   * - NOT_FOUND (NO_ROUTE): The node found no route to the destination, or the destination is a member that has failed
-   *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
-   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
-   *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
-   * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
-   *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
-   * - FAILED_PRECONDITION (MESSAGE_DISCARDED): The message was published, but `min_replicas` cannot be confirmed,
-   *   because this node or too many neighbors have deleted or skipped it. It may have been delivered. Do not retry.
-   *   Metadata: `id`, and `replicaCount`, the number of nodes that are known to still have the message.
-   * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
-   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
-   *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-   *   `backlogCount` or `destination`, and `retryAfterSeconds`.
-   * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
-   *   when the stop began, the error has the metadata `replicaCount` and `id`.
-   * - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or, in the course mode, finish its route discovery
-   *   in time, or fewer than `min_replicas` nodes received the message in time. The message was still published unless
-   *   `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
+   * Fails with INVALID_ARGUMENT if the payload is empty or exceeds 8,192 bytes, with NOT_FOUND if there is no route to
+   * the destination, and with RESOURCE_EXHAUSTED if the peers or the disk do not catch up in time. See
+   * SendMessageRequest for details and other errors.
    */
   sendMessage(
     request: SendMessageRequest,
@@ -13063,14 +13101,11 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
   /**
    * Lists the messages in the node's log, oldest first by default.
    *
-   * Errors:
+   * The call returns one page of messages. To receive later messages as they arrive, pass the response's `resume_token`
+   * to WatchRumors.
    *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
-   *   `newest_first` are set.
-   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
-   *   token belongs to a different log. Metadata: `oldestOffset`.
-   * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+   * Fails with INVALID_ARGUMENT if the page token or the filter is invalid, and with OUT_OF_RANGE if the page token has
+   * expired. See ListMessagesRequest for the error reasons.
    */
   listMessages(
     request: ListMessagesRequest,
@@ -13082,17 +13117,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
    * effect. A node with a data directory keeps the peer across restarts.
    *
-   * A host name stands for all of its addresses except the node's own, and the response contains the first of those
-   * peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
-   * name and are silent.
-   *
-   * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
-   * links the two nodes, and faults apply to the new link.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
-   * - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+   * Fails with INVALID_ARGUMENT if the address is malformed, cannot be resolved, or is the node's own address. See
+   * AddPeerRequest for details and other errors.
    */
   addPeer(request: AddPeerRequest, context: CallContext & CallContextExt): Promise<DeepPartial<AddPeerResponse>>;
   /**
@@ -13101,23 +13127,9 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
    * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
    *
-   * The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
-   * by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
-   *
-   * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-   * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-   * MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
-   *   delivered. Metadata: `oldestOffset`.
-   *   A network server also returns this error, without metadata, for a resume token from a different network.
-   * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
-   * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
-   *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+   * Fails with UNAVAILABLE if the node shuts down. In that case, reconnect with the last resume token. Fails with
+   * OUT_OF_RANGE if retention may have deleted a message that the stream has not delivered. See WatchRumorsRequest for
+   * details and other errors.
    */
   watchRumors(
     request: WatchRumorsRequest,
@@ -13129,40 +13141,12 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
    * than SendMessage. To send a private message, use SendMessage.
    *
-   * The node accepts either all messages or none. The call waits for the backlog, for storage and for `min_replicas`
-   * as SendMessage does, and the messages share one disk sync. In simple mode, messages have no IDs and are not
-   * retransmitted, so peers can lose part of a large batch.
+   * The node accepts either all messages or none. The call waits for the backlog, for storage and for `min_replicas` as
+   * SendMessage does (see SendMessageRequest), and the messages share one disk sync. In simple mode, messages have no
+   * IDs and are not retransmitted, so peers can lose part of a large batch.
    *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
-   *   counts from 0.
-   * - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
-   * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
-   *   long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
-   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode.
-   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
-   *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
-   * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
-   *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
-   * - FAILED_PRECONDITION (MESSAGE_DISCARDED): The batch was published, but `min_replicas` cannot be confirmed, because
-   *   this node or too many neighbors have deleted or skipped part of it. Do not retry. Metadata: `id`, the ID of the
-   *   last message, and `replicaCount`, the number of nodes that are known to still have the whole batch.
-   * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
-   *   that would have no ID.
-   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
-   *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-   *   `backlogCount`, `retryAfterSeconds`.
-   * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
-   *   when the stop began, the error has the metadata `replicaCount` and `id`.
-   * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
-   *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
-   *   `replicaCount`, and `id`, the ID of the last message.
-   * - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
-   *   writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
-   *   new request ID.
-   * - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
+   * Fails with INVALID_ARGUMENT if the batch or a payload is empty or too large, and with RESOURCE_EXHAUSTED if the
+   * peers or the disk do not catch up in time. See BatchSendMessagesRequest for the error reasons.
    */
   batchSendMessages(
     request: BatchSendMessagesRequest,
@@ -13175,9 +13159,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * again as a discovered peer. In a testbed network, the link between the two nodes is removed when neither has the
    * other as a peer. Removing a host name removes all of its addresses.
    *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed or cannot be resolved.
+   * Fails with INVALID_ARGUMENT if the address is invalid. See RemovePeerRequest for details.
    */
   removePeer(
     request: RemovePeerRequest,
@@ -13191,11 +13173,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * The result is this node's view, which can lag behind the views of other members. Members that have failed or left
    * remain in the list until the `memberExpiry` setting has passed.
    *
-   * Errors:
-   *
-   * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
-   *   `revision` is set.
+   * Fails with FAILED_PRECONDITION if the node runs without membership. See ListMembersRequest for the error reasons.
    */
   listMembers(
     request: ListMembersRequest,
@@ -13209,10 +13187,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * sends a new snapshot with their number in `missed_change_count`. After a disconnect, call the method again to get a
    * new snapshot. The stream does not advance virtual time; use ListMembers with `wait_timeout` for that.
    *
-   * Errors:
-   *
-   * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
-   * - UNAVAILABLE (CLOSED): The node shut down.
+   * Fails with FAILED_PRECONDITION if the node runs without membership, and with UNAVAILABLE if the node shuts down.
+   * See WatchMembersRequest for the error reasons.
    */
   watchMembers(
     request: WatchMembersRequest,
@@ -13224,14 +13200,9 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
    * addresses are not persisted, so use `--join` for the seeds that the node needs after a restart.
    *
-   * Errors:
-   *
-   * - FAILED_PRECONDITION (INVALID_STATE): This node, or the node at every address, runs without membership.
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no addresses or more than 64.
-   * - INVALID_ARGUMENT (INVALID_ADDRESS): An address is malformed or cannot be resolved, and no other address remains.
-   * - ALREADY_EXISTS (NAME_IN_USE): A live member has this node's name. The node stops. Metadata: `address`.
-   * - DEADLINE_EXCEEDED (TIMED_OUT): No member responded in time. A node with a different cluster name or key does not
-   *   respond. The node keeps trying the addresses in the background.
+   * Fails with FAILED_PRECONDITION if the node runs without membership, and with DEADLINE_EXCEEDED if no member
+   * responds in time. If a live member has this node's name, the call fails with ALREADY_EXISTS and the node stops. See
+   * JoinRequest for the error reasons.
    */
   join(request: JoinRequest, context: CallContext & CallContextExt): Promise<DeepPartial<JoinResponse>>;
   /**
@@ -13240,11 +13211,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
    * not wait for them. Tags are not persisted, so a restarted node has the tags of its `--tag` flags.
    *
-   * Errors:
-   *
-   * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
-   * - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
-   *   tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+   * Fails with FAILED_PRECONDITION if the node runs without membership, and with INVALID_ARGUMENT if a tag is malformed
+   * or the tags would exceed 512 bytes. See UpdateTagsRequest for the error reasons.
    */
   updateTags(
     request: UpdateTagsRequest,
@@ -13258,12 +13226,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for
    * example behind a partition, becomes alive again when it reconnects. Requires the `admin` scope.
    *
-   * Errors:
-   *
-   * - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
-   *   `--join` or `--membership`.
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
-   * - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
+   * Fails with FAILED_PRECONDITION if the member is alive, and with NOT_FOUND if the name is unknown. See
+   * ForceLeaveRequest for the error reasons.
    */
   forceLeave(
     request: ForceLeaveRequest,
@@ -13276,13 +13240,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * the call does not stop the search. Use CancelSearch to stop the search, or call SearchFiles with `search_id` to
    * receive its results again.
    *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no keywords, the keywords exceed 8,192 bytes in total, or the
-   *   budget is too large.
-   * - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
-   * - RESOURCE_EXHAUSTED (TOO_MANY_SEARCHES): The node is already running 64 searches.
-   * - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
+   * Fails with INVALID_ARGUMENT if a new search has no keywords, and with NOT_FOUND if the search ID is unknown. See
+   * SearchFilesRequest for the error reasons.
    */
   searchFiles(
     request: SearchFilesRequest,
@@ -13291,9 +13250,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
   /**
    * Cancels a file search. The call has no effect if the search has already ended.
    *
-   * Errors:
-   *
-   * - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
+   * Fails with NOT_FOUND if the search ID is unknown. See CancelSearchRequest for details.
    */
   cancelSearch(
     request: CancelSearchRequest,
@@ -13310,9 +13267,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * Use this method so that course nodes can send private messages to a node that has published nothing. To announce
    * routes periodically, start the node with `--rtimer`.
    *
-   * Errors:
-   *
-   * - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
+   * Fails with FAILED_PRECONDITION in simple mode. See AnnounceRouteRequest for details.
    */
   announceRoute(
     request: AnnounceRouteRequest,
@@ -13325,16 +13280,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * the content into its chunk store, so later changes to the original file have no effect. The file replaces any file
    * with the same name. A node with a data directory keeps its files across restarts.
    *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The requests are not in the order described above.
-   * - INVALID_ARGUMENT (INVALID_FILE): The name is invalid, the path is not a regular file in the shared directory, or
-   *   the file is empty or larger than 1 GiB.
-   * - NOT_FOUND (UNKNOWN_FILE): The path does not exist.
-   * - FAILED_PRECONDITION (UNREADABLE_FILE): The node cannot read the file.
-   * - ABORTED (FILE_CHANGED): The file changed while the node was reading it.
-   * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node already shares 65,536 files.
-   * - PERMISSION_DENIED (MISSING_SCOPE): The request uses `path`, and the caller lacks the `admin` scope.
+   * Fails with INVALID_ARGUMENT if the file is empty or larger than 1 GiB, and with NOT_FOUND if the path does not
+   * exist. See ShareFileRequest for the error reasons.
    */
   shareFile(
     request: AsyncIterable<ShareFileRequest>,
@@ -13349,18 +13296,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * does not stop the download. Use CancelDownload to stop the download, or repeat the request to follow its progress
    * again. The node keeps the chunks of a failed download, so a retry resumes the download.
    *
-   * The download replaces a file with the same name only when it is complete. Until then, ListFiles returns both files.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
-   * - INVALID_ARGUMENT (INVALID_FILE): The file name is invalid.
-   * - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
-   * - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
-   * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads, or has 65,536 files.
-   * - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived for at least the `downloadIdleTimeout` setting.
-   * - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
-   * - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
+   * Fails with NOT_FOUND if no node is known to have the file, and with DEADLINE_EXCEEDED if the sources stop
+   * responding. See DownloadFileRequest for details and other errors.
    */
   downloadFile(
     request: DownloadFileRequest,
@@ -13369,10 +13306,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
   /**
    * Streams the content of a file that the node has shared or downloaded.
    *
-   * Errors:
-   *
-   * - NOT_FOUND (UNKNOWN_FILE): The node has no file with this metahash.
-   * - FAILED_PRECONDITION (INVALID_STATE): The file has not been downloaded completely.
+   * Fails with NOT_FOUND if the file is unknown, and with FAILED_PRECONDITION if its download is incomplete. See
+   * ReadFileRequest for the error reasons.
    */
   readFile(
     request: ReadFileRequest,
@@ -13381,9 +13316,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
   /**
    * Cancels a download. The node keeps the chunks that it has already received.
    *
-   * Errors:
-   *
-   * - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
+   * Fails with NOT_FOUND if the file is not being downloaded. See CancelDownloadRequest for details.
    */
   cancelDownload(
     request: CancelDownloadRequest,
@@ -13395,10 +13328,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
    * downloads directories and on other nodes are not affected.
    *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
-   * - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
+   * Fails with NOT_FOUND if the file is unknown. See DeleteFileRequest for the error reasons.
    */
   deleteFile(
     request: DeleteFileRequest,
@@ -13418,23 +13348,10 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
   /**
    * Waits until the node has received all rumors up to the given version vector.
    *
-   * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. IDs start at 1 in
-   * each epoch, so the meaning of an entry without an epoch depends on the server:
+   * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned.
    *
-   * - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
-   *   origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
-   * - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
-   *   message from an earlier run of the origin, even if the origin has a data directory.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
-   * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
-   *   IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
-   *   `missingOriginCount`.
-   * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-   *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
-   *   Only the testbed detects this. A standalone node accepts either message.
+   * Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
+   * errors.
    */
   awaitRumors(
     request: AwaitRumorsRequest,
@@ -13446,10 +13363,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * The first response is always `subscribed`. The node queues up to 1,024 events for a slow client. If the queue is
    * full, the node drops further events and reports their number in `missed_event_count`.
    *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The request contains an unknown event kind.
-   * - UNAVAILABLE (CLOSED): The node shut down.
+   * Fails with UNAVAILABLE if the node shuts down. See WatchEventsRequest for the error reasons.
    */
   watchEvents(
     request: WatchEventsRequest,
@@ -13462,12 +13376,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
    * failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
    *
-   * Errors:
-   *
-   * - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
-   *   responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
-   *   Publishing the message again can create a duplicate, because its acknowledgment may only be late. For broadcasts,
-   *   set `min_replicas` to 2 to wait for the acknowledgment when you send. Metadata: `remainingMessages`.
+   * Fails with DATA_LOSS if the node could not hand over a message that it has only in memory. See ShutdownRequest for
+   * details.
    */
   shutdown(request: ShutdownRequest, context: CallContext & CallContextExt): Promise<DeepPartial<ShutdownResponse>>;
 }
@@ -13478,56 +13388,12 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *
    * The call returns when this node has accepted the message. If the node has a data directory, the call also waits
    * until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
-   * waits until that many nodes have the message.
+   * waits until that many nodes have the message. The call does not wait for delivery. To retry safely, set
+   * `request_id`.
    *
-   * A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
-   * of its reachable peers. Any message waits in the same way while too much data is waiting for the disk. Without
-   * `timeout` and without a deadline, this wait has no time limit.
-   *
-   * The first rumor of a node that has no record of its own messages on disk waits until the peers have returned the
-   * node's messages from before a restart, so that all nodes deliver those messages first. The rumor is published anyway
-   * after 0.5 seconds without progress, after 5 seconds in total, or at the timeout.
-   *
-   * If the node has no route for a private message, the call looks for one until its timeout or its deadline, or for 10
-   * seconds if it has neither. An emulated node also stops after 10 seconds if the call has only a deadline. In the course
-   * mode, the discovery ends after 2.5 seconds. In the default mode, a call through NetworkService fails at once if the
-   * network has no node with that name.
-   *
-   * The call does not wait for delivery. The node retransmits the message, but it can be lost.
-   * While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
-   * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
-   * the call waits for that route until its deadline.
-   *
-   * With `best_effort`, the call waits for none of these things, and no node retransmits the message.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
-   * - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
-   * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
-   *   set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
-   *   `best_effort` is set without a valid `destination` or with `request_id`.
-   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
-   *   `best_effort` is set, but the node runs in simple mode.
-   * - NOT_FOUND (NO_ROUTE): The node found no route to the destination, or the destination is a member that has failed
-   *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
-   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
-   *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
-   * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
-   *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
-   * - FAILED_PRECONDITION (MESSAGE_DISCARDED): The message was published, but `min_replicas` cannot be confirmed,
-   *   because this node or too many neighbors have deleted or skipped it. It may have been delivered. Do not retry.
-   *   Metadata: `id`, and `replicaCount`, the number of nodes that are known to still have the message.
-   * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
-   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
-   *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-   *   `backlogCount` or `destination`, and `retryAfterSeconds`.
-   * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
-   *   when the stop began, the error has the metadata `replicaCount` and `id`.
-   * - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or, in the course mode, finish its route discovery
-   *   in time, or fewer than `min_replicas` nodes received the message in time. The message was still published unless
-   *   `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
+   * Fails with INVALID_ARGUMENT if the payload is empty or exceeds 8,192 bytes, with NOT_FOUND if there is no route to
+   * the destination, and with RESOURCE_EXHAUSTED if the peers or the disk do not catch up in time. See
+   * SendMessageRequest for details and other errors.
    */
   sendMessage(
     request: DeepPartial<SendMessageRequest>,
@@ -13536,14 +13402,11 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
   /**
    * Lists the messages in the node's log, oldest first by default.
    *
-   * Errors:
+   * The call returns one page of messages. To receive later messages as they arrive, pass the response's `resume_token`
+   * to WatchRumors.
    *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
-   *   `newest_first` are set.
-   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
-   *   token belongs to a different log. Metadata: `oldestOffset`.
-   * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+   * Fails with INVALID_ARGUMENT if the page token or the filter is invalid, and with OUT_OF_RANGE if the page token has
+   * expired. See ListMessagesRequest for the error reasons.
    */
   listMessages(
     request: DeepPartial<ListMessagesRequest>,
@@ -13555,17 +13418,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
    * effect. A node with a data directory keeps the peer across restarts.
    *
-   * A host name stands for all of its addresses except the node's own, and the response contains the first of those
-   * peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
-   * name and are silent.
-   *
-   * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
-   * links the two nodes, and faults apply to the new link.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
-   * - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+   * Fails with INVALID_ARGUMENT if the address is malformed, cannot be resolved, or is the node's own address. See
+   * AddPeerRequest for details and other errors.
    */
   addPeer(request: DeepPartial<AddPeerRequest>, options?: CallOptions & CallOptionsExt): Promise<AddPeerResponse>;
   /**
@@ -13574,23 +13428,9 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
    * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
    *
-   * The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
-   * by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
-   *
-   * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-   * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-   * MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
-   *   delivered. Metadata: `oldestOffset`.
-   *   A network server also returns this error, without metadata, for a resume token from a different network.
-   * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
-   * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
-   *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+   * Fails with UNAVAILABLE if the node shuts down. In that case, reconnect with the last resume token. Fails with
+   * OUT_OF_RANGE if retention may have deleted a message that the stream has not delivered. See WatchRumorsRequest for
+   * details and other errors.
    */
   watchRumors(
     request: DeepPartial<WatchRumorsRequest>,
@@ -13602,40 +13442,12 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
    * than SendMessage. To send a private message, use SendMessage.
    *
-   * The node accepts either all messages or none. The call waits for the backlog, for storage and for `min_replicas`
-   * as SendMessage does, and the messages share one disk sync. In simple mode, messages have no IDs and are not
-   * retransmitted, so peers can lose part of a large batch.
+   * The node accepts either all messages or none. The call waits for the backlog, for storage and for `min_replicas` as
+   * SendMessage does (see SendMessageRequest), and the messages share one disk sync. In simple mode, messages have no
+   * IDs and are not retransmitted, so peers can lose part of a large batch.
    *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
-   *   counts from 0.
-   * - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
-   * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
-   *   long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
-   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode.
-   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
-   *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
-   * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
-   *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
-   * - FAILED_PRECONDITION (MESSAGE_DISCARDED): The batch was published, but `min_replicas` cannot be confirmed, because
-   *   this node or too many neighbors have deleted or skipped part of it. Do not retry. Metadata: `id`, the ID of the
-   *   last message, and `replicaCount`, the number of nodes that are known to still have the whole batch.
-   * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
-   *   that would have no ID.
-   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
-   *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-   *   `backlogCount`, `retryAfterSeconds`.
-   * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
-   *   when the stop began, the error has the metadata `replicaCount` and `id`.
-   * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
-   *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
-   *   `replicaCount`, and `id`, the ID of the last message.
-   * - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
-   *   writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
-   *   new request ID.
-   * - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
+   * Fails with INVALID_ARGUMENT if the batch or a payload is empty or too large, and with RESOURCE_EXHAUSTED if the
+   * peers or the disk do not catch up in time. See BatchSendMessagesRequest for the error reasons.
    */
   batchSendMessages(
     request: DeepPartial<BatchSendMessagesRequest>,
@@ -13648,9 +13460,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * again as a discovered peer. In a testbed network, the link between the two nodes is removed when neither has the
    * other as a peer. Removing a host name removes all of its addresses.
    *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed or cannot be resolved.
+   * Fails with INVALID_ARGUMENT if the address is invalid. See RemovePeerRequest for details.
    */
   removePeer(
     request: DeepPartial<RemovePeerRequest>,
@@ -13664,11 +13474,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * The result is this node's view, which can lag behind the views of other members. Members that have failed or left
    * remain in the list until the `memberExpiry` setting has passed.
    *
-   * Errors:
-   *
-   * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
-   *   `revision` is set.
+   * Fails with FAILED_PRECONDITION if the node runs without membership. See ListMembersRequest for the error reasons.
    */
   listMembers(
     request: DeepPartial<ListMembersRequest>,
@@ -13682,10 +13488,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * sends a new snapshot with their number in `missed_change_count`. After a disconnect, call the method again to get a
    * new snapshot. The stream does not advance virtual time; use ListMembers with `wait_timeout` for that.
    *
-   * Errors:
-   *
-   * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
-   * - UNAVAILABLE (CLOSED): The node shut down.
+   * Fails with FAILED_PRECONDITION if the node runs without membership, and with UNAVAILABLE if the node shuts down.
+   * See WatchMembersRequest for the error reasons.
    */
   watchMembers(
     request: DeepPartial<WatchMembersRequest>,
@@ -13697,14 +13501,9 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
    * addresses are not persisted, so use `--join` for the seeds that the node needs after a restart.
    *
-   * Errors:
-   *
-   * - FAILED_PRECONDITION (INVALID_STATE): This node, or the node at every address, runs without membership.
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no addresses or more than 64.
-   * - INVALID_ARGUMENT (INVALID_ADDRESS): An address is malformed or cannot be resolved, and no other address remains.
-   * - ALREADY_EXISTS (NAME_IN_USE): A live member has this node's name. The node stops. Metadata: `address`.
-   * - DEADLINE_EXCEEDED (TIMED_OUT): No member responded in time. A node with a different cluster name or key does not
-   *   respond. The node keeps trying the addresses in the background.
+   * Fails with FAILED_PRECONDITION if the node runs without membership, and with DEADLINE_EXCEEDED if no member
+   * responds in time. If a live member has this node's name, the call fails with ALREADY_EXISTS and the node stops. See
+   * JoinRequest for the error reasons.
    */
   join(request: DeepPartial<JoinRequest>, options?: CallOptions & CallOptionsExt): Promise<JoinResponse>;
   /**
@@ -13713,11 +13512,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
    * not wait for them. Tags are not persisted, so a restarted node has the tags of its `--tag` flags.
    *
-   * Errors:
-   *
-   * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
-   * - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
-   *   tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+   * Fails with FAILED_PRECONDITION if the node runs without membership, and with INVALID_ARGUMENT if a tag is malformed
+   * or the tags would exceed 512 bytes. See UpdateTagsRequest for the error reasons.
    */
   updateTags(
     request: DeepPartial<UpdateTagsRequest>,
@@ -13731,12 +13527,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for
    * example behind a partition, becomes alive again when it reconnects. Requires the `admin` scope.
    *
-   * Errors:
-   *
-   * - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
-   *   `--join` or `--membership`.
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
-   * - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
+   * Fails with FAILED_PRECONDITION if the member is alive, and with NOT_FOUND if the name is unknown. See
+   * ForceLeaveRequest for the error reasons.
    */
   forceLeave(
     request: DeepPartial<ForceLeaveRequest>,
@@ -13749,13 +13541,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * the call does not stop the search. Use CancelSearch to stop the search, or call SearchFiles with `search_id` to
    * receive its results again.
    *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no keywords, the keywords exceed 8,192 bytes in total, or the
-   *   budget is too large.
-   * - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
-   * - RESOURCE_EXHAUSTED (TOO_MANY_SEARCHES): The node is already running 64 searches.
-   * - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
+   * Fails with INVALID_ARGUMENT if a new search has no keywords, and with NOT_FOUND if the search ID is unknown. See
+   * SearchFilesRequest for the error reasons.
    */
   searchFiles(
     request: DeepPartial<SearchFilesRequest>,
@@ -13764,9 +13551,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
   /**
    * Cancels a file search. The call has no effect if the search has already ended.
    *
-   * Errors:
-   *
-   * - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
+   * Fails with NOT_FOUND if the search ID is unknown. See CancelSearchRequest for details.
    */
   cancelSearch(
     request: DeepPartial<CancelSearchRequest>,
@@ -13783,9 +13568,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * Use this method so that course nodes can send private messages to a node that has published nothing. To announce
    * routes periodically, start the node with `--rtimer`.
    *
-   * Errors:
-   *
-   * - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
+   * Fails with FAILED_PRECONDITION in simple mode. See AnnounceRouteRequest for details.
    */
   announceRoute(
     request: DeepPartial<AnnounceRouteRequest>,
@@ -13798,16 +13581,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * the content into its chunk store, so later changes to the original file have no effect. The file replaces any file
    * with the same name. A node with a data directory keeps its files across restarts.
    *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The requests are not in the order described above.
-   * - INVALID_ARGUMENT (INVALID_FILE): The name is invalid, the path is not a regular file in the shared directory, or
-   *   the file is empty or larger than 1 GiB.
-   * - NOT_FOUND (UNKNOWN_FILE): The path does not exist.
-   * - FAILED_PRECONDITION (UNREADABLE_FILE): The node cannot read the file.
-   * - ABORTED (FILE_CHANGED): The file changed while the node was reading it.
-   * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node already shares 65,536 files.
-   * - PERMISSION_DENIED (MISSING_SCOPE): The request uses `path`, and the caller lacks the `admin` scope.
+   * Fails with INVALID_ARGUMENT if the file is empty or larger than 1 GiB, and with NOT_FOUND if the path does not
+   * exist. See ShareFileRequest for the error reasons.
    */
   shareFile(
     request: AsyncIterable<DeepPartial<ShareFileRequest>>,
@@ -13822,18 +13597,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * does not stop the download. Use CancelDownload to stop the download, or repeat the request to follow its progress
    * again. The node keeps the chunks of a failed download, so a retry resumes the download.
    *
-   * The download replaces a file with the same name only when it is complete. Until then, ListFiles returns both files.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
-   * - INVALID_ARGUMENT (INVALID_FILE): The file name is invalid.
-   * - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
-   * - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
-   * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads, or has 65,536 files.
-   * - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived for at least the `downloadIdleTimeout` setting.
-   * - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
-   * - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
+   * Fails with NOT_FOUND if no node is known to have the file, and with DEADLINE_EXCEEDED if the sources stop
+   * responding. See DownloadFileRequest for details and other errors.
    */
   downloadFile(
     request: DeepPartial<DownloadFileRequest>,
@@ -13842,10 +13607,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
   /**
    * Streams the content of a file that the node has shared or downloaded.
    *
-   * Errors:
-   *
-   * - NOT_FOUND (UNKNOWN_FILE): The node has no file with this metahash.
-   * - FAILED_PRECONDITION (INVALID_STATE): The file has not been downloaded completely.
+   * Fails with NOT_FOUND if the file is unknown, and with FAILED_PRECONDITION if its download is incomplete. See
+   * ReadFileRequest for the error reasons.
    */
   readFile(
     request: DeepPartial<ReadFileRequest>,
@@ -13854,9 +13617,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
   /**
    * Cancels a download. The node keeps the chunks that it has already received.
    *
-   * Errors:
-   *
-   * - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
+   * Fails with NOT_FOUND if the file is not being downloaded. See CancelDownloadRequest for details.
    */
   cancelDownload(
     request: DeepPartial<CancelDownloadRequest>,
@@ -13868,10 +13629,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
    * downloads directories and on other nodes are not affected.
    *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
-   * - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
+   * Fails with NOT_FOUND if the file is unknown. See DeleteFileRequest for the error reasons.
    */
   deleteFile(
     request: DeepPartial<DeleteFileRequest>,
@@ -13891,23 +13649,10 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
   /**
    * Waits until the node has received all rumors up to the given version vector.
    *
-   * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. IDs start at 1 in
-   * each epoch, so the meaning of an entry without an epoch depends on the server:
+   * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned.
    *
-   * - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
-   *   origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
-   * - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
-   *   message from an earlier run of the origin, even if the origin has a data directory.
-   *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
-   * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
-   *   IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
-   *   `missingOriginCount`.
-   * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-   *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
-   *   Only the testbed detects this. A standalone node accepts either message.
+   * Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
+   * errors.
    */
   awaitRumors(
     request: DeepPartial<AwaitRumorsRequest>,
@@ -13919,10 +13664,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * The first response is always `subscribed`. The node queues up to 1,024 events for a slow client. If the queue is
    * full, the node drops further events and reports their number in `missed_event_count`.
    *
-   * Errors:
-   *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The request contains an unknown event kind.
-   * - UNAVAILABLE (CLOSED): The node shut down.
+   * Fails with UNAVAILABLE if the node shuts down. See WatchEventsRequest for the error reasons.
    */
   watchEvents(
     request: DeepPartial<WatchEventsRequest>,
@@ -13935,12 +13677,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
    * failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
    *
-   * Errors:
-   *
-   * - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
-   *   responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
-   *   Publishing the message again can create a duplicate, because its acknowledgment may only be late. For broadcasts,
-   *   set `min_replicas` to 2 to wait for the acknowledgment when you send. Metadata: `remainingMessages`.
+   * Fails with DATA_LOSS if the node could not hand over a message that it has only in memory. See ShutdownRequest for
+   * details.
    */
   shutdown(request: DeepPartial<ShutdownRequest>, options?: CallOptions & CallOptionsExt): Promise<ShutdownResponse>;
 }

@@ -4,42 +4,8 @@ isort:skip_file
 The gRPC API that every Peerster node serves on its UIPort. The node also serves gRPC reflection (v1 and v1alpha) and
 grpc.health.v1, so tools such as `grpcurl` and `buf curl` work without the .proto files.
 
-Errors use the canonical gRPC status codes. Each error includes a google.rpc.ErrorInfo with the domain "peerster" and
-a machine-readable reason. Each method lists its errors in the form `CODE (REASON)`. The following errors are common
-to many methods and are not repeated:
-
-- INVALID_ARGUMENT (INVALID_REQUEST): A field has an invalid value, for example a negative page size or a malformed
-  token.
-- UNAUTHENTICATED (UNAUTHENTICATED): The node requires a client certificate or a bearer token, and the call has no
-  valid credentials.
-- PERMISSION_DENIED (MISSING_SCOPE): The caller's credentials lack the required scope. Metadata: `requiredScope`,
-  `scope`.
-- RESOURCE_EXHAUSTED (TOO_MANY_CONNECTIONS): Too many other connections have a call in progress. The server's
-  `--max-connections` flag raises the limit. Metadata: `limit`.
-- RESOURCE_EXHAUSTED (TOO_MANY_STREAMS): The connection already has 4,096 streaming calls.
-- RESOURCE_EXHAUSTED (MEMORY_BUDGET_EXCEEDED): The calls in progress use all the memory that the server allows them.
-  Retry later. A call whose client has stopped reading ends without the reason. Metadata: `limit`.
-- RESOURCE_EXHAUSTED (REQUEST_TOO_LARGE): The request exceeds 4 MiB. Only JSON calls include the reason.
-- UNAVAILABLE (CLOSED): The node is shutting down. In a network, the node may also be down or paused.
-- UNIMPLEMENTED (UNSUPPORTED): The node does not support the operation, for example because it runs an external
-  program.
-- FAILED_PRECONDITION (DISK_FAILED): The node's disk is full or has failed.
-- UNKNOWN (WRITE_FAILED): The node accepted the change but could not write it to disk. If the disk is full, the node
-  writes the change when space becomes available. After any other disk error, the node stops.
-- FAILED_PRECONDITION (PROGRAM_FAILED): The node runs an external program, and that program failed.
-- INTERNAL (INTERNAL): The node encountered an unexpected error. See the node's standard error for details.
-
-A failed call has no effect unless the method documents otherwise. The exceptions are INTERNAL, WRITE_FAILED and
-PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage or BatchSendMessages safely, set
-`request_id`.
-
-In every enum, the UNSPECIFIED value means that the field is not set. Each field documents its own default.
-
-This package is stable. Later versions only add methods, fields, enum values and error reasons, so clients must
-tolerate values that they do not know.
-
-The exceptions are marked "Experimental": trace events, and the fields that only the testbed sets. A minor release
-may change their meaning or stop setting them. Their names and numbers remain, so generated code still compiles.
+Most clients need only the first four methods: SendMessage, ListMessages, AddPeer and WatchRumors. The section
+"Errors and conventions" applies to every method. It follows the methods in node.proto and in the API reference.
 """
 
 import builtins
@@ -478,7 +444,87 @@ global___EventKind = EventKind
 
 @typing.final
 class SendMessageRequest(google.protobuf.message.Message):
-    """Request message for NodeService.SendMessage."""
+    """Errors and conventions
+
+    Errors use the canonical gRPC status codes. Each error includes a google.rpc.ErrorInfo with the domain "peerster" and
+    a machine-readable reason. Each request message lists its method's errors in the form `CODE (REASON)`. The following
+    errors are common to many methods and are not repeated:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): A field has an invalid value, for example a negative page size or a malformed
+      token.
+    - UNAUTHENTICATED (UNAUTHENTICATED): The node requires a client certificate or a bearer token, and the call has no
+      valid credentials.
+    - PERMISSION_DENIED (MISSING_SCOPE): The caller's credentials lack the required scope. Metadata: `requiredScope`,
+      `scope`.
+    - RESOURCE_EXHAUSTED (TOO_MANY_CONNECTIONS): Too many other connections have a call in progress. The server's
+      `--max-connections` flag raises the limit. Metadata: `limit`.
+    - RESOURCE_EXHAUSTED (TOO_MANY_STREAMS): The connection already has 4,096 streaming calls.
+    - RESOURCE_EXHAUSTED (MEMORY_BUDGET_EXCEEDED): The calls in progress use all the memory that the server allows them.
+      Retry later. A call whose client has stopped reading ends without the reason. Metadata: `limit`.
+    - RESOURCE_EXHAUSTED (REQUEST_TOO_LARGE): The request exceeds 4 MiB. Only JSON calls include the reason.
+    - UNAVAILABLE (CLOSED): The node is shutting down. In a network, the node may also be down or paused.
+    - UNIMPLEMENTED (UNSUPPORTED): The node does not support the operation, for example because it runs an external
+      program.
+    - FAILED_PRECONDITION (DISK_FAILED): The node's disk is full or has failed.
+    - UNKNOWN (WRITE_FAILED): The node accepted the change but could not write it to disk. If the disk is full, the node
+      writes the change when space becomes available. After any other disk error, the node stops.
+    - FAILED_PRECONDITION (PROGRAM_FAILED): The node runs an external program, and that program failed.
+    - INTERNAL (INTERNAL): The node encountered an unexpected error. See the node's standard error for details.
+
+    A failed call has no effect unless the method or its request documents otherwise. The exceptions are INTERNAL,
+    WRITE_FAILED and PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage or BatchSendMessages
+    safely, set `request_id`.
+
+    In every enum, the UNSPECIFIED value means that the field is not set. Each field documents its own default.
+
+    This package is stable. Later versions only add methods, fields, enum values and error reasons, so clients must
+    tolerate values that they do not know.
+
+    The exceptions are marked "Experimental": trace events, and the fields that only the testbed sets. A minor release
+    may change their meaning or stop setting them. Their names and numbers remain, so generated code still compiles.
+
+    Request message for NodeService.SendMessage.
+
+    A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
+    of its reachable peers. Any message waits in the same way while too much data is waiting for the disk. Without
+    `timeout` and without a deadline, this wait has no time limit.
+
+    The first rumor of a node that has no record of its own messages on disk waits until the peers have returned the
+    node's messages from before a restart, so that all nodes deliver those messages first. The rumor is published anyway
+    after 0.5 seconds without progress, after 5 seconds in total, or at the timeout.
+
+    A private message can also wait for a route or for acknowledgments (see `destination`). With `best_effort`, the call
+    waits for none of these things, and no node retransmits the message.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
+    - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
+    - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
+      set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
+      `best_effort` is set without a valid `destination` or with `request_id`.
+    - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
+      `best_effort` is set, but the node runs in simple mode.
+    - NOT_FOUND (NO_ROUTE): The node found no route to the destination, or the destination is a member that has failed
+      or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
+    - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
+      error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
+    - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
+      the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
+    - FAILED_PRECONDITION (MESSAGE_DISCARDED): The message was published, but `min_replicas` cannot be confirmed,
+      because this node or too many neighbors have deleted or skipped it. It may have been delivered. Do not retry.
+      Metadata: `id`, and `replicaCount`, the number of nodes that are known to still have the message.
+    - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
+    - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+      timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+      `backlogCount` or `destination`, and `retryAfterSeconds`.
+    - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+      when the stop began, the error has the metadata `replicaCount` and `id`.
+    - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or, in the course mode, finish its route discovery
+      in time, or fewer than `min_replicas` nodes received the message in time. The message was still published unless
+      `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -499,6 +545,17 @@ class SendMessageRequest(google.protobuf.message.Message):
     destination: builtins.str
     """Optional. The name of the node that should receive the message privately. If empty, the message is published to all
     nodes.
+
+    If the node has no route for a private message, the call looks for one until its timeout or its deadline, or for 10
+    seconds if it has neither. An emulated node also stops after 10 seconds if the call has only a deadline. In the
+    course mode, the discovery ends after 2.5 seconds. In the default mode, a call through NetworkService fails at once
+    if the network has no node with that name.
+
+    In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
+    the call waits for that route until its deadline.
+
+    The call does not wait for delivery. The node retransmits the message, but it can be lost. While 256 private
+    messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
     """
     request_id: builtins.str
     """Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
@@ -589,7 +646,17 @@ global___SendMessageResponse = SendMessageResponse
 
 @typing.final
 class ListMessagesRequest(google.protobuf.message.Message):
-    """Request message for NodeService.ListMessages."""
+    """Request message for NodeService.ListMessages.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
+      `newest_first` are set.
+    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+      token belongs to a different log. Metadata: `oldestOffset`.
+    - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
+    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -682,13 +749,27 @@ global___ListMessagesResponse = ListMessagesResponse
 
 @typing.final
 class AddPeerRequest(google.protobuf.message.Message):
-    """Request message for NodeService.AddPeer."""
+    """Request message for NodeService.AddPeer.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
+    - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     ADDRESS_FIELD_NUMBER: builtins.int
     address: builtins.str
-    """Required. The gossip address of the peer to add, as `host:port` or `[ipv6]:port`."""
+    """Required. The gossip address of the peer to add, as `host:port` or `[ipv6]:port`.
+
+    A host name stands for all of its addresses except the node's own, and the response contains the first of those
+    peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
+    name and are silent.
+
+    In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+    links the two nodes, and faults apply to the new link.
+    """
     def __init__(
         self,
         *,
@@ -721,7 +802,27 @@ global___AddPeerResponse = AddPeerResponse
 
 @typing.final
 class WatchRumorsRequest(google.protobuf.message.Message):
-    """Request message for NodeService.WatchRumors."""
+    """Request message for NodeService.WatchRumors.
+
+    In addition to the log, the stream delivers the matching best-effort messages that arrive while it is open. If the
+    client falls behind by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts
+    them as `busy`.
+
+    To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
+    continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+    MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+      delivered. Metadata: `oldestOffset`.
+      A network server also returns this error, without metadata, for a resume token from a different network.
+    - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+    - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+      backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
+    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -1157,7 +1258,7 @@ class VersionVectorEntry(google.protobuf.message.Message):
     """
     epoch: builtins.str
     """The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). A version vector has one entry
-    per origin and epoch, and GetVersionVector lists the latest epoch that the node has seen last. AwaitRumors
+    per origin and epoch, and GetVersionVector lists the latest epoch that the node has seen last. AwaitRumorsRequest
     describes the meaning of a request that omits the epoch.
     """
     def __init__(
@@ -1645,6 +1746,37 @@ class BatchSendMessagesRequest(google.protobuf.message.Message):
 
     A batch contains either text messages or binary messages. `texts` and `data` are not a `oneof`, because a `oneof`
     cannot contain repeated fields. A request that sets both fails with INVALID_REQUEST.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
+      counts from 0.
+    - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
+    - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
+      long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
+    - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode.
+    - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
+      error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
+    - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
+      the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
+    - FAILED_PRECONDITION (MESSAGE_DISCARDED): The batch was published, but `min_replicas` cannot be confirmed, because
+      this node or too many neighbors have deleted or skipped part of it. Do not retry. Metadata: `id`, the ID of the
+      last message, and `replicaCount`, the number of nodes that are known to still have the whole batch.
+    - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
+      that would have no ID.
+    - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+      timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+      `backlogCount`, `retryAfterSeconds`.
+    - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+      when the stop began, the error has the metadata `replicaCount` and `id`.
+    - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
+      still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+      `replicaCount`, and `id`, the ID of the last message.
+    - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
+      writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
+      new request ID.
+    - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
     """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -1756,7 +1888,12 @@ global___Heartbeat = Heartbeat
 
 @typing.final
 class RemovePeerRequest(google.protobuf.message.Message):
-    """Request message for NodeService.RemovePeer."""
+    """Request message for NodeService.RemovePeer.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed or cannot be resolved.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -1951,7 +2088,14 @@ global___MemberFilter = MemberFilter
 
 @typing.final
 class ListMembersRequest(google.protobuf.message.Message):
-    """Request message for NodeService.ListMembers."""
+    """Request message for NodeService.ListMembers.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
+      `revision` is set.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -2023,7 +2167,13 @@ global___ListMembersResponse = ListMembersResponse
 
 @typing.final
 class WatchMembersRequest(google.protobuf.message.Message):
-    """Request message for NodeService.WatchMembers."""
+    """Request message for NodeService.WatchMembers.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
+    - UNAVAILABLE (CLOSED): The node shut down.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -2136,7 +2286,17 @@ global___MemberChange = MemberChange
 
 @typing.final
 class JoinRequest(google.protobuf.message.Message):
-    """Request message for NodeService.Join."""
+    """Request message for NodeService.Join.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): This node, or the node at every address, runs without membership.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The request has no addresses or more than 64.
+    - INVALID_ARGUMENT (INVALID_ADDRESS): An address is malformed or cannot be resolved, and no other address remains.
+    - ALREADY_EXISTS (NAME_IN_USE): A live member has this node's name. The node stops. Metadata: `address`.
+    - DEADLINE_EXCEEDED (TIMED_OUT): No member responded in time. A node with a different cluster name or key does not
+      respond. The node keeps trying the addresses in the background.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -2190,7 +2350,14 @@ global___JoinResponse = JoinResponse
 
 @typing.final
 class UpdateTagsRequest(google.protobuf.message.Message):
-    """Request message for NodeService.UpdateTags."""
+    """Request message for NodeService.UpdateTags.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
+    - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
+      tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -2271,7 +2438,15 @@ global___UpdateTagsResponse = UpdateTagsResponse
 
 @typing.final
 class ForceLeaveRequest(google.protobuf.message.Message):
-    """Request message for NodeService.ForceLeave."""
+    """Request message for NodeService.ForceLeave.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
+      `--join` or `--membership`.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
+    - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -2301,7 +2476,16 @@ global___ForceLeaveResponse = ForceLeaveResponse
 
 @typing.final
 class SearchFilesRequest(google.protobuf.message.Message):
-    """Request message for NodeService.SearchFiles."""
+    """Request message for NodeService.SearchFiles.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The request has no keywords, the keywords exceed 8,192 bytes in total, or the
+      budget is too large.
+    - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
+    - RESOURCE_EXHAUSTED (TOO_MANY_SEARCHES): The node is already running 64 searches.
+    - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -2456,7 +2640,12 @@ global___SearchEnded = SearchEnded
 
 @typing.final
 class CancelSearchRequest(google.protobuf.message.Message):
-    """Request message for NodeService.CancelSearch."""
+    """Request message for NodeService.CancelSearch.
+
+    Errors:
+
+    - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -2534,7 +2723,12 @@ global___ListRoutesResponse = ListRoutesResponse
 
 @typing.final
 class AnnounceRouteRequest(google.protobuf.message.Message):
-    """Request message for NodeService.AnnounceRoute."""
+    """Request message for NodeService.AnnounceRoute.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -2587,7 +2781,19 @@ global___Route = Route
 
 @typing.final
 class ShareFileRequest(google.protobuf.message.Message):
-    """Request message for NodeService.ShareFile."""
+    """Request message for NodeService.ShareFile.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The requests are not in the order that ShareFile describes.
+    - INVALID_ARGUMENT (INVALID_FILE): The name is invalid, the path is not a regular file in the shared directory, or
+      the file is empty or larger than 1 GiB.
+    - NOT_FOUND (UNKNOWN_FILE): The path does not exist.
+    - FAILED_PRECONDITION (UNREADABLE_FILE): The node cannot read the file.
+    - ABORTED (FILE_CHANGED): The file changed while the node was reading it.
+    - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node already shares 65,536 files.
+    - PERMISSION_DENIED (MISSING_SCOPE): The request uses `path`, and the caller lacks the `admin` scope.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -2724,7 +2930,19 @@ global___ListFilesResponse = ListFilesResponse
 
 @typing.final
 class DownloadFileRequest(google.protobuf.message.Message):
-    """Request message for NodeService.DownloadFile."""
+    """Request message for NodeService.DownloadFile.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+    - INVALID_ARGUMENT (INVALID_FILE): The file name is invalid.
+    - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
+    - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
+    - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads, or has 65,536 files.
+    - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived for at least the `downloadIdleTimeout` setting.
+    - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
+    - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -2734,7 +2952,10 @@ class DownloadFileRequest(google.protobuf.message.Message):
     metahash: builtins.str
     """Required. The metahash of the file to download, as 64 hexadecimal digits."""
     name: builtins.str
-    """Required. The name under which to save the file, up to 255 bytes. Directory components are removed."""
+    """Required. The name under which to save the file, up to 255 bytes. Directory components are removed.
+
+    The download replaces a file with the same name only when it is complete. Until then, ListFiles returns both files.
+    """
     @property
     def sources(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
         """Optional. The names of the nodes to download from. If empty, the node uses the sources that its earlier searches
@@ -2874,7 +3095,13 @@ global___DownloadSource = DownloadSource
 
 @typing.final
 class ReadFileRequest(google.protobuf.message.Message):
-    """Request message for NodeService.ReadFile."""
+    """Request message for NodeService.ReadFile.
+
+    Errors:
+
+    - NOT_FOUND (UNKNOWN_FILE): The node has no file with this metahash.
+    - FAILED_PRECONDITION (INVALID_STATE): The file has not been downloaded completely.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -2910,7 +3137,12 @@ global___ReadFileResponse = ReadFileResponse
 
 @typing.final
 class CancelDownloadRequest(google.protobuf.message.Message):
-    """Request message for NodeService.CancelDownload."""
+    """Request message for NodeService.CancelDownload.
+
+    Errors:
+
+    - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -2940,7 +3172,13 @@ global___CancelDownloadResponse = CancelDownloadResponse
 
 @typing.final
 class DeleteFileRequest(google.protobuf.message.Message):
-    """Request message for NodeService.DeleteFile."""
+    """Request message for NodeService.DeleteFile.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+    - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -3008,7 +3246,18 @@ global___GetVersionVectorResponse = GetVersionVectorResponse
 
 @typing.final
 class AwaitRumorsRequest(google.protobuf.message.Message):
-    """Request message for NodeService.AwaitRumors."""
+    """Request message for NodeService.AwaitRumors.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
+    - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
+      IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
+      `missingOriginCount`.
+    - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+      because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
+      Only the testbed detects this. A standalone node accepts either message.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -3018,6 +3267,13 @@ class AwaitRumorsRequest(google.protobuf.message.Message):
     def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
         """The rumors to wait for. For each entry, the node must have every rumor from `origin` up to `last_id`, which must be
         at least 1. If the list is empty, the call returns immediately.
+
+        IDs start at 1 in each epoch, so the meaning of an entry without an epoch depends on the server:
+
+        - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
+          origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
+        - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
+          message from an earlier run of the origin, even if the origin has a data directory.
         """
 
     @property
@@ -3057,7 +3313,13 @@ global___AwaitRumorsResponse = AwaitRumorsResponse
 
 @typing.final
 class WatchEventsRequest(google.protobuf.message.Message):
-    """Request message for NodeService.WatchEvents."""
+    """Request message for NodeService.WatchEvents.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The request contains an unknown event kind.
+    - UNAVAILABLE (CLOSED): The node shut down.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -3250,7 +3512,15 @@ global___TraceEvent = TraceEvent
 
 @typing.final
 class ShutdownRequest(google.protobuf.message.Message):
-    """Request message for NodeService.Shutdown."""
+    """Request message for NodeService.Shutdown.
+
+    Errors:
+
+    - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
+      responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
+      Publishing the message again can create a duplicate, because its acknowledgment may only be late. For broadcasts,
+      set `min_replicas` to 2 to wait for the acknowledgment when you send. Metadata: `remainingMessages`.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 

@@ -183,56 +183,12 @@ class NodeServiceServicer(object):
 
         The call returns when this node has accepted the message. If the node has a data directory, the call also waits
         until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
-        waits until that many nodes have the message.
+        waits until that many nodes have the message. The call does not wait for delivery. To retry safely, set
+        `request_id`.
 
-        A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
-        of its reachable peers. Any message waits in the same way while too much data is waiting for the disk. Without
-        `timeout` and without a deadline, this wait has no time limit.
-
-        The first rumor of a node that has no record of its own messages on disk waits until the peers have returned the
-        node's messages from before a restart, so that all nodes deliver those messages first. The rumor is published anyway
-        after 0.5 seconds without progress, after 5 seconds in total, or at the timeout.
-
-        If the node has no route for a private message, the call looks for one until its timeout or its deadline, or for 10
-        seconds if it has neither. An emulated node also stops after 10 seconds if the call has only a deadline. In the course
-        mode, the discovery ends after 2.5 seconds. In the default mode, a call through NetworkService fails at once if the
-        network has no node with that name.
-
-        The call does not wait for delivery. The node retransmits the message, but it can be lost.
-        While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
-        In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
-        the call waits for that route until its deadline.
-
-        With `best_effort`, the call waits for none of these things, and no node retransmits the message.
-
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
-        - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
-        - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
-        - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
-        set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
-        `best_effort` is set without a valid `destination` or with `request_id`.
-        - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
-        `best_effort` is set, but the node runs in simple mode.
-        - NOT_FOUND (NO_ROUTE): The node found no route to the destination, or the destination is a member that has failed
-        or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
-        - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
-        error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
-        - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
-        the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
-        - FAILED_PRECONDITION (MESSAGE_DISCARDED): The message was published, but `min_replicas` cannot be confirmed,
-        because this node or too many neighbors have deleted or skipped it. It may have been delivered. Do not retry.
-        Metadata: `id`, and `replicaCount`, the number of nodes that are known to still have the message.
-        - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
-        - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
-        timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-        `backlogCount` or `destination`, and `retryAfterSeconds`.
-        - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
-        when the stop began, the error has the metadata `replicaCount` and `id`.
-        - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or, in the course mode, finish its route discovery
-        in time, or fewer than `min_replicas` nodes received the message in time. The message was still published unless
-        `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
+        Fails with INVALID_ARGUMENT if the payload is empty or exceeds 8,192 bytes, with NOT_FOUND if there is no route to
+        the destination, and with RESOURCE_EXHAUSTED if the peers or the disk do not catch up in time. See
+        SendMessageRequest for details and other errors.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -241,14 +197,11 @@ class NodeServiceServicer(object):
     def ListMessages(self, request, context):
         """Lists the messages in the node's log, oldest first by default.
 
-        Errors:
+        The call returns one page of messages. To receive later messages as they arrive, pass the response's `resume_token`
+        to WatchRumors.
 
-        - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
-        `newest_first` are set.
-        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
-        token belongs to a different log. Metadata: `oldestOffset`.
-        - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+        Fails with INVALID_ARGUMENT if the page token or the filter is invalid, and with OUT_OF_RANGE if the page token has
+        expired. See ListMessagesRequest for the error reasons.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -260,17 +213,8 @@ class NodeServiceServicer(object):
         If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
         effect. A node with a data directory keeps the peer across restarts.
 
-        A host name stands for all of its addresses except the node's own, and the response contains the first of those
-        peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
-        name and are silent.
-
-        In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
-        links the two nodes, and faults apply to the new link.
-
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
-        - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+        Fails with INVALID_ARGUMENT if the address is malformed, cannot be resolved, or is the node's own address. See
+        AddPeerRequest for details and other errors.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -282,23 +226,9 @@ class NodeServiceServicer(object):
         The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
         log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
 
-        The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
-        by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
-
-        To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-        continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-        MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
-
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
-        delivered. Metadata: `oldestOffset`.
-        A network server also returns this error, without metadata, for a resume token from a different network.
-        - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
-        - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
-        backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
+        Fails with UNAVAILABLE if the node shuts down. In that case, reconnect with the last resume token. Fails with
+        OUT_OF_RANGE if retention may have deleted a message that the stream has not delivered. See WatchRumorsRequest for
+        details and other errors.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -315,40 +245,12 @@ class NodeServiceServicer(object):
         """Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
         than SendMessage. To send a private message, use SendMessage.
 
-        The node accepts either all messages or none. The call waits for the backlog, for storage and for `min_replicas`
-        as SendMessage does, and the messages share one disk sync. In simple mode, messages have no IDs and are not
-        retransmitted, so peers can lose part of a large batch.
+        The node accepts either all messages or none. The call waits for the backlog, for storage and for `min_replicas` as
+        SendMessage does (see SendMessageRequest), and the messages share one disk sync. In simple mode, messages have no
+        IDs and are not retransmitted, so peers can lose part of a large batch.
 
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
-        counts from 0.
-        - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
-        - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
-        - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
-        long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
-        - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode.
-        - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
-        error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
-        - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
-        the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
-        - FAILED_PRECONDITION (MESSAGE_DISCARDED): The batch was published, but `min_replicas` cannot be confirmed, because
-        this node or too many neighbors have deleted or skipped part of it. Do not retry. Metadata: `id`, the ID of the
-        last message, and `replicaCount`, the number of nodes that are known to still have the whole batch.
-        - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
-        that would have no ID.
-        - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
-        timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-        `backlogCount`, `retryAfterSeconds`.
-        - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
-        when the stop began, the error has the metadata `replicaCount` and `id`.
-        - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
-        still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
-        `replicaCount`, and `id`, the ID of the last message.
-        - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
-        writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
-        new request ID.
-        - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
+        Fails with INVALID_ARGUMENT if the batch or a payload is empty or too large, and with RESOURCE_EXHAUSTED if the
+        peers or the disk do not catch up in time. See BatchSendMessagesRequest for the error reasons.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -361,9 +263,7 @@ class NodeServiceServicer(object):
         again as a discovered peer. In a testbed network, the link between the two nodes is removed when neither has the
         other as a peer. Removing a host name removes all of its addresses.
 
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed or cannot be resolved.
+        Fails with INVALID_ARGUMENT if the address is invalid. See RemovePeerRequest for details.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -382,11 +282,7 @@ class NodeServiceServicer(object):
         The result is this node's view, which can lag behind the views of other members. Members that have failed or left
         remain in the list until the `memberExpiry` setting has passed.
 
-        Errors:
-
-        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
-        - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
-        `revision` is set.
+        Fails with FAILED_PRECONDITION if the node runs without membership. See ListMembersRequest for the error reasons.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -400,10 +296,8 @@ class NodeServiceServicer(object):
         sends a new snapshot with their number in `missed_change_count`. After a disconnect, call the method again to get a
         new snapshot. The stream does not advance virtual time; use ListMembers with `wait_timeout` for that.
 
-        Errors:
-
-        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
-        - UNAVAILABLE (CLOSED): The node shut down.
+        Fails with FAILED_PRECONDITION if the node runs without membership, and with UNAVAILABLE if the node shuts down.
+        See WatchMembersRequest for the error reasons.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -415,14 +309,9 @@ class NodeServiceServicer(object):
         The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
         addresses are not persisted, so use `--join` for the seeds that the node needs after a restart.
 
-        Errors:
-
-        - FAILED_PRECONDITION (INVALID_STATE): This node, or the node at every address, runs without membership.
-        - INVALID_ARGUMENT (INVALID_REQUEST): The request has no addresses or more than 64.
-        - INVALID_ARGUMENT (INVALID_ADDRESS): An address is malformed or cannot be resolved, and no other address remains.
-        - ALREADY_EXISTS (NAME_IN_USE): A live member has this node's name. The node stops. Metadata: `address`.
-        - DEADLINE_EXCEEDED (TIMED_OUT): No member responded in time. A node with a different cluster name or key does not
-        respond. The node keeps trying the addresses in the background.
+        Fails with FAILED_PRECONDITION if the node runs without membership, and with DEADLINE_EXCEEDED if no member
+        responds in time. If a live member has this node's name, the call fails with ALREADY_EXISTS and the node stops. See
+        JoinRequest for the error reasons.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -434,11 +323,8 @@ class NodeServiceServicer(object):
         The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
         not wait for them. Tags are not persisted, so a restarted node has the tags of its `--tag` flags.
 
-        Errors:
-
-        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
-        - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
-        tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+        Fails with FAILED_PRECONDITION if the node runs without membership, and with INVALID_ARGUMENT if a tag is malformed
+        or the tags would exceed 512 bytes. See UpdateTagsRequest for the error reasons.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -452,12 +338,8 @@ class NodeServiceServicer(object):
         listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for
         example behind a partition, becomes alive again when it reconnects. Requires the `admin` scope.
 
-        Errors:
-
-        - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
-        `--join` or `--membership`.
-        - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
-        - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
+        Fails with FAILED_PRECONDITION if the member is alive, and with NOT_FOUND if the name is unknown. See
+        ForceLeaveRequest for the error reasons.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -470,13 +352,8 @@ class NodeServiceServicer(object):
         the call does not stop the search. Use CancelSearch to stop the search, or call SearchFiles with `search_id` to
         receive its results again.
 
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_REQUEST): The request has no keywords, the keywords exceed 8,192 bytes in total, or the
-        budget is too large.
-        - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
-        - RESOURCE_EXHAUSTED (TOO_MANY_SEARCHES): The node is already running 64 searches.
-        - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
+        Fails with INVALID_ARGUMENT if a new search has no keywords, and with NOT_FOUND if the search ID is unknown. See
+        SearchFilesRequest for the error reasons.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -485,9 +362,7 @@ class NodeServiceServicer(object):
     def CancelSearch(self, request, context):
         """Cancels a file search. The call has no effect if the search has already ended.
 
-        Errors:
-
-        - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
+        Fails with NOT_FOUND if the search ID is unknown. See CancelSearchRequest for details.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -506,9 +381,7 @@ class NodeServiceServicer(object):
         Use this method so that course nodes can send private messages to a node that has published nothing. To announce
         routes periodically, start the node with `--rtimer`.
 
-        Errors:
-
-        - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
+        Fails with FAILED_PRECONDITION in simple mode. See AnnounceRouteRequest for details.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -521,16 +394,8 @@ class NodeServiceServicer(object):
         the content into its chunk store, so later changes to the original file have no effect. The file replaces any file
         with the same name. A node with a data directory keeps its files across restarts.
 
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_REQUEST): The requests are not in the order described above.
-        - INVALID_ARGUMENT (INVALID_FILE): The name is invalid, the path is not a regular file in the shared directory, or
-        the file is empty or larger than 1 GiB.
-        - NOT_FOUND (UNKNOWN_FILE): The path does not exist.
-        - FAILED_PRECONDITION (UNREADABLE_FILE): The node cannot read the file.
-        - ABORTED (FILE_CHANGED): The file changed while the node was reading it.
-        - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node already shares 65,536 files.
-        - PERMISSION_DENIED (MISSING_SCOPE): The request uses `path`, and the caller lacks the `admin` scope.
+        Fails with INVALID_ARGUMENT if the file is empty or larger than 1 GiB, and with NOT_FOUND if the path does not
+        exist. See ShareFileRequest for the error reasons.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -550,18 +415,8 @@ class NodeServiceServicer(object):
         does not stop the download. Use CancelDownload to stop the download, or repeat the request to follow its progress
         again. The node keeps the chunks of a failed download, so a retry resumes the download.
 
-        The download replaces a file with the same name only when it is complete. Until then, ListFiles returns both files.
-
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
-        - INVALID_ARGUMENT (INVALID_FILE): The file name is invalid.
-        - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
-        - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
-        - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads, or has 65,536 files.
-        - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived for at least the `downloadIdleTimeout` setting.
-        - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
-        - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
+        Fails with NOT_FOUND if no node is known to have the file, and with DEADLINE_EXCEEDED if the sources stop
+        responding. See DownloadFileRequest for details and other errors.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -570,10 +425,8 @@ class NodeServiceServicer(object):
     def ReadFile(self, request, context):
         """Streams the content of a file that the node has shared or downloaded.
 
-        Errors:
-
-        - NOT_FOUND (UNKNOWN_FILE): The node has no file with this metahash.
-        - FAILED_PRECONDITION (INVALID_STATE): The file has not been downloaded completely.
+        Fails with NOT_FOUND if the file is unknown, and with FAILED_PRECONDITION if its download is incomplete. See
+        ReadFileRequest for the error reasons.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -582,9 +435,7 @@ class NodeServiceServicer(object):
     def CancelDownload(self, request, context):
         """Cancels a download. The node keeps the chunks that it has already received.
 
-        Errors:
-
-        - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
+        Fails with NOT_FOUND if the file is not being downloaded. See CancelDownloadRequest for details.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -596,10 +447,7 @@ class NodeServiceServicer(object):
         The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
         downloads directories and on other nodes are not affected.
 
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
-        - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
+        Fails with NOT_FOUND if the file is unknown. See DeleteFileRequest for the error reasons.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -619,23 +467,10 @@ class NodeServiceServicer(object):
     def AwaitRumors(self, request, context):
         """Waits until the node has received all rumors up to the given version vector.
 
-        To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. IDs start at 1 in
-        each epoch, so the meaning of an entry without an epoch depends on the server:
+        To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned.
 
-        - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
-        origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
-        - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
-        message from an earlier run of the origin, even if the origin has a data directory.
-
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
-        - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
-        IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
-        `missingOriginCount`.
-        - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-        because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
-        Only the testbed detects this. A standalone node accepts either message.
+        Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
+        errors.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -647,10 +482,7 @@ class NodeServiceServicer(object):
         The first response is always `subscribed`. The node queues up to 1,024 events for a slow client. If the queue is
         full, the node drops further events and reports their number in `missed_event_count`.
 
-        Errors:
-
-        - INVALID_ARGUMENT (INVALID_REQUEST): The request contains an unknown event kind.
-        - UNAVAILABLE (CLOSED): The node shut down.
+        Fails with UNAVAILABLE if the node shuts down. See WatchEventsRequest for the error reasons.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -663,12 +495,8 @@ class NodeServiceServicer(object):
         the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
         failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
 
-        Errors:
-
-        - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
-        responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
-        Publishing the message again can create a duplicate, because its acknowledgment may only be late. For broadcasts,
-        set `min_replicas` to 2 to wait for the acknowledgment when you send. Metadata: `remainingMessages`.
+        Fails with DATA_LOSS if the node could not hand over a message that it has only in memory. See ShutdownRequest for
+        details.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
