@@ -104,8 +104,19 @@ that the variable of --tag holds a comma-separated list.
 Exit status: 0 success, 1 failure, 2 usage error.
 `;
 
-/** Subcommands of `peerster network` that users are likely to type without `network`. */
-const NETWORK_SUBCOMMANDS = ['up', 'serve', 'partition', 'heal', 'crash', 'restart'];
+/** Maps words that users are likely to try as commands to the commands that they mean. */
+const SUGGESTED_COMMANDS: ReadonlyMap<string, string> = new Map([
+  ['start', 'node'],
+  ['publish', 'send'],
+  ['send-message', 'send'],
+  ['list', 'messages'],
+  ['list-messages', 'messages'],
+  ['watch-rumors', 'watch'],
+  ['add-peer', 'peers add'],
+  ['remove-peer', 'peers remove'],
+  ['kill', 'network crash'],
+  ...['up', 'serve', 'partition', 'heal', 'crash', 'restart'].map((name) => [name, `network ${name}`] as const),
+]);
 
 /** Commands that users are likely to try in order to stop a node. */
 const STOP_COMMANDS = ['leave', 'stop', 'shutdown', 'drain'];
@@ -114,9 +125,8 @@ const STOP_COMMANDS = ['leave', 'stop', 'shutdown', 'drain'];
 export function formatUnknownCommand(name: string): string {
   if (STOP_COMMANDS.includes(name))
     return `peerster: unknown command "${name}"; a node hands over its messages and leaves its cluster when you stop it with SIGTERM, Ctrl-C or "peerster call Shutdown"\n`;
-  if (name === 'kill') return 'peerster: unknown command "kill"; did you mean "network crash"?\n';
   const names = COMMANDS.map(([command]) => command);
-  const suggestion = NETWORK_SUBCOMMANDS.includes(name) ? `network ${name}` : suggestSpelling(name, names);
+  const suggestion = SUGGESTED_COMMANDS.get(name) ?? suggestSpelling(name, names);
   return `peerster: unknown command "${name}"; ${suggestion === undefined ? 'run "peerster help" for a list of commands' : `did you mean "${suggestion}"?`}\n`;
 }
 

@@ -42,6 +42,11 @@ describe('peerster', () => {
     ['nod', 'peerster: unknown command "nod"; did you mean "node"?\n'],
     ['mesages', 'peerster: unknown command "mesages"; did you mean "messages"?\n'],
     ['Watch', 'peerster: unknown command "Watch"; did you mean "watch"?\n'],
+    ['sned', 'peerster: unknown command "sned"; did you mean "send"?\n'],
+    ['ndoe', 'peerster: unknown command "ndoe"; did you mean "node"?\n'],
+    ['start', 'peerster: unknown command "start"; did you mean "node"?\n'],
+    ['list', 'peerster: unknown command "list"; did you mean "messages"?\n'],
+    ['add-peer', 'peerster: unknown command "add-peer"; did you mean "peers add"?\n'],
     ['kill', 'peerster: unknown command "kill"; did you mean "network crash"?\n'],
     ['partition', 'peerster: unknown command "partition"; did you mean "network partition"?\n'],
     [

@@ -18,15 +18,22 @@ export function suggestSpelling<T extends string>(word: string, candidates: read
     : undefined;
 }
 
-/** Returns the Levenshtein distance between two strings. */
+/**
+ * Returns the optimal string alignment distance between two strings: the number of insertions, deletions, replacements
+ * and swaps of adjacent characters.
+ */
 function editDistance(a: string, b: string): number {
+  let previous: number[] = [];
   let row = Array.from({ length: b.length + 1 }, (_, j) => j);
   for (let i = 1; i <= a.length; i++) {
     const next = [i];
     for (let j = 1; j <= b.length; j++) {
       const replaced = (row[j - 1] as number) + (a[i - 1] === b[j - 1] ? 0 : 1);
-      next.push(Math.min(replaced, (row[j] as number) + 1, (next[j - 1] as number) + 1));
+      const isSwap = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
+      const swapped = isSwap ? (previous[j - 2] as number) + 1 : Infinity;
+      next.push(Math.min(replaced, swapped, (row[j] as number) + 1, (next[j - 1] as number) + 1));
     }
+    previous = row;
     row = next;
   }
   return row[b.length] as number;
