@@ -64,7 +64,7 @@ func invalidOption(format string, args ...any) NetworkOption {
 }
 
 // WithTopology sets the topology, for example "line" or "regular:4", and the number of nodes. The nodes are named n1, n2
-// and so on. "peerster network up --help" lists the topologies. The default is a ring of five nodes.
+// and so on. "peerster help network up" lists the topologies. The default is a ring of five nodes.
 func WithTopology(name string, nodes int) NetworkOption {
 	if nodes < 1 {
 		return invalidOption("invalid node count %d: must be at least 1", nodes)

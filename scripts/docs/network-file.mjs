@@ -183,7 +183,7 @@ ${table(Object.entries(properties).filter(([name]) => name !== 'settings'))}
 
 \`topology\` takes one of three forms:
 
-- **A generator name** with optional parameters, for example \`ring\`, \`regular:4\` or \`grid:10\`. \`peerster network up --help\` lists the generators.
+- **A generator name** with optional parameters, for example \`ring\`, \`regular:4\` or \`grid:10\`. \`peerster help network up\` lists the generators.
 - **A list of links**, for example \`[[ann, bob], [bob, eve]]\`. To give a link its own delay or bandwidth, write the link as a map.
 - **A graph file**, for example \`{ file: graph.txt }\`. If \`nodes\` is not set, the network uses the nodes of the graph.
 

@@ -5,7 +5,7 @@
 // library.
 
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
-import { Option, Command as Parser } from 'commander';
+import { Option } from 'commander';
 import { remoteAccessHint } from '../../clients/typescript/src/hosts.js';
 import * as api from '../gen/peerster/v1/node.js';
 import {
@@ -19,6 +19,7 @@ import {
   withAlias,
 } from './commander-command.js';
 import { ExitError, type Io } from './io.js';
+import { ShortHelpParser } from './short-help.js';
 
 interface ClientFlags extends CredentialFlags {
   readonly uiPort: number;
@@ -39,7 +40,7 @@ async function run(flags: ClientFlags, io: Io): Promise<void> {
     io.out(`${request}\n`);
     if (request === BAD_FLAG_COMBINATION_MESSAGE)
       io.err(
-        'peerster client: specify an action, for example --msg=hello; use --help to list the valid flag combinations\n',
+        'peerster client: specify an action, for example --msg=hello; run "peerster help client" to list the valid flag combinations\n',
       );
     throw new ExitError(1);
   }
@@ -101,6 +102,8 @@ const OPTIONS = [
   new Option('--strict', 'exit with status 1 if the command had no effect, instead of only printing a warning'),
 ];
 
+const COMMON_OPTIONS = ['--ui-port', '--msg', '--dest', '--file', '--request', '--keywords'];
+
 const NOTES = `
 Valid flag combinations:
   --msg                       publish a rumor to all nodes
@@ -127,7 +130,7 @@ client would. With --strict, it exits with status 1.`;
 
 /** The `peerster client` command, which sends one request to a node and exits. */
 export const clientCommand = commanderCommand((io) => {
-  const parser = new Parser('peerster client').description(
+  const parser = new ShortHelpParser('peerster client', COMMON_OPTIONS).description(
     'Sends one message or command to a node and exits. This command is compatible with the client from the EPFL course (CS-438), and every option also works with one dash.',
   );
   for (const option of OPTIONS) parser.addOption(option);

@@ -4,7 +4,7 @@
 // The adapter writes all output through `Io`, formats errors as one line, and reads options from environment variables.
 // It also rewrites the syntax of Go's flag package, which the EPFL course (CS-438) uses, to the syntax of commander.
 
-import { CommanderError, InvalidArgumentError, Option, type Command as Parser } from 'commander';
+import { CommanderError, Help, InvalidArgumentError, Option, type Command as Parser } from 'commander';
 import type { Credentials } from '../../clients/typescript/src/credentials.js';
 import { formatAddress } from '../core/protocol/address.js';
 import { PeersterError } from '../core/protocol/errors.js';
@@ -17,6 +17,7 @@ import { parseText } from '../testbed/scenario/yaml/shape/scalars.js';
 import { duration, fraction, linkDelayRange } from '../testbed/scenario/yaml/shape/units.js';
 import { DURATION_UNITS, parseQuantity } from '../text/units.js';
 import { type Command, checkNotEmpty, checkPathValue, type Io, UsageError } from './io.js';
+import { fullHelpCommandLine, ShortHelpParser } from './short-help.js';
 
 /**
  * An option that selects the server, network, node or credentials for a call. All commands share the option's
@@ -73,6 +74,30 @@ export function commanderCommand(build: (io: Io) => Parser): Command {
   return Object.assign(run, { parser: build });
 }
 
+/** Creates the command that prints the full help of `command`, or of the subcommand that its arguments name. */
+export function fullHelpCommand(command: Command): Command {
+  const run = async (argv: readonly string[], io: Io): Promise<number> => {
+    const parser = findSubcommand(adaptParser(command.parser(io), io), argv);
+    if (parser instanceof ShortHelpParser) parser.outputFullHelp();
+    else parser.outputHelp();
+    return 0;
+  };
+  return Object.assign(run, { parser: command.parser });
+}
+
+/**
+ * Returns the subcommand that the leading words name, or `parser` itself if the words are its arguments or options.
+ *
+ * @throws UsageError if the subcommand does not exist.
+ */
+function findSubcommand(parser: Parser, [word, ...rest]: readonly string[]): Parser {
+  if (word === undefined || word.startsWith('-') || parser.commands.length === 0) return parser;
+  const subcommand = parser.commands.find((each) => [each.name(), ...each.aliases()].includes(word));
+  if (subcommand !== undefined) return findSubcommand(subcommand, rest);
+  if (parser.registeredArguments.length > 0) return parser;
+  throw new UsageError(`unknown command "${word}"; run "${fullHelpCommandLine(parser)}" for a list of commands`);
+}
+
 /** Applies the shared syntax, help layout and environment variables to a parser and its subcommands. */
 export function adaptParser(parser: Parser, io: Io): Parser {
   for (const command of listCommandTree(parser)) configure(command, io);
@@ -105,7 +130,12 @@ function configure(parser: Parser, io: Io): void {
     );
   const styleTitle = (title: string): string =>
     showsVariables(title) ? title.replace(/:$/, ' [and environment variables]:') : title;
-  parser.configureHelp({ styleTitle, optionDescription: (option) => formatOption(option, parser) });
+  parser.configureHelp({
+    styleTitle,
+    optionDescription: (option) => formatOption(option, parser),
+    // Almost every subcommand has options, and the marker would make the summaries wrap.
+    subcommandTerm: (command) => new Help().subcommandTerm(command).replace(' [options]', ''),
+  });
 }
 
 /**
@@ -361,7 +391,7 @@ function formatUnknownOption(parser: Parser, name: string, fallback: string | un
   const argument = /-- <(\w+)/.exec(parser.usage())?.[1] ?? parser.registeredArguments[0]?.name() ?? '';
   if (fallback === undefined && /^(text|command)$/.test(argument))
     return `${error}; if it belongs to the ${argument}, put -- before the ${argument}`;
-  return suggestion === undefined ? `${error}; use --help for a list of options` : error;
+  return suggestion === undefined ? `${error}; run "${fullHelpCommandLine(parser)}" for a list of options` : error;
 }
 
 /** Formats the error for a command that takes no arguments, suggesting `--address` if the argument is an address. */

@@ -5,7 +5,7 @@
 
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { InvalidArgumentError, Option, Command as Parser } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import { selectRequirements } from '../coursework/conformance/checks/all.js';
 import {
   type CourseProfile,
@@ -55,6 +55,9 @@ import {
 } from './external-programs.js';
 import { allowsColor, type Io, UsageError, withUsageErrors, writeOutput } from './io.js';
 import { ProgressLine } from './output/format-values.js';
+import { ShortHelpParser } from './short-help.js';
+
+const COMMON_OPTIONS = ['--directory', '--build', '--client', '--profile', '--only', '--interface', '--verbose'];
 
 const EXAMPLES = `
 The node can be written in any language. Its command can contain the placeholders
@@ -86,7 +89,7 @@ const INTERFACE_HELP =
 
 /** The `peerster conform` command. */
 export const conformCommand = commanderCommand((io: Io) =>
-  new Parser('peerster conform')
+  new ShortHelpParser('peerster conform', COMMON_OPTIONS)
     .description(
       'Check a node against the numbered requirements in docs/reference/protocol.md. Scripted peers exchange datagrams with the node and verify what it sends and prints. Each requirement is reported as passed, failed (with the expected and actual datagrams) or not tested. ' +
         'Requirements that are not part of the course produce warnings, which do not affect the exit status.',

@@ -9,7 +9,7 @@ import { setMaxListeners } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
-import { Option, Command as Parser } from 'commander';
+import { Option } from 'commander';
 import { suggestSpelling } from '../core/protocol/spelling.js';
 import {
   type ClassSubmissions,
@@ -58,6 +58,18 @@ import { collectValues, commanderCommand, integerParser, interfaceOption } from 
 import { type Command, ExitError, type Io, UsageError } from './io.js';
 import { programFromFlags } from './network/options.js';
 import { formatMinutes, ProgressLine } from './output/format-values.js';
+import { ShortHelpParser } from './short-help.js';
+
+const COMMON_OPTIONS = [
+  '--homework',
+  '--profile',
+  '--grading',
+  '--output-dir',
+  '--regrade',
+  '--build',
+  '--node',
+  '--client',
+];
 
 const EXAMPLES = `
 The input can contain one directory or archive per student, optionally nested in
@@ -85,7 +97,7 @@ missing, or the build commands could not be detected. Follow the advice in the
 "needs review" column of grades.csv, then run the command again.`;
 
 const gradeSubmissions = commanderCommand((io: Io) =>
-  new Parser('peerster grade')
+  new ShortHelpParser('peerster grade', COMMON_OPTIONS)
     .description(
       'Grade student submissions. Builds each submission, runs it in test networks, checks it against the protocol, and writes grades.csv and HTML reports for the class and for each student.',
     )

@@ -11,22 +11,19 @@ import type { Io } from './io.js';
  * as little as possible.
  */
 const COMMAND_GROUPS = {
-  'Node commands': [
+  'Common commands': [
     ['node', 'run a node'],
-    ['status', "show a node's configuration, state and traffic counters"],
+    ['send', 'publish a message, or send a private message to one node'],
+    ['messages', 'list the messages that a node has accepted'],
+    ['watch', 'stream new messages from a node, reconnecting automatically'],
     ['peers', "list, add or remove a node's peers"],
-    ['routes', "show a node's routing table"],
+    ['network', 'run, simulate and control networks of nodes'],
   ],
   'Cluster commands': [
     ['members', "list or watch the members of a node's cluster"],
     ['join', 'join a running node to a cluster'],
     ['force-leave', 'retire a failed member of a cluster'],
     ['tags', "list, set or remove a node's tags"],
-  ],
-  'Message commands': [
-    ['send', 'publish a message, or send a private message to one node'],
-    ['messages', 'list the messages that a node has accepted'],
-    ['watch', 'stream new messages from a node, reconnecting automatically'],
   ],
   'File commands': [
     ['share', 'share a file with other nodes'],
@@ -36,12 +33,13 @@ const COMMAND_GROUPS = {
     ['unshare', 'delete a file from a node and free its disk space'],
   ],
   'Administration commands': [
+    ['status', "show a node's configuration, state and traffic counters"],
+    ['routes', "show a node's routing table"],
     ['log', "check, export, compact, back up or restore a node's log"],
     ['tls', 'manage TLS certificates for remote access'],
     ['cluster-key', "generate the key that encrypts a cluster's traffic"],
   ],
-  'Testing and debugging commands': [
-    ['network', 'run, simulate and control networks of nodes'],
+  'Debugging commands': [
     ['call', 'call any gRPC method with a JSON request'],
     ['decode', 'decode datagrams from hex or a packet capture'],
   ],
@@ -53,7 +51,7 @@ const COMMAND_GROUPS = {
   ],
   'Other commands': [
     ['completion', 'generate a completion script for bash, zsh or fish'],
-    ['help', 'show help for a command'],
+    ['help', 'show the full help for a command'],
     ['version', 'print the version'],
   ],
 } as const;
@@ -84,8 +82,8 @@ Examples:
   peerster watch --address 127.0.0.1:10001 --from-beginning
   peerster network up
 
-Run "peerster help COMMAND" for a command's options and examples. Every option
-accepts one or two dashes.
+Run "peerster COMMAND --help" for examples and common options, or
+"peerster help COMMAND" for all options. Every option accepts one or two dashes.
 
 Environment variables:
   PEERSTER_ADDRESS  address of the node or network server to connect to
@@ -95,7 +93,7 @@ Environment variables:
 
 Every option can also be set with an environment variable, for example
 PEERSTER_NETWORK_UP_NODES. The variables of node and client omit the command, as
-in PEERSTER_UI_PORT. Each command's help lists the variables commonly used
+in PEERSTER_UI_PORT. A command's full help lists the variables commonly used
 in deployments. Options override variables, and empty variables are ignored.
 For a list option such as --public-url, separate the values with commas. For a
 repeatable option such as --set, the variable holds a single value, except

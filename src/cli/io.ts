@@ -68,7 +68,7 @@ export interface Io {
  */
 export interface Command {
   (argv: readonly string[], io: Io): Promise<number>;
-  /** Creates a parser that describes the command's options and arguments, for shell completion. */
+  /** Creates a parser that describes the command's options and arguments, for shell completion and the full help. */
   readonly parser: (io: Io) => Parser;
 }
 

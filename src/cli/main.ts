@@ -4,7 +4,7 @@ import type { Command, Io } from './io.js';
 import { runCommand } from './run-command.js';
 
 /** Loaders by command name. Commands are loaded on demand because test harnesses start hundreds of processes. */
-const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, () => Promise<Command>>> = {
+export const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, () => Promise<Command>>> = {
   node: async () => (await import('./node/command.js')).nodeCommand,
   client: async () => (await import('./client.js')).clientCommand,
   status: async () => (await import('./node-client/status.js')).statusCommand,
@@ -45,10 +45,17 @@ export async function main(argv: readonly string[], io: Io): Promise<number> {
   const [name, ...rest] = argv;
   const fastStatus = tryPrintHelpOrVersion(argv, io);
   if (fastStatus !== undefined) return fastStatus;
-  if (name === 'help') return main([...rest, '--help'], io);
+  if (name === 'help') return printFullHelp(rest, io);
   if (name !== undefined && isLoadable(name)) return runCommand(name, LOADERS[name], rest, io);
   io.err(formatUnknownCommand(name as string));
   return 2;
+}
+
+/** Runs `peerster help COMMAND [SUBCOMMAND]`. */
+async function printFullHelp([name = '', ...rest]: readonly string[], io: Io): Promise<number> {
+  if (!isLoadable(name)) return main([name], io); // Handles `--help`, or reports the unknown command.
+  const load = async () => (await import('./commander-command.js')).fullHelpCommand(await LOADERS[name]());
+  return runCommand('help', load, rest, io);
 }
 
 function isLoadable(name: string): name is keyof typeof LOADERS {

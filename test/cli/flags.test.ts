@@ -81,7 +81,7 @@ describe('parseFlags', () => {
   });
 
   test.each([
-    [['-nonsense=1'], /unknown option '-nonsense'; use --help/],
+    [['-nonsense=1'], /unknown option '-nonsense'; run "peerster help node"/],
     [['-uiport=1'], /Did you mean --ui-port\?/],
     [['--GUIport=12345'], /Did you mean --gui-port\?/],
     [['-data', '-name', 'x'], /invalid --data value "-name": looks like an option/],

@@ -21,7 +21,7 @@ describe('peerster', () => {
   });
 
   test.each([
-    [['help'], /^Message commands:\n {2}send .*\n {2}messages .*\n {2}watch .*\n\n/m],
+    [['help'], /API\.\n\nCommon commands:\n +node .*\n +send .*\n +messages .*\n +watch .*\n +peers .*\n +network /],
     [['help', 'node'], /^Storage options \[and environment variables]:\n {2}--data <dir> /m],
   ])('the output of %j groups its entries under headings', async (argv, group) => {
     expect((await run(...argv)).io.stdout).toMatch(group);
@@ -68,15 +68,6 @@ describe('peerster', () => {
       2,
       `peerster status: too many arguments: unexpected "${argument}"; ${hint}\n`,
     ]);
-  });
-
-  const documented = COMMANDS.map(([name]) => name).filter((name) => name !== 'help' && name !== 'version');
-  test.each(documented)('"help %s" prints the same usage text as the command\'s --help option', async (name) => {
-    const [by, own] = [await run('help', name), await run(name, '--help')];
-    expect([by.status, own.status]).toEqual([0, 0]);
-    expect(by.io.stdout).toBe(own.io.stdout);
-    expect(by.io.stdout).toMatch(/Usage: peerster/);
-    expect(by.io.stdout).toContain('peerster ' + name);
   });
 
   test.each([

@@ -4,15 +4,15 @@ import './preload-commands.js';
 
 /** Returns the first word of each entry in the help of a network command, by heading. */
 async function readGroups(kind: 'commands' | 'options', ...command: string[]): Promise<Record<string, string[]>> {
-  const { io } = await run('network', ...command, '--help');
+  const { io } = await run('help', 'network', ...command);
   const sections = io.stdout.matchAll(new RegExp(`^((?:[\\w ]+ )?${kind}(?: \\[.*\\])?):\\n((?: +\\S.*\\n)+)`, 'gim'));
   return Object.fromEntries(
     [...sections].map(([, heading, entries = '']) => [heading, entries.match(/(?<=^ {2}(?:-\w, )?)(?!-\w,)\S+/gm)]),
   );
 }
 
-describe('peerster network --help', () => {
-  test('network --help lists every subcommand under a heading', async () => {
+describe('peerster help network', () => {
+  test('the help for network lists every subcommand under a heading', async () => {
     expect(await readGroups('commands')).toEqual({
       'Server commands': ['up', 'serve'],
       'Network file commands': ['run', 'check', 'sweep', 'shrink', 'render'],
@@ -34,7 +34,7 @@ describe('peerster network --help', () => {
     ['serve', 'Security options [and environment variables]', '--tls'],
     ['fault', 'Options', '--for'],
     ['fault', 'Connection options [and environment variables]', '--address'],
-  ])('network %s --help has a heading "%s" that lists %s', async (command, heading, option) => {
+  ])('the help for network %s has a heading "%s" that lists %s', async (command, heading, option) => {
     expect((await readGroups('options', command))[heading]).toContain(option);
   });
 

@@ -54,9 +54,9 @@ describe('peerster network up', () => {
     ]);
   });
 
-  test('--help lists the options, examples, topologies and exit statuses', async () => {
+  test('the full help lists the options, examples, topologies and exit statuses', async () => {
     expect(await peerster('network', '--help')).toEqual([0, expect.stringMatching(/Server commands:\n {2}up/), '']);
     const flags = expect.stringMatching(/--topology.*Examples:.*Topologies:.*regular\[:N\].*Exit status/s);
-    expect(await peerster('network', 'up', '--help')).toEqual([0, flags, '']);
+    expect(await peerster('help', 'network', 'up')).toEqual([0, flags, '']);
   });
 });

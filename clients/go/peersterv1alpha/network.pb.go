@@ -2336,7 +2336,7 @@ func (x *NewNode) GetProgram() *ExternalProgram {
 type Topology struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Optional. The name of the topology and its parameters, for example `ring`, `regular:4` or `complete`. Run
-	// `peerster network up --help` to list all topologies. Must be empty if `CreateNetworkRequest.join` is set.
+	// `peerster help network up` to list all topologies. Must be empty if `CreateNetworkRequest.join` is set.
 	// Otherwise, the default is `ring`, or `line` for fewer than three nodes.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Required. The number of nodes to create.

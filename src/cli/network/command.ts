@@ -9,6 +9,7 @@ import { PLATFORMS, type Platform } from '../../testbed/deploy/rendered-network.
 import { ENGINE_KINDS } from '../../testbed/scenario/scenario-node.js';
 import { commanderCommand, hostParser, integerParser, parseTimeLimit } from '../commander-command.js';
 import { type Command, checkNotEmpty, type Io, UsageError } from '../io.js';
+import { ShortHelpParser } from '../short-help.js';
 import { networkClientParsers } from './client/parsers.js';
 import {
   addProgramOptions,
@@ -35,11 +36,19 @@ import { createSweepParser } from './sweep/parser.js';
 import type { UpFlags } from './up.js';
 import { createWorkerParser } from './worker.js';
 
+const NETWORK_EXAMPLES = `
+Examples:
+  peerster network up
+  peerster network run examples/networks/broadcast.yaml
+
+Run "peerster help network COMMAND" for all options of a command.`;
+
 const networkSubcommands = commanderCommand((io) => {
   const parser = new Parser('peerster network')
     .description(
       'Runs, tests and controls networks of gossip nodes. The management, inspection and fault injection commands require a server started by "up" or "serve".',
     )
+    .addHelpText('after', NETWORK_EXAMPLES)
     .commandsGroup('Server commands:')
     .addCommand(upParser(io))
     .addCommand(serveParser(io))
@@ -97,8 +106,9 @@ function parseNodeCount(text: string): number {
 
 /** Creates the parser for `peerster network up`. */
 function upParser(io: Io): Parser {
-  const parser = new Parser('up')
-    .summary('start a network, run a demo, and keep the nodes running')
+  const commonOptions = ['--nodes', '--topology', '--delay', '--loss', '--engine', '--once', '--plain', '--ui-port'];
+  const parser = new ShortHelpParser('up', commonOptions)
+    .summary('start a network, run a demo, and keep it running')
     .description(
       'Starts a network and runs a demo in which messages spread, the network is partitioned, and the partition heals. ' +
         'The nodes then keep running until you press Ctrl-C. By default, they run in this process on real sockets, each with its own UIPort. ' +
@@ -165,7 +175,8 @@ Exit status: 0 after Ctrl-C; 1 if the port cannot be opened; 2 for a usage error
 
 /** Creates the parser for `peerster network serve`. */
 function serveParser(io: Io): Parser {
-  const parser = new Parser('serve')
+  const commonOptions = ['--port', '--host', '--tls', '--token-file', '--ready'];
+  const parser = new ShortHelpParser('serve', commonOptions)
     .summary('serve the API that creates and controls networks')
     .description(
       'Serves the NetworkService API and the NodeService API of every node on a single port. Clients in any language can create and control networks that run in virtual time, on real sockets or as separate processes. Ctrl-C stops all networks.',
@@ -289,7 +300,8 @@ async function runShrink(words: string[], flags: ShrinkFlags & ShrinkTestFlags, 
 
 /** Creates the parser for `peerster network shrink`. */
 function shrinkParser(io: Io): Parser {
-  const parser = new Parser('shrink')
+  const commonOptions = ['--seed', '--invariants', '--timeout', '--max-runs', '--output'];
+  const parser = new ShortHelpParser('shrink', commonOptions)
     .summary('reduce a failing run or test to a minimal reproduction')
     .usage('[options] <file> | [options] -- <command...>')
     .description(
@@ -390,7 +402,8 @@ Exit status:
 
 /** Creates the parser for `peerster network run`. */
 function createRunParser(io: Io): Parser {
-  const parser = new Parser('run')
+  const commonOptions = ['--seed', '--runs', '--set', '--compare', '--engine', '--json', '--html'];
+  const parser = new ShortHelpParser('run', commonOptions)
     .summary('run a network file and check its assertions')
     .description(
       'Runs the workload and timeline of a network file, checks its assertions, and prints metrics next to their theoretical lower bounds. ' +

@@ -41,7 +41,10 @@ export const DEFAULT_PORTS = { uiPort: 10_000, apiPort: 10_100 };
 export const TOPOLOGIES_HELP = ['Topologies:', ...describeTopologies().map((line) => `  ${line}`)].join('\n');
 
 export function topologyOption(defaultTopology: string): Option {
-  return new Option('--topology <topology>', 'network topology, from the list below').default(defaultTopology);
+  return new Option(
+    '--topology <topology>',
+    'network topology, for example line, star or regular:4; "peerster help network up" lists all topologies',
+  ).default(defaultTopology);
 }
 
 /**

@@ -4,7 +4,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { InvalidArgumentError, Option, Command as Parser } from 'commander';
+import { InvalidArgumentError, Option, type Command as Parser } from 'commander';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
 import { type BindOptions, MAX_CONNECTION_LIMIT, parseOrigins } from '../../api/server/bind.js';
 import { defaultStrategy, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
@@ -31,6 +31,7 @@ import {
   withAlias,
 } from '../commander-command.js';
 import { UsageError, withUsageErrors } from '../io.js';
+import { ShortHelpParser } from '../short-help.js';
 import { parseTags } from '../tags.js';
 
 /** The options by help heading, in display order. */
@@ -211,6 +212,17 @@ const DESCRIPTION = [
   'Every option also works with one dash, and boolean options accept =true and =false. The aliases are the names that the EPFL course uses.',
 ].join('\n\n');
 
+const COMMON_OPTIONS = [
+  '--name',
+  '--ui-port',
+  '--gossip-addr',
+  '--peers',
+  '--gui-port',
+  '--data',
+  '--join',
+  '--course',
+];
+
 const NOTES = `
 Examples:
   peerster node --name=alice --ui-port=10000 --gossip-addr=127.0.0.1:5000
@@ -228,7 +240,9 @@ flags.`;
 
 /** Creates the parser of `peerster node`, without an action. */
 export function createNodeParser(): Parser {
-  const parser = new Parser('peerster node').description(DESCRIPTION).addHelpText('after', NOTES);
+  const parser = new ShortHelpParser('peerster node', COMMON_OPTIONS)
+    .description(DESCRIPTION)
+    .addHelpText('after', NOTES);
   for (const [heading, options] of Object.entries(OPTION_GROUPS))
     for (const option of options) parser.addOption(option.helpGroup(heading));
   return parser;

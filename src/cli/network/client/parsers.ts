@@ -6,6 +6,7 @@ import { FAULT_NAMES } from '../../../testbed/scenario/faults/fault.js';
 import { ENGINE_KINDS } from '../../../testbed/scenario/scenario-node.js';
 import { addCredentialOptions, addressOption, ConnectionOption, integerParser } from '../../commander-command.js';
 import type { Io } from '../../io.js';
+import { ShortHelpParser } from '../../short-help.js';
 import { attachOption, clusterOptions, DEFAULT_PORTS, GENERAL_OPTIONS, strategyOption } from '../options.js';
 import type { NetworkClientFlags, NetworkCommandHandler } from './commands.js';
 
@@ -18,6 +19,8 @@ interface CommandDefinition {
   /** Positional arguments in commander syntax, each with its description. */
   readonly args?: readonly (readonly [form: string, description: string])[];
   readonly options?: readonly Option[];
+  /** The options that `--help` lists if the full help is too long (see `ShortHelpParser`). */
+  readonly commonOptions?: readonly string[];
   readonly examples: readonly string[];
   readonly loadHandler: () => Promise<NetworkCommandHandler<never>>;
 }
@@ -44,7 +47,7 @@ const COMMANDS: readonly CommandDefinition[] = [
     options: [
       new Option(
         '--topology <topology>',
-        'network topology, for example ring or regular:4 (see "peerster network up --help" for the list)',
+        'network topology, for example ring or regular:4 (see "peerster help network up" for the list)',
       ),
       new Option('--nodes <number>', 'number of nodes (default: 10)').argParser(integerParser(1, 10_000_000)),
       new Option('--engine <name>', 'engine that runs the nodes').choices(ENGINE_KINDS),
@@ -64,6 +67,7 @@ const COMMANDS: readonly CommandDefinition[] = [
       ),
       ...clusterOptions(),
     ],
+    commonOptions: ['--topology', '--nodes', '--engine', '--seed', '--join', '--network', '--address'],
     examples: [
       'create examples/networks/broadcast.yaml --seed 7',
       'create --topology regular:8 --nodes 100000 --network large',
@@ -253,10 +257,10 @@ export function networkClientParsers(io: Io): Parser[] {
 }
 
 function toParser(
-  { name, group, summary, args = [], options = [], examples, loadHandler }: CommandDefinition,
+  { name, group, summary, args = [], options = [], commonOptions, examples, loadHandler }: CommandDefinition,
   io: Io,
 ): Parser {
-  const parser = new Parser(name)
+  const parser = (commonOptions === undefined ? new Parser(name) : new ShortHelpParser(name, commonOptions))
     .helpGroup(group)
     .summary(summary)
     .description(

@@ -7,8 +7,11 @@ import { parseText } from '../../../testbed/scenario/yaml/shape/scalars.js';
 import { fraction } from '../../../testbed/scenario/yaml/shape/units.js';
 import { collectValues, integerParser } from '../../commander-command.js';
 import type { Io } from '../../io.js';
+import { ShortHelpParser } from '../../short-help.js';
 import { firstSeedOption } from '../options.js';
 import type { SweepFlags } from './sweep.js';
+
+const COMMON_OPTIONS = ['--vary', '--runs', '--seed', '--output-dir', '--shard'];
 
 const EXAMPLES = `
 You can vary settings (coin, fanOut, ackTimeout; see docs/reference/settings.md), link properties
@@ -36,8 +39,8 @@ output directory that belongs to another sweep.`;
 
 /** Creates the parser for `peerster network sweep`. */
 export function createSweepParser(io: Io): Parser {
-  return new Parser('sweep')
-    .summary('run a network file for every combination of parameter values')
+  return new ShortHelpParser('sweep', COMMON_OPTIONS)
+    .summary('run a network file over a grid of parameter values')
     .description(
       'Runs a network file for every combination of parameter values, using the same seeds for each combination and all CPU cores. ' +
         'Writes a table with one row per run.',

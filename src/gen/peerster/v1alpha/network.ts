@@ -1173,7 +1173,7 @@ export interface NewNode_SettingsEntry {
 export interface Topology {
   /**
    * Optional. The name of the topology and its parameters, for example `ring`, `regular:4` or `complete`. Run
-   * `peerster network up --help` to list all topologies. Must be empty if `CreateNetworkRequest.join` is set.
+   * `peerster help network up` to list all topologies. Must be empty if `CreateNetworkRequest.join` is set.
    * Otherwise, the default is `ring`, or `line` for fewer than three nodes.
    */
   name: string;

@@ -1245,7 +1245,7 @@ class Topology(google.protobuf.message.Message):
     NODES_FIELD_NUMBER: builtins.int
     name: builtins.str
     """Optional. The name of the topology and its parameters, for example `ring`, `regular:4` or `complete`. Run
-    `peerster network up --help` to list all topologies. Must be empty if `CreateNetworkRequest.join` is set.
+    `peerster help network up` to list all topologies. Must be empty if `CreateNetworkRequest.join` is set.
     Otherwise, the default is `ring`, or `line` for fewer than three nodes.
     """
     nodes: builtins.int

@@ -990,7 +990,7 @@ export const NewNodeSchema: GenMessage<NewNode> = /*@__PURE__*/
 export type Topology = Message<"peerster.v1alpha.Topology"> & {
   /**
    * Optional. The name of the topology and its parameters, for example `ring`, `regular:4` or `complete`. Run
-   * `peerster network up --help` to list all topologies. Must be empty if `CreateNetworkRequest.join` is set.
+   * `peerster help network up` to list all topologies. Must be empty if `CreateNetworkRequest.join` is set.
    * Otherwise, the default is `ring`, or `line` for fewer than three nodes.
    *
    * @generated from field: string name = 1;
