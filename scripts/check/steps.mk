@@ -7,7 +7,7 @@ NODE_STEPS := $(OTHER_NODE_MAJORS:%=test-node-%)
 
 TEST_STEPS := dev-build check-format check-types test-in-process check-proto check-generated test-smoke test-python \
 	check-go-client
-ALL_STEPS := $(TEST_STEPS) check-references check-spelling check-unused check-python-style check-python-types \
+ALL_STEPS := $(TEST_STEPS) check-tsc check-references check-spelling check-unused check-python-style check-python-types \
 	check-go-style check-go-platforms test-slow test-python-slow test-go test-go-gossipnode test-go-grader \
 	test-go-counter test-e2e test-tutorials test-web $(NODE_STEPS) check-site
 EXTENDED_STEPS := $(ALL_STEPS) test-web-delayed check-regenerated check-npm-package release
@@ -42,6 +42,11 @@ check-format: dev-packages
 # With --type-check, the linter also reports type errors.
 check-types: dev-packages
 	npm run --silent lint:code -- --type-check
+
+# The linter checks each file with its nearest tsconfig.json. Plain `tsc` applies the root's options to every imported
+# file, so it also detects browser types in code that Node.js loads.
+check-tsc: dev-packages
+	npx tsc
 
 check-proto: dev-packages
 	npm run --silent lint:proto
