@@ -19,20 +19,14 @@ STEPS_NEEDING_go := test-go% check-go% check-site check-regenerated release
 
 REPORTS := .cache/reports
 
-# Runs the steps $(1) with the variables $(2), even after a failure, and prints a summary that ignores the tests with
-# the Vitest tags $(3).
+# Runs the steps $(1) with the environment variables $(2), even after a failure, and prints a summary that ignores the
+# tests with the Vitest tags $(3).
 define run-steps
 rm -rf $(REPORTS) && mkdir -p $(REPORTS)
 $(eval SKIPPED := $(filter $(foreach language,$(MISSING_LANGUAGES),$(STEPS_NEEDING_$(language))),$(1)))
-$(MAKE) --keep-going $(2) $(patsubst %,$(REPORTS)/%.passed,$(filter-out $(SKIPPED),$(1))) || true
+$(2) node scripts/check/run-steps.mjs $(REPORTS) $(filter-out $(SKIPPED),$(1))
 node scripts/check/summary.mjs $(SKIPPED:%=--skipped=%) $(3:%=--ignore-tag=%) $(REPORTS) $(1)
 endef
-
-$(EXTENDED_STEPS:%=$(REPORTS)/%.passed): $(REPORTS)/%.passed: announce-% %
-	@touch $@
-
-announce-%:
-	@printf '\n==> make %s\n' $*
 
 # Static checks
 

@@ -30,8 +30,6 @@ const byId = new Map(results.map((result) => [result.id ?? result.name, result])
 const skipped = [...byId].filter(([id]) => !executed.has(id)).map(([, result]) => result);
 
 console.log();
-if (values['ignore-tag'])
-  console.log(`This suite omits the ${values['ignore-tag'].join(' and ')} tests, which Vitest lists as skipped.`);
 for (const reason of new Set(skipped.map((result) => result.reason))) {
   const names = skipped.filter((result) => result.reason === reason).map(({ name }) => name);
   console.log(`SKIP  ${reason}`);
