@@ -37,6 +37,7 @@ build: run-packages dist/peerster.cjs ## Build the program, the library, the web
 
 .PHONY: test
 test: dev-packages ## Run the main checks and tests in a few minutes (use before each push)
+	@echo 'Running the main checks and tests. "make test-all" also runs the others.'
 	@$(call run-steps,$(TEST_STEPS),,slow extended)
 
 .PHONY: test-all

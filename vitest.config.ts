@@ -1,6 +1,7 @@
 // The Vitest projects and tags. scripts/check/steps.mk selects among them for `make test` and `make test-all`.
 //
-// - `in-process`: tests that do not need the built program.
+// - `core`: the in-process tests of `make test`, which cover the node and a sample of the testbed.
+// - `in-process`: the other tests that do not need the built program.
 // - `smoke`: the end-to-end tests of `make test`, which cover real nodes, the main RPCs and the TypeScript client.
 // - `e2e`: the other tests that start the built program.
 // - `tutorials`: tests that follow the README and the tutorials, including their installation steps.
@@ -19,6 +20,7 @@ process.env['PEERSTER_DEFAULT_SEED'] ||= '1';
 const directHosts = process.env['no_proxy'] || process.env['NO_PROXY'];
 process.env['no_proxy'] = [directHosts, 'localhost', '127.0.0.1', '0.0.0.0'].filter(Boolean).join();
 
+const CORE_TESTS = ['test/{core,wire,node,api}/**/*.test.ts', 'test/testbed/{checker,engines/emulated}/**/*.test.ts'];
 const END_TO_END_TESTS = ['test/e2e/**/*.test.ts', 'test/clients/live/**/*.test.ts'];
 const SMOKE_TESTS = [
   'test/e2e/{node-client,node-process}.test.ts',
@@ -27,7 +29,7 @@ const SMOKE_TESTS = [
 const TUTORIAL_TESTS = ['test/clients/live/{grpcurl,readme}.test.ts'];
 const WEB_TESTS = ['test/e2e/web/**/*.test.ts'];
 
-/** Timeouts of the projects in `make test`, in which a hung test must fail within a minute. Tags override them. */
+/** Timeouts of the fast projects, in which a hung test must fail within a minute. Tags override them. */
 const SHORT_TIMEOUTS = {
   testTimeout: 45_000,
   hookTimeout: 45_000,
@@ -79,7 +81,16 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        test: { name: 'in-process', ...SHORT_TIMEOUTS, include: ['test/**/*.test.ts'], exclude: END_TO_END_TESTS },
+        test: { name: 'core', ...SHORT_TIMEOUTS, include: CORE_TESTS },
+      },
+      {
+        extends: true,
+        test: {
+          name: 'in-process',
+          ...SHORT_TIMEOUTS,
+          include: ['test/**/*.test.ts'],
+          exclude: [...CORE_TESTS, ...END_TO_END_TESTS],
+        },
       },
       {
         extends: true,

@@ -82,6 +82,6 @@ jobs:
       - name: Test the Go node library
         working-directory: clients/go/gossipnode
         run: go test -run 'TestCodec|TestDecode|TestStdio|TestNodeRespondsOverUDP' .
-      - name: Run the main checks and tests
+      - name: Run the main checks and the portable tests
         if: ${{ runner.os == 'macOS' }}
-        run: make test
+        run: make --keep-going test test-in-process test-python

@@ -5,11 +5,10 @@
 OTHER_NODE_MAJORS := $(shell node scripts/lib/node-versions.mjs 2>/dev/null)
 NODE_STEPS := $(OTHER_NODE_MAJORS:%=test-node-%)
 
-TEST_STEPS := dev-build check-format check-types test-in-process check-proto check-generated test-smoke test-python \
-	check-go-client
-ALL_STEPS := $(TEST_STEPS) check-tsc check-references check-spelling check-unused check-python-style check-python-types \
-	check-go-style check-go-platforms test-slow test-python-slow test-go test-go-gossipnode test-go-grader \
-	test-go-counter test-e2e test-tutorials test-web $(NODE_STEPS) check-site
+TEST_STEPS := dev-build check-format check-types check-proto check-generated test-core test-smoke test-python-smoke
+ALL_STEPS := $(TEST_STEPS) check-tsc check-references check-spelling check-unused check-python-style \
+	check-python-types check-go-style check-go-platforms test-in-process test-slow test-python test-python-slow \
+	test-go test-go-gossipnode test-go-grader test-go-counter test-e2e test-tutorials test-web $(NODE_STEPS) check-site
 EXTENDED_STEPS := $(ALL_STEPS) test-web-delayed check-regenerated check-npm-package release
 .PHONY: $(EXTENDED_STEPS)
 
@@ -95,13 +94,13 @@ TEST_ENV := env -u NODE_EXTRA_CA_CERTS -u PYTHONDONTWRITEBYTECODE -u MAKEFLAGS -
 VITEST = $(TEST_ENV) npx vitest run $(if $(EXTENDED),,--tags-filter='not extended') \
 	--reporter=default --reporter=json --outputFile=$(REPORTS)/$@.json
 
-test-in-process: dev-packages
-	$(VITEST) --project=in-process --tags-filter='not slow'
+test-core test-in-process: test-%: dev-packages
+	$(VITEST) --project=$* --tags-filter='not slow'
 
 # Vitest must load a file to find its tags, so the step passes only the files that mention the tag. The summary reports a
 # slow test in any other file as skipped.
 test-slow: dev-packages
-	$(VITEST) --project=in-process --tags-filter=slow $$(grep -rl --include='*.test.ts' "'slow'" test)
+	$(VITEST) --project=core --project=in-process --tags-filter=slow $$(grep -rl --include='*.test.ts' "'slow'" test)
 
 test-smoke test-e2e test-tutorials test-web: test-%: dev-build
 	$(VITEST) --project=$*
@@ -122,20 +121,21 @@ $(NODE_STEPS): test-node-%: dev-build
 test-web-delayed: dev-build
 	PEERSTER_LATE=1 $(VITEST) --project=web --tags-filter='not extended'
 
-PYTEST = $(TEST_ENV) $(VENV)/bin/pytest clients/python --quiet --numprocesses=2 --dist=loadgroup \
+PYTEST = $(TEST_ENV) $(VENV)/bin/pytest --quiet --numprocesses=2 --dist=loadgroup \
 	--max-worker-restart=0 --junit-xml=$(REPORTS)/$@.xml
+PYTEST_FAST = $(PYTEST) -m 'not slow and not extended' --timeout=50
+
+# These files call SendMessage, ListMessages, AddPeer and WatchRumors on real processes.
+PYTHON_SMOKE_TESTS := $(patsubst %,clients/python/tests/test_%.py,getting_started node watch)
+
+test-python-smoke: dev-build venv
+	$(PYTEST_FAST) $(PYTHON_SMOKE_TESTS)
 
 test-python: dev-build venv
-	$(PYTEST) -m 'not slow and not extended' --timeout=50
+	$(PYTEST_FAST) clients/python $(PYTHON_SMOKE_TESTS:%=--ignore=%)
 
 test-python-slow: dev-build venv
-	$(PYTEST) -m '$(if $(EXTENDED),slow or extended,slow and not extended)'
-
-# Runs one Go test. Compilation dominates this step in a fresh clone, so it omits optimizations, debug information and
-# gotestsum. Without a report, the step counts as a check. `go test` also succeeds if no test has the name, hence grep.
-check-go-client: dev-build
-	grep -q '^func TestWalkthrough(' clients/go/walkthrough_test.go
-	$(TEST_ENV) go test -C clients/go -count=1 -vet=off -gcflags='all=-N -l -dwarf=false' -timeout=50s -run '^TestWalkthrough$$'
+	$(PYTEST) clients/python -m '$(if $(EXTENDED),slow or extended,slow and not extended)'
 
 # gotestsum runs `go test` and writes a JUnit report. The version must build with the client's oldest Go.
 GOTESTSUM := .cache/go/bin/gotestsum

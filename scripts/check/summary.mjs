@@ -36,7 +36,7 @@ for (const reason of new Set(skipped.map((result) => result.reason))) {
   for (const name of names.slice(0, MAX_LISTED_SKIPS)) console.log(`        ${name}`);
   if (names.length > MAX_LISTED_SKIPS) console.log(`        and ${names.length - MAX_LISTED_SKIPS} more`);
 }
-for (const language of findMissingLanguages()) console.log(checkTool(language));
+if (skipped.length > 0) for (const language of findMissingLanguages()) console.log(checkTool(language));
 // The Vitest and pytest files use exactly this reason for tests that other systems cannot run.
 const forbiddenSkips = process.env.CI ? skipped.filter(({ reason }) => reason !== 'Linux is required.').length : 0;
 if (forbiddenSkips > 0) console.log('Skipped tests count as failures because CI is set.');
