@@ -137,7 +137,7 @@ describe('readLinkQuality and findFaults', () => {
   test('findFaults ignores healed faults', () => {
     const network = buildModel({ links: LINKS, faults: [cutBetween('A', 'B')] });
     expect(findFaults(network, ['A', 'B'])).toHaveLength(1);
-    network.changes.add({ kind: 'fault', at: 1, id: 'fault-0', isActive: false });
+    network.changes.add({ kind: 'fault', at: 1, id: 'fault-0', isActive: false, description: '' });
     expect(findFaults(network, ['A', 'B'])).toEqual([]);
   });
 });

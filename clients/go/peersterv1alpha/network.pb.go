@@ -8414,7 +8414,9 @@ type FaultEvent struct {
 	// The ID of the fault.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// True if the fault was injected, or false if it was healed.
-	Active        bool `protobuf:"varint,2,opt,name=active,proto3" json:"active,omitempty"`
+	Active bool `protobuf:"varint,2,opt,name=active,proto3" json:"active,omitempty"`
+	// A human-readable description of the fault, as in `Fault.description`.
+	Description   string `protobuf:"bytes,3,opt,name=description,proto3" json:"description,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8461,6 +8463,13 @@ func (x *FaultEvent) GetActive() bool {
 		return x.Active
 	}
 	return false
+}
+
+func (x *FaultEvent) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
 }
 
 // The total traffic for one packet type.
@@ -11603,11 +11612,12 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x06_epoch\"/\n" +
 	"\tLinkEvent\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x0e\n" +
-	"\x02up\x18\x02 \x01(\bR\x02up\"4\n" +
+	"\x02up\x18\x02 \x01(\bR\x02up\"V\n" +
 	"\n" +
 	"FaultEvent\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06active\x18\x02 \x01(\bR\x06active\"e\n" +
+	"\x06active\x18\x02 \x01(\bR\x06active\x12 \n" +
+	"\vdescription\x18\x03 \x01(\tR\vdescription\"e\n" +
 	"\vPacketTotal\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12!\n" +
 	"\fpacket_count\x18\x02 \x01(\x04R\vpacketCount\x12\x1f\n" +

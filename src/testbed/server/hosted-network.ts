@@ -31,6 +31,7 @@ import type { ExternalNode } from '../engines/external/external-node.js';
 import type { Time } from '../engines/time.js';
 import { createExternalNodeControl, createExternalNodeService } from '../external/api/external-node-service.js';
 import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from '../external/api/program-messages.js';
+import { describeLinkFault } from '../recording/run-history.js';
 import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
 import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
@@ -141,7 +142,9 @@ export class HostedNetwork {
     this.eventLog = new NetworkEventLog(engine);
     this.commands = new CommandHistory(engine.time);
     this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));
-    faults.onChange((id, isActive) => this.eventLog.recordFault(engine.time.now, id, isActive));
+    faults.onChange((id, active, fault) =>
+      this.eventLog.recordFault(engine.time.now, { id, active, description: describeLinkFault(fault) }),
+    );
     this.trace = new Trace(engine, faults, network.recorder, network.scenario.storage !== undefined);
     this.randomFaults = new RandomFaultInjector(this);
     this.latestOrigins = new LatestOrigins(engine);

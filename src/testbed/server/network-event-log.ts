@@ -132,11 +132,11 @@ export class NetworkEventLog {
     this.stopObserving = undefined;
   }
 
-  recordFault(at: number, id: string, active: boolean): void {
+  recordFault(at: number, event: api.FaultEvent): void {
     this.append({
       kind: api.NetworkEventKind.NETWORK_EVENT_KIND_FAULT,
       at,
-      payload: () => ({ $case: 'fault', value: { id, active } }),
+      payload: () => ({ $case: 'fault', value: event }),
     });
   }
 

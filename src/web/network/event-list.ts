@@ -74,7 +74,7 @@ function isSimilar(earlier: TopologyChange, later: TopologyChange): boolean {
   return later.kind === 'fault' && earlier.isActive === later.isActive;
 }
 
-type NameSources = Pick<NetworkModel, 'nodes' | 'faultsById'>;
+type NameSources = Pick<NetworkModel, 'nodes'>;
 
 /** Maximum number of characters quoted from a message. */
 const MAX_QUOTED_CHARACTERS = 80;
@@ -117,10 +117,7 @@ function describeReport({ reason, members, observers }: MemberReport, { nodes }:
 }
 
 /** Describes a group of changes of the same kind. */
-function describeChanges(
-  changes: readonly [TopologyChange, ...TopologyChange[]],
-  { nodes, faultsById }: NameSources,
-): string {
+function describeChanges(changes: readonly [TopologyChange, ...TopologyChange[]], { nodes }: NameSources): string {
   const [first] = changes;
   const name = (node: number): string => nodes.nameOf(node);
   if (first.kind === 'node') {
@@ -133,7 +130,6 @@ function describeChanges(
     );
     return `${formatNames(pairs, 3)} ${first.isUp ? 'were linked' : 'were unlinked'}`;
   }
-  const faults = changes.flatMap((change) => (change.kind === 'fault' ? [faultsById.get(change.id)] : []));
-  const descriptions = faults.map((fault) => (fault === undefined ? 'a fault' : `the ${fault.description}`));
+  const descriptions = changes.flatMap((change) => (change.kind === 'fault' ? [`the ${change.description}`] : []));
   return `${formatNames(descriptions, 3)} ${first.isActive ? 'started' : 'ended'}`;
 }

@@ -50,8 +50,8 @@ test('WatchNetwork streams delivery, node, link and fault events in order', asyn
     ['n2', { $case: 'accepted', value: { origin: 'n1', epoch, id: 1, sender: 'n1' } }],
     ['n2', { $case: 'change', value: NodeChange.NODE_CHANGE_CRASHED }],
     ['n1', { $case: 'link', value: { peer: 'n2', up: false } }],
-    ['', { $case: 'fault', value: { id: 'f', active: true } }],
-    ['', { $case: 'fault', value: { id: 'f', active: false } }],
+    ['', { $case: 'fault', value: { id: 'f', active: true, description: '50% packet loss on all links' } }],
+    ['', { $case: 'fault', value: { id: 'f', active: false, description: '50% packet loss on all links' } }],
   ]);
 });
 

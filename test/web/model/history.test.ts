@@ -48,7 +48,8 @@ class ReferenceModel {
         ? { kind: 'link', at, a: node, b: other, isUp }
         : { kind: 'link', at, a: other, b: node, isUp };
     }
-    if (choice % 3 === 1) return { kind: 'fault', at, id: `f${node}`, isActive: toggle(faults, `f${node}`) };
+    if (choice % 3 === 1)
+      return { kind: 'fault', at, id: `f${node}`, description: '', isActive: toggle(faults, `f${node}`) };
     const possible = Object.entries(NEXT[states[node] as NodeLifecycleState]) as [NodeChange, NodeLifecycleState][];
     const [change, after] = possible[choice % possible.length] as [NodeChange, NodeLifecycleState];
     states[node] = after;

@@ -167,9 +167,9 @@ describe('event list', () => {
     const model = new NetworkModel();
     const [a, b] = [model.nodes.intern('A'), model.nodes.intern('B')];
     model.changes.add({ kind: 'link', at: 1, a, b, isUp: false });
-    model.changes.add({ kind: 'fault', at: 2, id: 'f', isActive: true });
+    model.changes.add({ kind: 'fault', at: 2, id: 'f', isActive: true, description: 'link failure on all links' });
     expect([...listEvents(model)].map((entry) => describeEvent(entry, model))).toEqual([
-      'a fault started',
+      'the link failure on all links started',
       'A and B were unlinked',
     ]);
   });

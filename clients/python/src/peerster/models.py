@@ -711,10 +711,12 @@ class FaultEvent:
     Attributes:
         id: Identifier of the fault.
         active: True if the fault was injected.
+        description: Human-readable description of the fault.
     """
 
     id: str
     active: bool
+    description: str
 
 
 @dataclass(frozen=True)

@@ -2421,6 +2421,8 @@ export interface FaultEvent {
   id: string;
   /** True if the fault was injected, or false if it was healed. */
   active: boolean;
+  /** A human-readable description of the fault, as in `Fault.description`. */
+  description: string;
 }
 
 /** The total traffic for one packet type. */
@@ -15263,7 +15265,7 @@ export const LinkEvent: MessageFns<LinkEvent> = {
 };
 
 function createBaseFaultEvent(): FaultEvent {
-  return { id: "", active: false };
+  return { id: "", active: false, description: "" };
 }
 
 export const FaultEvent: MessageFns<FaultEvent> = {
@@ -15273,6 +15275,9 @@ export const FaultEvent: MessageFns<FaultEvent> = {
     }
     if (message.active !== false) {
       writer.uint32(16).bool(message.active);
+    }
+    if (message.description !== "") {
+      writer.uint32(26).string(message.description);
     }
     return writer;
   },
@@ -15306,6 +15311,14 @@ export const FaultEvent: MessageFns<FaultEvent> = {
             message.active = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.description = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -15322,6 +15335,7 @@ export const FaultEvent: MessageFns<FaultEvent> = {
     return {
       id: isSet(object.id) ? globalThis.String(object.id) : "",
       active: isSet(object.active) ? globalThis.Boolean(object.active) : false,
+      description: isSet(object.description) ? globalThis.String(object.description) : "",
     };
   },
 
@@ -15333,6 +15347,9 @@ export const FaultEvent: MessageFns<FaultEvent> = {
     if (message.active !== false) {
       obj.active = message.active;
     }
+    if (message.description !== "") {
+      obj.description = message.description;
+    }
     return obj;
   },
 
@@ -15343,6 +15360,7 @@ export const FaultEvent: MessageFns<FaultEvent> = {
     const message = createBaseFaultEvent();
     message.id = object.id ?? "";
     message.active = object.active ?? false;
+    message.description = object.description ?? "";
     return message;
   },
 };

@@ -28,7 +28,7 @@ export interface ActiveFault extends LinkFault {
 }
 
 /** Callback that is invoked when a fault starts or ends. */
-type FaultListener = (id: string, isActive: boolean) => void;
+type FaultListener = (id: string, isActive: boolean, fault: ActiveFault) => void;
 
 interface CompiledFault {
   readonly active: ActiveFault;
@@ -119,12 +119,10 @@ export class ActiveFaults {
     });
     for (let node = 0; matcher !== undefined && node < this.names.length; node++)
       matcher.addNode(node, this.names[node] as string);
-    this.faults = [
-      ...this.faults,
-      { active: { id, sequence, on, fault, isBase }, rank: FAULT_NAMES.indexOf(fault.kind), matcher, effect },
-    ];
+    const active = { id, sequence, on, fault, isBase };
+    this.faults = [...this.faults, { active, rank: FAULT_NAMES.indexOf(fault.kind), matcher, effect }];
     this.compile();
-    this.notify(id, true);
+    this.notify(active, true);
     return id;
   }
 
@@ -224,12 +222,12 @@ export class ActiveFaults {
     this.compile();
     for (const { active } of ended) {
       this.ended.add(active.id);
-      this.notify(active.id, false);
+      this.notify(active, false);
     }
   }
 
-  private notify(id: string, isActive: boolean): void {
-    for (const listener of this.listeners) listener(id, isActive);
+  private notify(fault: ActiveFault, isActive: boolean): void {
+    for (const listener of this.listeners) listener(fault.id, isActive, fault);
   }
 
   private compile(): void {

@@ -30,7 +30,13 @@ export type NodeChange = keyof typeof TRANSITIONS;
 export type TopologyChange =
   | { readonly kind: 'node'; readonly at: number; readonly node: number; readonly change: NodeChange }
   | { readonly kind: 'link'; readonly at: number; readonly a: number; readonly b: number; readonly isUp: boolean }
-  | { readonly kind: 'fault'; readonly at: number; readonly id: string; readonly isActive: boolean };
+  | {
+      readonly kind: 'fault';
+      readonly at: number;
+      readonly id: string;
+      readonly isActive: boolean;
+      readonly description: string;
+    };
 
 /** Maximum number of changes to retain. The oldest tenth is discarded when the limit is exceeded. */
 const MAX_RETAINED_CHANGES = 20_000;

@@ -217,8 +217,10 @@ export class NetworkModel {
     else if (payload.case === 'link')
       this.changes.add({ kind: 'link', at, a: node, b: this.nodes.intern(payload.value.peer), isUp: payload.value.up });
     else if (payload.case === 'member') this.addMemberChange(at, node, payload.value);
-    else if (payload.case === 'fault')
-      this.changes.add({ kind: 'fault', at, id: payload.value.id, isActive: payload.value.active });
+    else if (payload.case === 'fault') {
+      const { id, active, description } = payload.value;
+      this.changes.add({ kind: 'fault', at, id, isActive: active, description });
+    }
   }
 
   /**

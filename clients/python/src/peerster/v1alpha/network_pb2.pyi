@@ -3956,17 +3956,21 @@ class FaultEvent(google.protobuf.message.Message):
 
     ID_FIELD_NUMBER: builtins.int
     ACTIVE_FIELD_NUMBER: builtins.int
+    DESCRIPTION_FIELD_NUMBER: builtins.int
     id: builtins.str
     """The ID of the fault."""
     active: builtins.bool
     """True if the fault was injected, or false if it was healed."""
+    description: builtins.str
+    """A human-readable description of the fault, as in `Fault.description`."""
     def __init__(
         self,
         *,
         id: builtins.str = ...,
         active: builtins.bool = ...,
+        description: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["active", b"active", "id", b"id"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["active", b"active", "description", b"description", "id", b"id"]) -> None: ...
 
 global___FaultEvent = FaultEvent
 
