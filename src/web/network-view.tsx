@@ -8,11 +8,12 @@ import { type Api, describeError } from './api/api.js';
 import { LessonCard } from './lessons/lesson-card.js';
 import { type Lesson, LessonRunner } from './lessons/lesson-runner.js';
 import { findCuts, handleLinkClick, handleNodeClick } from './network/commands.js';
+import { summarizeFaults } from './network/fault-summary.js';
 import type { GraphClickHandlers } from './network/graph/graph-overlay.js';
 import { GraphView } from './network/graph/graph-view.js';
 import { Legend } from './network/graph/legend.js';
 import { ClusterSummary } from './network/graph/member-marks.js';
-import { Panels } from './network/panels.js';
+import { MessageSidebar, Panels } from './network/panels.js';
 import { areSidePanelsOpen, NetworkSession } from './network/session.js';
 import { Timeline } from './network/timeline.js';
 import { Badge } from './ui/components.js';
@@ -28,7 +29,10 @@ interface NetworkViewProps {
   readonly onEnded?: () => void;
 }
 
-/** Displays a network's graph with a caption. The timeline and the side panels are hidden until the user opens them. */
+/**
+ * Displays a network's graph with a caption. Wide screens also list the messages, except in lessons. The timeline and
+ * the other side panels are hidden until the user opens them.
+ */
 export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   const replacements = useSignal(0);
   const session = useMemo(() => new NetworkSession(api, name), [api, name, replacements.value]);
@@ -60,23 +64,31 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
         <Legend session={session} />
         {areSidePanelsOpen.value && <Timeline session={session} />}
       </div>
-      {areSidePanelsOpen.value && <Panels session={session} />}
+      {areSidePanelsOpen.value ? (
+        <Panels session={session} />
+      ) : (
+        lesson === undefined && <MessageSidebar session={session} />
+      )}
     </div>
   );
 }
 
-/** Displays the result of the last command, or a usage hint if there is none, next to a summary of the network. */
+/**
+ * Displays the result of the last command next to a summary of the network. Before the first command, the caption
+ * describes the active faults and gives a usage hint.
+ */
 function Caption({ session: { statusText, model, watcher } }: { readonly session: NetworkSession }) {
   const hint = areSidePanelsOpen.value
     ? 'Select a link to cut or heal it. Select a node to crash, pause or inspect it.'
     : 'Click a node to start a rumor, or click a link to cut or heal it.';
+  const text = statusText.value || [...summarizeFaults(model), hint].join(' ');
   const { states, faults } = model.displayedTopology;
   const present = states.filter((state) => state !== 'removed').length;
   const up = states.filter((state) => state === 'up').length;
   return (
     <section class="caption toolbar" aria-label="Network status">
-      {statusText.value === '' ? <MousePointerClick /> : <Info />}
-      <p role="status">{statusText.value || hint}</p>
+      {text === hint ? <MousePointerClick /> : <Info />}
+      <p role="status">{text}</p>
       <div class="buttons">
         {watcher.isBehind.value && (
           <Badge tone="warn" icon={Hourglass}>

@@ -17,6 +17,7 @@ import {
   setLinkQuality,
   splitNodesInHalf,
 } from '../../src/web/network/commands.js';
+import { summarizeFaults } from '../../src/web/network/fault-summary.js';
 import { describeQuality } from '../../src/web/network/link-quality.js';
 import { findHighlights } from '../../src/web/network/missing-reasons.js';
 import { linkKey, type NodeLifecycleState } from '../../src/web/network/model/changes.js';
@@ -179,6 +180,35 @@ describe('splitNodesInHalf', () => {
   test('splitNodesInHalf includes nodes that have no links', () => {
     const sides = splitNodesInHalf(buildModel({ links: ['A-B'], states: { C: 'up', D: 'up' } }));
     expect(new Set(sides.flat())).toEqual(new Set([0, 1, 2, 3]));
+  });
+});
+
+describe('summarizeFaults', () => {
+  const links = ['A-B', 'B-C', 'C-D'];
+  const cut = (groups: readonly string[], oneWay = false) => ({
+    kind: CUT,
+    description: 'link failure',
+    selection: { groups: groups.map((names) => ({ names: names.split(' ') })), oneWay },
+  });
+  const loss = { ...cut(['A', '*']), kind: { case: 'loss', value: 0.1 }, description: '10% packet loss' } as const;
+
+  test('summarizeFaults names both sides of a partition, even if a milder fault is newer', () => {
+    expect(summarizeFaults(buildModel({ links, faults: [cut(['A B', 'C D', '*']), loss] }))).toEqual([
+      'The network is partitioned: A and B cannot reach C and D.',
+    ]);
+  });
+
+  test.each([
+    ['a one-way partition', cut(['A', '*'], true)],
+    ['a partition that omits a node', cut(['A', 'B C'])],
+    ['three groups', cut(['A', 'B', 'C'])],
+  ])("summarizeFaults uses the server's description for %s", (_, fault) => {
+    expect(summarizeFaults(buildModel({ links, faults: [fault] }))).toEqual(['Link failure.']);
+  });
+
+  test('summarizeFaults describes packet loss and stopped nodes', () => {
+    const model = buildModel({ links, faults: [loss], states: { A: 'down', B: 'paused', C: 'removed' } });
+    expect(summarizeFaults(model)).toEqual(['10% packet loss.', 'A crashed.', 'B is paused.']);
   });
 });
 

@@ -44,6 +44,15 @@ export function Panels({ session }: { readonly session: NetworkSession }) {
   );
 }
 
+/** Lists the messages next to the graph while the side panels are closed. Narrow screens hide the list. */
+export function MessageSidebar({ session }: { readonly session: NetworkSession }) {
+  return (
+    <div class="panels message-sidebar">
+      <MessagePanel session={session} />
+    </div>
+  );
+}
+
 /** Panel for publishing messages and listing rumors with their delivery progress. */
 function MessagePanel({ session }: { readonly session: NetworkSession }) {
   return (

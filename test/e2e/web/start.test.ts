@@ -30,6 +30,34 @@ test("the web UI opens a server's only network automatically, stays on it when a
   expect(await place()).toBe(0);
 });
 
+test('the initial view describes a partition that began earlier, and lists the messages on a wide screen', async ({
+  pages,
+  server,
+}) => {
+  const page = await pages.open({ hasTools: false });
+  await create(server.url, 'net');
+  const faults = [{ linkFailure: {}, selection: { groups: [{ names: ['n1', 'n2'] }, { all: true }] } }];
+  await callApi(server.url, 'NetworkService/AddFaults', { faults });
+  await callApi(
+    server.url,
+    'NodeService/SendMessage',
+    { text: 'pass it on' },
+    { 'peerster-network': 'net', 'peerster-node': 'n1' },
+  );
+  await page.goto(server.url);
+  await page.getByText('pass it on').waitFor();
+
+  await page.setViewportSize({ width: 360, height: 740 });
+  await page.getByText('pass it on').waitFor({ state: 'hidden' });
+  await page.getByText('n1 and n2 cannot reach n3, n4 and n5').waitFor();
+  await callApi(server.url, 'NetworkService/HealFaults', {});
+  await page.getByText(/^Click a node/).waitFor();
+
+  await page.reload();
+  await page.getByRole('button', { name: 'Tools' }).click();
+  await page.getByText('the link failure between n1, n2 and all other nodes started').waitFor();
+});
+
 /** Returns the labels in the network graph that overlap a link. */
 function namesOnLinks(page: Page): Promise<readonly string[]> {
   return page.evaluate(() => {
