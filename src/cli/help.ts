@@ -108,12 +108,14 @@ const SUGGESTED_COMMANDS: ReadonlyMap<string, string> = new Map([
   ['publish', 'send'],
   ['send-message', 'send'],
   ['list', 'messages'],
+  ['ls', 'messages'],
   ['list-messages', 'messages'],
   ['watch-rumors', 'watch'],
+  ['list-peers', 'peers'],
   ['add-peer', 'peers add'],
   ['remove-peer', 'peers remove'],
   ['kill', 'network crash'],
-  ...['up', 'serve', 'partition', 'heal', 'crash', 'restart'].map((name) => [name, `network ${name}`] as const),
+  ...['up', 'run', 'serve', 'partition', 'heal', 'crash', 'restart'].map((name) => [name, `network ${name}`] as const),
 ]);
 
 /** Commands that users are likely to try in order to stop a node. */

@@ -68,3 +68,10 @@ test('"peerster help" rejects an unknown subcommand, but ignores the arguments o
   ]);
   expect(await readHelp('help peers add')).toBe(await readHelp('help peers'));
 });
+
+test.each([
+  ['start', 'up'],
+  ['help', 'peerster help network'],
+])('"network %s" suggests "%s" instead of a command with a similar spelling', async (word, suggestion) => {
+  expect((await run('network', word)).io.stderr).toContain(`did you mean "${suggestion}"?`);
+});

@@ -62,6 +62,13 @@ const networkSubcommands = commanderCommand((io) => {
   return parser.addCommand(createWorkerParser(), { hidden: true });
 });
 
+/** Likely guesses for which a spelling suggestion would find nothing, or a command that changes the network. */
+const SUGGESTED_COMMANDS: ReadonlyMap<string, string> = new Map([
+  ['kill', 'crash'],
+  ['start', 'up'],
+  ['help', 'peerster help network'],
+]);
+
 /** The `peerster network` command. */
 export const networkCommand: Command = Object.assign(
   async (argv: readonly string[], io: Io) => {
@@ -69,8 +76,8 @@ export const networkCommand: Command = Object.assign(
       throw new UsageError(
         'missing command; use "peerster network up" to start a network, "peerster network run" to run a network file, or --help to list all commands',
       );
-    // The client libraries call this operation `kill`, and a spelling suggestion would not find `crash`.
-    if (argv[0] === 'kill') throw new UsageError('unknown command "kill"; did you mean "crash"?');
+    const suggestion = SUGGESTED_COMMANDS.get(argv[0] as string);
+    if (suggestion !== undefined) throw new UsageError(`unknown command "${argv[0]}"; did you mean "${suggestion}"?`);
     return networkSubcommands(argv, io);
   },
   { parser: networkSubcommands.parser },

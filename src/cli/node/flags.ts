@@ -228,6 +228,7 @@ Examples:
   peerster node --name=alice --ui-port=10000 --gossip-addr=127.0.0.1:5000
   peerster node --name bob --ui-port 10001 --gossip-addr 127.0.0.1:5001 \\
     --peers 127.0.0.1:5000,127.0.0.1:5002
+  peerster node --name=alice --data=alice-data --gui-port=8080
   peerster node --ui-port=0 --gossip-addr=127.0.0.1:0 --ready \\
     --course --set=coin=0.3,ackTimeout=500
   peerster node --name=carol --gossip-addr=0.0.0.0:5000 --tag=role=worker \\

@@ -11,7 +11,7 @@ import { ShortHelpParser } from '../../short-help.js';
 import { firstSeedOption } from '../options.js';
 import type { SweepFlags } from './sweep.js';
 
-const COMMON_OPTIONS = ['--vary', '--runs', '--seed', '--output-dir', '--shard'];
+const COMMON_OPTIONS = ['--vary', '--runs', '--until', '--seed', '--output-dir', '--shard'];
 
 const EXAMPLES = `
 You can vary settings (coin, fanOut, ackTimeout; see docs/reference/settings.md), link properties
