@@ -355,14 +355,8 @@ class ReachabilityHistory implements NetworkObserver {
   /** Starts observing the network. Must be called before the run starts. */
   constructor(private readonly network: ScenarioRunner) {
     const { engine, faults } = network;
-    const known = new Map(faults.list().map((fault) => [fault.id, fault]));
-    for (const fault of known.values()) this.onFaultChange(fault, true);
-    faults.onChange((id, isActive) => {
-      const fault = isActive ? faults.list().find((each) => each.id === id) : known.get(id);
-      if (fault === undefined) return;
-      known.set(id, fault);
-      this.onFaultChange(fault, isActive);
-    });
+    for (const fault of faults.list()) this.onFaultChange(fault, true);
+    faults.onChange((_id, isActive, fault) => this.onFaultChange(fault, isActive));
     engine.observe(this);
   }
 

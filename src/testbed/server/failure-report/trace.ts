@@ -168,12 +168,7 @@ export class Trace {
     private readonly hasStorage: boolean,
   ) {
     for (const fault of faults.list()) if (!fault.isBase) this.recordFault(fault.id, fault);
-    faults.onChange((id) =>
-      this.recordFault(
-        id,
-        faults.list().findLast((each) => each.id === id),
-      ),
-    );
+    faults.onChange((id, isActive, fault) => this.recordFault(id, isActive ? fault : undefined));
     engine.observe({
       onNodeChange: (at, node, change) => this.recordNode(at, node, change),
       onLinkChange: (at, a, b, isUp) => {
