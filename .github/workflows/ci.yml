@@ -31,6 +31,12 @@ jobs:
           node-version: ${{ matrix.node }}
       - name: Run all checks and tests
         run: .ci/run
+      - uses: actions/upload-artifact@v6
+        if: ${{ !success() }}
+        with:
+          name: reports-node-${{ matrix.node }}
+          path: .cache/reports
+          include-hidden-files: true
 
   # Installs from the clone as a user would, then starts and stops nodes and emulated networks from Python and Go.
   platforms:

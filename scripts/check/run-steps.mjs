@@ -14,6 +14,11 @@ import { stripVTControlCharacters } from 'node:util';
 const [directory, ...steps] = process.argv.slice(2);
 const labels = steps.map((step, index) => `${`[${index + 1}/${steps.length}]`.padEnd(7)} make ${step}`);
 const labelWidth = Math.max(...labels.map((label) => label.length));
+// The steps inherit Make's variables but not its options, because `make -i` would report a failed step as passed.
+const env = {
+  ...process.env,
+  MAKEFLAGS: `--no-print-directory ${/(^| )-- .*/.exec(process.env.MAKEFLAGS ?? '')?.[0] ?? ''}`,
+};
 
 /** @type {import('node:child_process').ChildProcess | undefined} */
 let make;
@@ -32,7 +37,7 @@ for (const [index, step] of steps.entries()) {
   const path = join(directory, step);
   const finishLine = startLine(labels[index].padEnd(labelWidth));
   const log = openSync(`${path}.log`, 'a');
-  make = spawn('make', [step], { stdio: ['ignore', log, log] });
+  make = spawn('make', [step], { env, stdio: ['ignore', log, log] });
   closeSync(log);
   const [status] = await once(make, 'exit');
   if (status === 0) {

@@ -9,7 +9,7 @@ import { newDirectory } from '../support/test-directory.js';
 import { ROOT } from './sources.js';
 
 const MAKEFILE = `
-good: ; @echo noise
+good: ; @echo $(WORD)
 bad: ; @echo ' ✓ adds'; echo '⎯ Failed Tests'; echo ' ✓ quoted in a diff' >&2; exit 1
 interrupt: ; @echo unfinished; kill -INT 0
 `;
@@ -19,7 +19,8 @@ async function runSteps(...steps: readonly string[]) {
   const cwd = newDirectory();
   writeFileSync(join(cwd, 'Makefile'), MAKEFILE);
   const argv = [join(ROOT, 'scripts/check/run-steps.mjs'), '.', ...steps];
-  const child = spawn(process.execPath, argv, { cwd, env: { PATH: process.env['PATH'] }, detached: true });
+  const env = { PATH: process.env['PATH'], MAKEFLAGS: 'i -- WORD=noise' }; // As under `make -i WORD=noise`.
+  const child = spawn(process.execPath, argv, { cwd, env, detached: true });
   const [stdout] = await Promise.all([text(child.stdout), once(child, 'exit')]);
   return { cwd, stdout, status: child.exitCode, passed: readdirSync(cwd).filter((file) => file.endsWith('.passed')) };
 }
