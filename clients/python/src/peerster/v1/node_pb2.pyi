@@ -444,46 +444,7 @@ global___EventKind = EventKind
 
 @typing.final
 class SendMessageRequest(google.protobuf.message.Message):
-    """Errors and conventions
-
-    Errors use the canonical gRPC status codes. Each error includes a google.rpc.ErrorInfo with the domain "peerster" and
-    a machine-readable reason. Each request message lists its method's errors in the form `CODE (REASON)`. The following
-    errors are common to many methods and are not repeated:
-
-    - INVALID_ARGUMENT (INVALID_REQUEST): A field has an invalid value, for example a negative page size or a malformed
-      token.
-    - UNAUTHENTICATED (UNAUTHENTICATED): The node requires a client certificate or a bearer token, and the call has no
-      valid credentials.
-    - PERMISSION_DENIED (MISSING_SCOPE): The caller's credentials lack the required scope. Metadata: `requiredScope`,
-      `scope`.
-    - RESOURCE_EXHAUSTED (TOO_MANY_CONNECTIONS): Too many other connections have a call in progress. The server's
-      `--max-connections` flag raises the limit. Metadata: `limit`.
-    - RESOURCE_EXHAUSTED (TOO_MANY_STREAMS): The connection already has 4,096 streaming calls.
-    - RESOURCE_EXHAUSTED (MEMORY_BUDGET_EXCEEDED): The calls in progress use all the memory that the server allows them.
-      Retry later. A call whose client has stopped reading ends without the reason. Metadata: `limit`.
-    - RESOURCE_EXHAUSTED (REQUEST_TOO_LARGE): The request exceeds 4 MiB. Only JSON calls include the reason.
-    - UNAVAILABLE (CLOSED): The node is shutting down. In a network, the node may also be down or paused.
-    - UNIMPLEMENTED (UNSUPPORTED): The node does not support the operation, for example because it runs an external
-      program.
-    - FAILED_PRECONDITION (DISK_FAILED): The node's disk is full or has failed.
-    - UNKNOWN (WRITE_FAILED): The node accepted the change but could not write it to disk. If the disk is full, the node
-      writes the change when space becomes available. After any other disk error, the node stops.
-    - FAILED_PRECONDITION (PROGRAM_FAILED): The node runs an external program, and that program failed.
-    - INTERNAL (INTERNAL): The node encountered an unexpected error. See the node's standard error for details.
-
-    A failed call has no effect unless the method or its request documents otherwise. The exceptions are INTERNAL,
-    WRITE_FAILED and PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage or BatchSendMessages
-    safely, set `request_id`.
-
-    In every enum, the UNSPECIFIED value means that the field is not set. Each field documents its own default.
-
-    This package is stable. Later versions only add methods, fields, enum values and error reasons, so clients must
-    tolerate values that they do not know.
-
-    The exceptions are marked "Experimental": trace events, and the fields that only the testbed sets. A minor release
-    may change their meaning or stop setting them. Their names and numbers remain, so generated code still compiles.
-
-    Request message for NodeService.SendMessage.
+    """Request message for NodeService.SendMessage.
 
     A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
     of its reachable peers. Any message waits in the same way while too much data is waiting for the disk. Without
