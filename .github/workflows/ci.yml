@@ -84,7 +84,7 @@ jobs:
           python "$RUNNER_TEMP/example.py"
       - name: Test the Go client
         working-directory: clients/go
-        run: go test -run 'TestStartNode|TestAddAndRemoveNodesAndLinks|TestStartedNodeRestarts' .
+        run: go test -run 'TestWalkthrough|TestStartNode|TestAddAndRemoveNodesAndLinks|TestStartedNodeRestarts' .
       - name: Test the Go node library
         working-directory: clients/go/gossipnode
         run: go test -run 'TestCodec|TestDecode|TestStdio|TestNodeRespondsOverUDP' .
