@@ -75,6 +75,8 @@ def test_launcher_has_a_path_only_if_the_shell_needs_it(
     monkeypatch.setattr(sys, "argv", ["site-packages/pytest/__main__.py", "-m", "slow"])
     monkeypatch.setattr(sys, "orig_argv", [python, "-X", "dev", "-m", "pytest", "-m", "slow"])
     assert find_launcher(config).pytest == [directory + python, "-X", "dev", "-m", "pytest"]
+    monkeypatch.setattr(sys, "orig_argv", [python, "-Om", "pytest"])
+    assert find_launcher(config).pytest == [directory + python, "-Om", "pytest"]
 
 
 @pytest.mark.slow
