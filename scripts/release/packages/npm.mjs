@@ -20,7 +20,10 @@ export async function packNpm(directory) {
   return { path: join(directory, filename), paths: files.map(({ path }) => path) };
 }
 
-/** The network with a directory requires a token, so the two networks load the client's deferred code at different points. */
+/**
+ * Checks that the client's lazily loaded modules work in Jest. The `directory` option makes a network require a token,
+ * which changes when the client loads those modules, so the test runs both with and without the option.
+ */
 const JEST_TEST = `
   import { startNetwork } from 'peerster/testing';
 

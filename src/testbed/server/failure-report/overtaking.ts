@@ -19,7 +19,7 @@ export interface Overtaking {
   readonly node: string;
   /** Time at which the overtaken message reached the node, or undefined if the message is still on its way. */
   readonly at: number | undefined;
-  /** The newest message that the node had received before, preferably from the same sender. */
+  /** The newest message that reached the node ahead of the overtaken message, preferably from the same sender. */
   readonly by: SentMessage;
 }
 
