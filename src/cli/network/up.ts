@@ -354,7 +354,7 @@ function partitionNetwork(
   const groups = halves.map((half) => half.map((node) => board.names[node] as string));
   const id = faults.add({ on: { links: 'across', groups: [...groups, ['*']] }, fault: { kind: 'linkFailure' } });
   const stopListening = faults.onChange((changed) => {
-    if (changed !== id) return;
+    if (changed.id !== id) return;
     stopListening();
     display.setPartition(undefined);
     if (!signal.aborted)

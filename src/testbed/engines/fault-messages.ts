@@ -16,7 +16,7 @@ import {
   type NodeSelection,
 } from '../../gen/peerster/v1alpha/network.js';
 import {
-  describeFault,
+  describeLinkFault,
   FAULT_NAMES,
   type Fault,
   type FaultField,
@@ -25,7 +25,7 @@ import {
   faultFields,
   type LinkFault,
 } from '../scenario/faults/fault.js';
-import { describeLinks, getLinkSelectorDefinition, type LinkSelector } from '../scenario/faults/link-selector.js';
+import { getLinkSelectorDefinition, type LinkSelector } from '../scenario/faults/link-selector.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import type { NodePatterns } from '../scenario/node-patterns.js';
 import type { RestartMemory } from '../scenario/scenario-node.js';
@@ -38,7 +38,7 @@ export function toFaultMessage(id: string, { on, fault }: LinkFault, remainingMs
     selection: toLinkSelectionMessage(on),
     kind: toFaultKindMessage(fault),
     duration: remainingMs === undefined ? undefined : toDuration(remainingMs),
-    description: `${describeFault(fault)} ${describeLinks(on)}`,
+    description: describeLinkFault({ on, fault }),
   };
 }
 

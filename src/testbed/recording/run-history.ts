@@ -3,8 +3,8 @@
 
 import type { Engine } from '../engines/engine.js';
 import type { NodeStateChange } from '../engines/network-observer.js';
-import type { ActiveFaults } from '../scenario/faults/active-faults.js';
-import { describeFault, type FaultKind, type LinkFault } from '../scenario/faults/fault.js';
+import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
+import { describeLinkFault, type FaultKind, type LinkFault } from '../scenario/faults/fault.js';
 import { describeLinks, separatesAllNodes } from '../scenario/faults/link-selector.js';
 import type { TimelineEntry } from '../scenario/timeline/timeline-entry.js';
 import type { MembershipMonitor } from './membership-monitor.js';
@@ -92,7 +92,7 @@ export class HistoryRecorder {
 
   constructor(
     private readonly engine: Engine,
-    private readonly faults: ActiveFaults,
+    faults: ActiveFaults,
     recorder: Recorder,
     private readonly members: MembershipMonitor | undefined,
     /** Network time at which the warm-up ended. */
@@ -108,7 +108,7 @@ export class HistoryRecorder {
     }
     this.subscriptions = [
       engine.observe({ onNodeChange: (at, node, change) => this.onNodeChange(at - this.startedAt, node, change) }),
-      faults.onChange((id) => this.onFaultChange(engine.time.now - this.startedAt, id)),
+      faults.onChange((fault, isActive) => this.onFaultChange(engine.time.now - this.startedAt, fault, isActive)),
     ];
   }
 
@@ -133,13 +133,11 @@ export class HistoryRecorder {
     return { conditions, disruptions, omitted, delivered, pending, undetected: this.members && this.undetected };
   }
 
-  private onFaultChange(at: number, id: string): void {
-    this.end(id, at);
-    const active = this.faults.list().find((each) => each.id === id);
-    if (active === undefined) return;
-    const { fault, on } = active;
-    const subject = fault.kind === 'linkFailure' ? describeLinks(on) : describeLinkFault(active);
-    this.add({ kind: isPartition(active) ? 'partition' : fault.kind, subject, start: at, end: undefined }, id);
+  private onFaultChange(at: number, changed: ActiveFault, isActive: boolean): void {
+    const { id, fault, on } = changed;
+    if (!isActive) return this.end(id, at);
+    const subject = fault.kind === 'linkFailure' ? describeLinks(on) : describeLinkFault(changed);
+    this.add({ kind: isPartition(changed) ? 'partition' : fault.kind, subject, start: at, end: undefined }, id);
   }
 
   private onNodeChange(at: number, node: number, change: NodeStateChange): void {
@@ -194,8 +192,4 @@ export class HistoryRecorder {
 
 export function isPartition({ fault, on }: LinkFault): boolean {
   return fault.kind === 'linkFailure' && separatesAllNodes(on);
-}
-
-export function describeLinkFault({ fault, on }: LinkFault): string {
-  return `${describeFault(fault)} ${describeLinks(on)}`;
 }

@@ -31,10 +31,9 @@ import type { ExternalNode } from '../engines/external/external-node.js';
 import type { Time } from '../engines/time.js';
 import { createExternalNodeControl, createExternalNodeService } from '../external/api/external-node-service.js';
 import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from '../external/api/program-messages.js';
-import { describeLinkFault } from '../recording/run-history.js';
 import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
-import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
+import { checkFault, describeLinkFault, type LinkFault } from '../scenario/faults/fault.js';
 import { modeOf } from '../scenario/scenario.js';
 import { strategyOf } from '../scenario/strategy.js';
 import { createAllNodesMethods } from './all-nodes.js';
@@ -142,8 +141,8 @@ export class HostedNetwork {
     this.eventLog = new NetworkEventLog(engine);
     this.commands = new CommandHistory(engine.time);
     this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));
-    faults.onChange((id, active, fault) =>
-      this.eventLog.recordFault(engine.time.now, { id, active, description: describeLinkFault(fault) }),
+    faults.onChange((fault, active) =>
+      this.eventLog.recordFault(engine.time.now, { id: fault.id, active, description: describeLinkFault(fault) }),
     );
     this.trace = new Trace(engine, faults, network.recorder, network.scenario.storage !== undefined);
     this.randomFaults = new RandomFaultInjector(this);
@@ -324,7 +323,7 @@ class TimedFaults {
   ) {
     // Cancel the expiration timer whenever a fault starts or ends. A timeline may heal a fault early and then reuse its
     // ID, and the old timer must not heal the new fault.
-    faults.onChange((id) => this.cancelExpiry(id));
+    faults.onChange(({ id }) => this.cancelExpiry(id));
   }
 
   list(): readonly ActiveFault[] {

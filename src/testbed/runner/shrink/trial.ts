@@ -356,7 +356,7 @@ class ReachabilityHistory implements NetworkObserver {
   constructor(private readonly network: ScenarioRunner) {
     const { engine, faults } = network;
     for (const fault of faults.list()) this.onFaultChange(fault, true);
-    faults.onChange((_id, isActive, fault) => this.onFaultChange(fault, isActive));
+    faults.onChange((fault, isActive) => this.onFaultChange(fault, isActive));
     engine.observe(this);
   }
 

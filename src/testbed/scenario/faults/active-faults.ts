@@ -28,7 +28,7 @@ export interface ActiveFault extends LinkFault {
 }
 
 /** Callback that is invoked when a fault starts or ends. */
-type FaultListener = (id: string, isActive: boolean, fault: ActiveFault) => void;
+type FaultListener = (fault: ActiveFault, isActive: boolean) => void;
 
 interface CompiledFault {
   readonly active: ActiveFault;
@@ -227,7 +227,7 @@ export class ActiveFaults {
   }
 
   private notify(fault: ActiveFault, isActive: boolean): void {
-    for (const listener of this.listeners) listener(fault.id, isActive, fault);
+    for (const listener of this.listeners) listener(fault, isActive);
   }
 
   private compile(): void {

@@ -22,7 +22,7 @@ import { PairTable } from '../links/pair-table.js';
 import { EXPONENTIAL_QUANTILES, NORMAL_QUANTILES, quantileAt } from '../links/quantiles.js';
 import { bandwidth, RateLimitedQueue } from '../links/rate-limited-queue.js';
 import { writeDuration, writeDurationRange, writeFraction } from '../write-values.js';
-import type { LinkSelector } from './link-selector.js';
+import { describeLinks, type LinkSelector } from './link-selector.js';
 
 /** The definition of a numeric parameter of a fault. */
 export type FaultField = FieldDefinition<keyof typeof MAX_VALUE_BY_UNIT>;
@@ -355,6 +355,11 @@ export function checkAttachedFault({ id, fault }: LinkFault): void {
 /** Returns a human-readable description of a fault, for example `20% packet loss`. */
 export function describeFault(fault: Fault): string {
   return faultDefinition(fault).describe(fault);
+}
+
+/** Returns a human-readable description of a fault and of the links that it affects. */
+export function describeLinkFault({ fault, on }: LinkFault): string {
+  return `${describeFault(fault)} ${describeLinks(on)}`;
 }
 
 /** Returns the long-run fraction of datagrams that a fault drops, from 0 to 1. */

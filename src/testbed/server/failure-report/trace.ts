@@ -14,9 +14,10 @@ import { hashContent } from '../../checker/reused-ids.js';
 import type { Engine } from '../../engines/engine.js';
 import type { NetworkObserver, NodeStateChange } from '../../engines/network-observer.js';
 import { NO_NODE, type Recorder } from '../../recording/recorder.js';
-import { describeLinkFault, isPartition } from '../../recording/run-history.js';
+import { isPartition } from '../../recording/run-history.js';
 import type { ActiveFault, ActiveFaults } from '../../scenario/faults/active-faults.js';
 import type { LinkFault } from '../../scenario/faults/fault.js';
+import { describeLinkFault } from '../../scenario/faults/fault.js';
 import { describeLinks } from '../../scenario/faults/link-selector.js';
 import { isSelfOrganizing } from '../../scenario/membership.js';
 import { chooseAccepted, isSameLogEntry, SentMessage, SentMessageIndex } from './message-index.js';
@@ -155,7 +156,6 @@ export class Trace {
   readonly isNodeName = (word: string): boolean => this.engine.find(word) !== undefined;
   private readonly index = new SentMessageIndex();
   private latestPrivate: SentMessage | undefined;
-  private readonly activeFaults = new Map<string, string>();
   /** Names of the nodes that were added or restarted after the start. */
   private readonly lateNodes = new Set<string>();
   /** The highest published ID of each origin. */
@@ -167,8 +167,8 @@ export class Trace {
     private readonly recorder: Pick<Recorder, 'startedAt' | 'origins'>,
     private readonly hasStorage: boolean,
   ) {
-    for (const fault of faults.list()) if (!fault.isBase) this.recordFault(fault.id, fault);
-    faults.onChange((id, isActive, fault) => this.recordFault(id, isActive ? fault : undefined));
+    for (const fault of faults.list()) if (!fault.isBase) this.recordFault(fault, true);
+    faults.onChange((fault, isActive) => this.recordFault(fault, isActive));
     engine.observe({
       onNodeChange: (at, node, change) => this.recordNode(at, node, change),
       onLinkChange: (at, a, b, isUp) => {
@@ -271,12 +271,9 @@ export class Trace {
   }
 
   /** Records that a fault has started, or that it has ended if `fault` is undefined. */
-  private recordFault(id: string, fault: ActiveFault | undefined): void {
-    const description = fault === undefined ? (this.activeFaults.get(id) ?? id) : describeActiveFault(fault);
-    if (fault === undefined) this.activeFaults.delete(id);
-    else this.activeFaults.set(id, description);
-    const [stamp, action] = [this.stamp(), fault === undefined ? 'healed' : 'fault'];
-    this.faults.add(stamp, `${action} ${id}`, description);
+  private recordFault(fault: ActiveFault, isActive: boolean): void {
+    const [stamp, action, description] = [this.stamp(), isActive ? 'fault' : 'healed', describeActiveFault(fault)];
+    this.faults.add(stamp, `${action} ${fault.id}`, description);
     this.digest.add(stamp.at, `${action} ${description}`);
   }
 
