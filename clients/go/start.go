@@ -18,7 +18,7 @@ import (
 // StartNode starts a standalone node in a new process, on free ports of 127.0.0.1, and waits until the node is ready.
 // [Node.Close] stops the node. The node also exits when the calling process exits.
 //
-// Each process takes about 0.3 seconds to start and uses up to about 100 MB of memory. For several nodes, [StartNetwork]
+// Each process takes about 0.2 seconds to start and uses up to about 100 MB of memory. For several nodes, [StartNetwork]
 // with [EngineLocal] is cheaper. It runs nodes with real sockets in one process, and simulates crashes.
 //
 // The flags are passed to "peerster node", for example "--data=alice-data" for persistent storage, or "--join=ADDRESS",

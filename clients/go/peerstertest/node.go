@@ -37,7 +37,7 @@ const maxReportedLines = 20
 // StartNode calls [peerster.StartNode] and stops the node when the test ends. It calls t.Fatal if the node does not
 // start. Downloads go to a temporary directory. If the test fails, the node's last output is logged.
 //
-// Each node is a real process, which takes about 0.3 seconds to start and uses up to about 100 MB of memory. Unless the
+// Each node is a real process, which takes about 0.2 seconds to start and uses up to about 100 MB of memory. Unless the
 // test needs separate processes, [StartNetwork] with [peerster.EngineLocal] is several times faster. It runs nodes with
 // real sockets in one process that the tests share, and simulates crashes.
 //

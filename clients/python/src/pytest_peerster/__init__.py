@@ -179,7 +179,7 @@ def peerster_node(_peerster_factory: Factory) -> StartNode:
     The node stops at the end of the test, fixture or Hypothesis example that started it. Downloads go to a temporary
     directory, and watches time out after 60 seconds by default.
 
-    Each node is a real process, which takes about 0.3 seconds to start and uses up to about 100 MB of memory. Unless
+    Each node is a real process, which takes about 0.2 seconds to start and uses up to about 100 MB of memory. Unless
     the test needs separate processes, ``peerster_network`` with ``engine="local"`` is several times faster. It runs
     nodes with real sockets in one process that the tests share, and simulates crashes.
 

@@ -83,7 +83,7 @@ export type Started<Client> = Client & {
 /**
  * Starts `peerster node` on free ports and waits until the node is ready.
  *
- * Each node is a real process, which takes about 0.3 seconds to start and uses up to about 100 MB of memory. For several
+ * Each node is a real process, which takes about 0.2 seconds to start and uses up to about 100 MB of memory. For several
  * nodes, {@link startNetwork} with `engine: 'local'` is cheaper. It runs nodes with real sockets in one process, and
  * simulates crashes.
  *

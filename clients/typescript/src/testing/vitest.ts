@@ -41,7 +41,7 @@ export interface PeersterFixtures {
   /**
    * Starts a standalone node that is stopped after the test. See `startNode` in `peerster/testing`.
    *
-   * Each node is a real process, which takes about 0.3 seconds to start. Unless the test needs separate processes,
+   * Each node is a real process, which takes about 0.2 seconds to start. Unless the test needs separate processes,
    * `startNetwork` with `engine: 'local'` is faster. It runs all nodes in one process, and simulates crashes.
    */
   readonly startNode: typeof startNode;

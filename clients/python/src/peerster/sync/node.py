@@ -148,7 +148,7 @@ class Node:
 
         The process stops when the client is closed or when this Python process exits.
 
-        Each process takes about 0.3 seconds to start and uses up to about 100 MB of memory. For several nodes,
+        Each process takes about 0.2 seconds to start and uses up to about 100 MB of memory. For several nodes,
         ``Network.start`` with ``engine="local"`` is cheaper. It runs nodes with real sockets in one process, and
         simulates crashes.
 
