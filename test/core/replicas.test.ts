@@ -5,7 +5,7 @@ import { rangeDigest } from '../../src/core/delivery/progress-reporter.js';
 import type { Peers } from '../../src/core/peers/peers.js';
 import { createContent } from '../../src/core/protocol/content.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
-import { type MessageRange, type Packet } from '../../src/core/protocol/packet.js';
+import { Capability, type MessageRange, type Packet } from '../../src/core/protocol/packet.js';
 import type { RumorStore } from '../../src/core/rumors/rumor-store.js';
 import { rumorOrRoute } from '../support/messages.js';
 import { FakeDurableLog, rumorEntry } from './fake-durable-log.js';
@@ -157,6 +157,15 @@ describe('ReplicaTracker', () => {
         if (isAnswered) node.receive(a, report('Bob', [], packet.number));
       }
     expect(sentAt).toEqual([0, 100, 300, 700, 1_500, 2_500]);
+  });
+
+  test('a repeated query to a neighbor with gaps does not resend the acknowledged message', () => {
+    const { node, request } = openAcknowledged();
+    const acknowledgment = { ...vector('Ann', 4), capabilities: DEFAULT_CAPABILITIES | Capability.gaps };
+    node.receive(a, acknowledgment);
+    request();
+    node.receive(a, acknowledgment).clear();
+    expect(node.wait(150).takeSent()).toMatchObject([{ packet: { kind: 'checkpoint' } }]);
   });
 
   test('a confirmation is renewed before it expires while the call waits', () => {

@@ -436,9 +436,11 @@ export class ProgressTracker implements Timer {
     if (!needsStatus && !needsReport) return progress.rest(context.now + RENEWAL_AGE_MS);
     // A drain may give up on a neighbor after a silence of about `ackTimeout`, so several attempts must fit in that time.
     const maxTimeout = settings.ackTimeout / (this.isDraining ? 5 : 1) + neighbor.lag;
+    // Only a report shows what a neighbor with gaps has. Needless copies ahead of every query could fill the path's queue.
+    const offered = progress.isAwaited && neighbor.supports(Capability.gaps) ? [] : ranges;
     progress.onQuery(context.now, queryTimeoutOf(neighbor), maxTimeout);
     if (needsStatus) this.requestStatus(neighbor);
-    for (const { origin, lastId } of ranges) this.offer(this.parts.rumors.find(origin), lastId, neighbor);
+    for (const { origin, lastId } of offered) this.offer(this.parts.rumors.find(origin), lastId, neighbor);
     if (needsReport) this.node.delivery.links.open(peer)?.query({ number: progress.queryCount, origins, ranges });
   }
 
