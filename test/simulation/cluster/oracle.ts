@@ -233,6 +233,11 @@ export class Oracle {
     );
     if (missing === undefined) return;
     if (report.exempts('late response about earlier runs', this.mayRespondAfter(MAX_TIMELY_ROUND_TRIP_MS))) return;
+    // A neighbor sends a run in order, so it cannot continue past a damaged record until the repair has ended.
+    const isObstacle = ({ message, isDamaged }: Entry): boolean =>
+      isDamaged === true && message?.origin === missing.origin && !hasPassed(this.logOf(node), message);
+    const isBlocked = [first, ...others].some((neighbor) => this.logOf(neighbor).entries.some(isObstacle));
+    if (report.exempts('earlier run behind a damaged record', isBlocked)) return;
     report.fail('run order', `n${node} published before it had fetched ${describe(missing)}`);
   }
 

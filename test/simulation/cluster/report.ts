@@ -71,6 +71,7 @@ type EventKind = (typeof EVENT_KINDS)[number];
 /** The special cases in which a check accepts what would otherwise be a violation. */
 export const EXEMPTIONS = [
   'late response about earlier runs',
+  'earlier run behind a damaged record',
   'run with only route rumors after a backup',
   'late response about used IDs',
   'slow recovery of used IDs',
