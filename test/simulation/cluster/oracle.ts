@@ -49,6 +49,8 @@ const MAX_RECOVERY_MS = 20_000;
  * 500 ms without progress, and a neighbor with a full congestion window can take three round trips to make progress.
  */
 const MAX_TIMELY_ROUND_TRIP_MS = 500 / 3;
+/** Maximum duration of the wait for earlier runs, in milliseconds. */
+const MAX_RUN_WAIT_MS = 5_000;
 /** The features that can delay the first response of a neighbor beyond `idRecoveryTimeout`. */
 const DELAYING_FEATURES = ['packet loss', 'bandwidth limit', 'slow processors', 'slow disks'] as const;
 
@@ -238,6 +240,9 @@ export class Oracle {
       isDamaged === true && message?.origin === missing.origin && !hasPassed(this.logOf(node), message);
     const isBlocked = [first, ...others].some((neighbor) => this.logOf(neighbor).entries.some(isObstacle));
     if (report.exempts('earlier run behind a damaged record', isBlocked)) return;
+    // A reduced reorder window admits only a few rumors per round trip, so a steady fetch can outlast the wait.
+    const isTooLong = 'LIMITS.reorderWindow' in this.features.capacities && network.now - startedAt >= MAX_RUN_WAIT_MS;
+    if (report.exempts('earlier run through a small reorder window', isTooLong)) return;
     report.fail('run order', `n${node} published before it had fetched ${describe(missing)}`);
   }
 

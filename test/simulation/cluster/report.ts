@@ -72,6 +72,7 @@ type EventKind = (typeof EVENT_KINDS)[number];
 export const EXEMPTIONS = [
   'late response about earlier runs',
   'earlier run behind a damaged record',
+  'earlier run through a small reorder window',
   'run with only route rumors after a backup',
   'late response about used IDs',
   'slow recovery of used IDs',
