@@ -11,6 +11,8 @@ import { formatFailure, runJobs } from './runner/pool.mjs';
 
 /** A short run with encryption, disks and small capacities. */
 const REPEATED_SEED = 50315;
+/** The runs that precede the repeated run in the same worker. */
+const EARLIER_SEEDS = [51151, 119002394];
 
 describe('a network with a random subset of all features and faults', { tags: ['slow'] }, () => {
   test('keeps its delivery guarantees, reports no healthy member as failed, and converges', async ({ signal }) => {
@@ -29,7 +31,7 @@ describe('a network with a random subset of all features and faults', { tags: ['
   test('repeats a run exactly, both after other seeds and in a new context without Node.js APIs', async ({
     signal,
   }) => {
-    const jobs = [...SAMPLE.slice(-4, -2), REPEATED_SEED].map((seed) => ({
+    const jobs = [...EARLIER_SEEDS, REPEATED_SEED].map((seed) => ({
       simulation: 'swarm',
       seed,
       computesDigest: true,
