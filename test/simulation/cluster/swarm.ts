@@ -693,11 +693,11 @@ class Swarm {
       network.control(node)?.command((core) => core.checkStartup(() => true));
       const findProblem = (): string | undefined => findReadinessProblem(network.node(node));
       await this.waitUntil(() => findProblem() === undefined, 100);
-      // In the course mode, a node needs all its earlier rumors to become ready.
+      // To become ready, a member needs the history of its cluster, and a node in the course mode its earlier rumors.
       const core = network.node(node);
       await this.awaitSlowTransfer(
-        () => core.isSettled,
-        () => core.nextId(core.name) - 1,
+        () => findProblem() === undefined,
+        () => oracle.copyEntries(node).length + core.nextId(core.name) - 1,
       );
       if (findProblem() !== undefined) report.fail('replacement', `n${node} is not ready: ${findProblem()}`);
       // The only seed and a node without seeds can be ready without the history.
