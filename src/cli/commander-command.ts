@@ -34,6 +34,9 @@ const DEPLOYED_COMMANDS = new Set(['peerster node', 'peerster network serve']);
  */
 const COURSE_COMMANDS = new Set(['peerster node', 'peerster client']);
 
+/** The options whose variables apply despite --ignore-env. They let a user see more output from the nodes of a test. */
+const ALWAYS_READ_OPTIONS = new Set(['--output', '--log-level']);
+
 /** The options with which servers set the address of their API. Commands that call a server take --address instead. */
 const ADDRESS_SYNONYMS = /^--?(ui-?)?(port|addr|host)$/i;
 
@@ -306,14 +309,16 @@ function checkCommandLineValues(command: Parser): void {
 
 /**
  * Reports whether an option can be set with an environment variable. PEERSTER_NETWORK selects an existing network, so
- * `network create` ignores it.
+ * `network create` ignores it. --ignore-env must be known before any variable is read.
  */
 function hasVariable(option: Option, command: Parser): boolean {
+  if (option.long === '--ignore-env') return false;
   return option.long !== '--network' || fullName(command) !== 'peerster network create';
 }
 
 function readEnvironment(command: Parser, { env }: Io): void {
-  for (const option of command.options.filter((each) => hasVariable(each, command))) {
+  const isRead = ({ long = '' }: Option) => !command.getOptionValue('ignoreEnv') || ALWAYS_READ_OPTIONS.has(long);
+  for (const option of command.options.filter((each) => hasVariable(each, command) && isRead(each))) {
     const variable = optionVariable(option, command);
     const text = readEnvVar(env, variable);
     const isOnCommandLine = command.getOptionValueSource(option.attributeName()) === 'cli';

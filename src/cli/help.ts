@@ -97,7 +97,8 @@ in PEERSTER_UI_PORT. A command's full help lists the variables commonly used
 in deployments. Options override variables, and empty variables are ignored.
 For a list option such as --public-url, separate the values with commas. For a
 repeatable option such as --set, the variable holds a single value, except
-that the variable of --tag holds a comma-separated list.
+that the variable of --tag holds a comma-separated list. With --ignore-env, a
+node reads only --output and --log-level from the environment.
 
 Exit status: 0 success, 1 failure, 2 usage error.
 `;

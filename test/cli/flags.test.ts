@@ -277,6 +277,18 @@ describe('peerster node flags', () => {
     });
   });
 
+  test('with --ignore-env, peerster node reads only the variables of --output and --log-level', () => {
+    const variablesReadWith = (...argv: string[]): string[] => {
+      const names: string[] = [];
+      parseNodeFlags(argv, new Proxy({}, { get: (_, name: string) => void names.push(name) }));
+      return names.filter((name) => name.startsWith('PEERSTER_'));
+    };
+    expect(variablesReadWith('--ignore-env')).toEqual(['PEERSTER_OUTPUT', 'PEERSTER_LOG_LEVEL']);
+    // Every option except --ignore-env itself has a variable.
+    expect(variablesReadWith()).toHaveLength(createNodeParser().options.length - 1);
+    expect(variablesReadWith('--ignore-env', '--ignore-env=false')).toEqual(variablesReadWith());
+  });
+
   test.each(['-sync=always', '-retention-size=500kB', '-retention-age=30d'])(
     'peerster node rejects %s if no data directory is set',
     (argument) => {

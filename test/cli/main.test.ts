@@ -84,7 +84,8 @@ describe('peerster', () => {
         // Every command shows the variables for credentials.
         const isCredential = suffix === 'TLS' || suffix === 'TOKEN_FILE';
         const variable = `[PEERSTER_${isCredential && name === 'node' ? 'NODE_' : ''}${suffix}]`;
-        expect(entry?.includes(variable), option.flags).toBe(showsVariables || isCredential);
+        const hasVariable = option.long !== '--ignore-env';
+        expect(entry?.includes(variable), option.flags).toBe(hasVariable && (showsVariables || isCredential));
       }
     },
   );

@@ -2,7 +2,7 @@
 
 import { afterEach, describe, expect, test } from 'vitest';
 import { connect } from '../../clients/typescript/src/connect.js';
-import { copyProgram } from '../support/build.js';
+import { copyProgram, PROGRAM } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
 import { newDirectory } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
@@ -38,6 +38,16 @@ describe('node process', () => {
     const program = programs.run(copy, ['node'], env);
     expect(await program.ready()).toMatchObject({ name: 'bob' });
     expect(program.lines[0]).toBe('Gossiper running');
+  });
+
+  test('a node with --ignore-env starts although the variables of its options are invalid', async () => {
+    const help = (await runCommand('help', 'node')).lines.join('\n');
+    const names = [...help.matchAll(/\[(PEERSTER_\w+)/g)].map(([, name]) => name as string);
+    expect(names).toContain('PEERSTER_PEERS');
+    const env = Object.fromEntries(names.map((name) => [name, '/dev/null/invalid']));
+    const argv = ['node', '--ignore-env', '--ready', '--ui-port=0', '--gossip-addr=127.0.0.1:0'];
+    const program = programs.run(PROGRAM, argv, { ...env, PEERSTER_OUTPUT: 'text', PEERSTER_LOG_LEVEL: 'error' });
+    expect(await program.ready()).toMatchObject({ name: expect.stringMatching(/^node-/) as string });
   });
 
   test.each(['SIGTERM', 'SIGINT'] as const)(

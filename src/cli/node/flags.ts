@@ -200,6 +200,10 @@ const OPTION_GROUPS = {
       'seed for random choices such as peer selection; secrets and IDs do not depend on it (default: random)',
     ).argParser(optionalIntegerParser(Number.MAX_SAFE_INTEGER)),
     new Option(
+      '--ignore-env',
+      "read no option from the environment, except --output and --log-level; isolates a test's node from the user's shell",
+    ),
+    new Option(
       '--allow-attach',
       'allow "peerster network run --attach" to control this node and inject faults into its links; use only in test environments (see docs/guides/attached-nodes.md)',
     ),

@@ -194,6 +194,8 @@ export class SupervisorClient {
    * @param program Path of the bundled Peerster executable.
    */
   static open(program: string): SupervisorClient {
+    // `peerster node --ignore-env` cannot replace this. External programs do not take that flag, although they may run
+    // Peerster, and an inherited PEERSTER_EXIT_ON_STDIN_CLOSE would stop a node that has no standard input.
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('PEERSTER_')));
     const stdio: StdioOptions = ['ignore', 'ignore', 'inherit', 'ipc'];
     return new SupervisorClient(fork(program, ['network', 'supervisor'], { detached: true, execArgv: [], env, stdio }));

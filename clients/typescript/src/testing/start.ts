@@ -124,7 +124,7 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
     value === undefined ? [] : `--${flag}=${value}`,
   );
   const tagFlags = Object.entries(tags).map(([key, value]) => `--tag=${key}=${value}`);
-  const argv = ['node', '--ready', ...valueFlags, ...tagFlags, ...flags];
+  const argv = ['node', '--ready', '--ignore-env', ...valueFlags, ...tagFlags, ...flags];
   const program = new Program(argv, { directory, cwd: process.cwd() });
   const ready = await readyOrStop(program);
   const server = connectAndOwn(ready['uiAddress'] as string, await credentialsFor(ready), () => program.stop());
