@@ -435,15 +435,24 @@ async function awaitMessage(
     throw invalidRequest('cannot list the messages of all nodes; watch them from the beginning instead');
   const limit = toMilliseconds(request.waitTimeout, 'wait_timeout');
   const hasMessage = engine.time.isVirtual
-    ? await engine.time.until(
-        makeUnreadCheck(hosted, request, call),
-        limit,
-        AbortSignal.any([call.signal, hosted.closing]),
-      )
+    ? await awaitUnread(hosted, request, call, limit)
     : await awaitBatch(hosted, request, call, limit);
   const resumeToken = request.pageToken === '' ? INITIAL_TOKEN : request.pageToken;
   if (hasMessage) call.trailer.set(WATCH_READY_TRAILER_KEY, 'true');
   return { messages: [], nextPageToken: '', resumeToken, explanation: '' };
+}
+
+/** Runs an emulated network until the client has a message to read. Returns false after `limit` milliseconds. */
+async function awaitUnread(
+  hosted: WatchedNetwork,
+  poll: api.ListMessagesRequest,
+  call: CallContext,
+  limit: number,
+): Promise<boolean> {
+  const hasUnread = makeUnreadCheck(hosted, poll, call);
+  // A wait processes the events of the current instant. That must not happen if a message is already available, because
+  // real time decides whether a client skips such a poll.
+  return hasUnread() || hosted.engine.time.until(hasUnread, limit, AbortSignal.any([call.signal, hosted.closing]));
 }
 
 /**

@@ -256,6 +256,13 @@ test('an unresponsive node does not block a watch of all nodes, and its later me
   expect(deliveries(await collect(watch, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
 });
 
+test('a poll of all nodes runs no event if a message is already available', async () => {
+  const { node } = await startTestNetwork('line', 2);
+  await node('n1').sendMessage({ text: 'a' }); // The link has no delay, so the delivery to n2 is due at this instant.
+  expect(await poll(node('*'), '', 60_000)).toBe(true);
+  expect((await node('n2').listMessages({})).messages).toEqual([]);
+});
+
 test('the wildcard node name "*" cannot be used with SendMessage or with a resume token from another watch', async () => {
   const { node } = await startTestNetwork('ring', 3);
   for (const destination of ['', 'n2'])
