@@ -2,7 +2,8 @@
 import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { toDuration } from '../../clients/typescript/src/durations.js';
-import type { InternalWatchOptions, StartingWatch, Watch } from '../../clients/typescript/src/watch.js';
+import type { StartingWatch, Watch } from '../../clients/typescript/src/subscription.js';
+import type { InternalWatchOptions } from '../../clients/typescript/src/watch.js';
 import { NodeMemory } from '../../src/gen/peerster/v1alpha/network.js';
 import { openNetwork } from '../support/open-network.js';
 
@@ -86,7 +87,6 @@ test('a member watch that is reconnecting advances virtual time in next() until 
   const network = await openCluster();
   const watch = await open(network.node('n2').watchMembers({ timeout: 200 }));
   await watch.next();
-  await expect(readInLoop(watch)).rejects.toThrow(/does not advance virtual time/); // The timeout cancels the stream.
   await network.kill('n2');
   const start = await network.advance(0);
   const value = { nodes: { names: ['n2'] }, memory: NodeMemory.NODE_MEMORY_LOST };

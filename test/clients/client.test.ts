@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { ClientError, Status } from 'nice-grpc';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Connection, connect, type ServerConnection } from '../../clients/typescript/src/connect.js';
@@ -14,7 +15,7 @@ import { Node } from '../../clients/typescript/src/node.js';
 import { RunResult } from '../../clients/typescript/src/run-result.js';
 import { describeFailure } from '../../clients/typescript/src/testing/describe-failure.js';
 import { checkDelivery } from '../../clients/typescript/src/testing/grade.js';
-import { watch, watchMessages } from '../../clients/typescript/src/watch.js';
+import { watchMessages } from '../../clients/typescript/src/watch.js';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import {
   GapReason,
@@ -371,10 +372,13 @@ function scriptedConnection(scripts: readonly (readonly (WatchRumorsResponse | E
  * Returns the texts that a watch yields. Every scripted response ends with an OUT_OF_RANGE error, which stops the
  * watch.
  */
-async function collectTexts(connection: Connection, options: Parameters<typeof watch>[1] = {}): Promise<string[]> {
+async function collectTexts(
+  connection: Connection,
+  options: Parameters<typeof watchMessages>[1] = {},
+): Promise<string[]> {
   const all: string[] = [];
   await expect(async () => {
-    for await (const { kind, text, resumeToken } of watch(connection, options))
+    for await (const { kind, text, resumeToken } of watchMessages(connection, options))
       all.push(kind === MessageKind.MESSAGE_KIND_RESET ? `reset to ${resumeToken}` : text);
   }).rejects.toThrow(/OUT_OF_RANGE/);
   return all;
@@ -431,7 +435,7 @@ describe('watch', () => {
 
   test('a watch fails immediately if its first subscription fails', async () => {
     const { connection, requests } = scriptedConnection([[streamError()]]);
-    await expect(watch(connection).next()).rejects.toThrow(/UNAVAILABLE/);
+    await expect(watchMessages(connection).next()).rejects.toThrow(/UNAVAILABLE/);
     expect(requests).toHaveLength(1);
   });
 
@@ -441,9 +445,9 @@ describe('watch', () => {
     const { connection, requests } = scriptedConnection([
       [subscribed('one', 0), streamError()],
       [SILENCE],
-      [subscribed('one', 0), live('one', 1, message('a', 1, 0))],
+      [subscribed('one', 0), live('one', 1, message('a', 1, 0)), SILENCE],
     ]);
-    const first = watch(connection).next();
+    const first = watchMessages(connection).next();
     await vi.advanceTimersByTimeAsync(20_000);
     expect((await first).value).toMatchObject({ origin: 'a', id: 1 });
     expect(requests).toHaveLength(3);
@@ -460,10 +464,44 @@ describe('watch', () => {
     await Promise.all([expect(first).rejects.toMatchObject(error), vi.advanceTimersByTimeAsync(30_000)]);
   });
 
+  test('a watch backs off from a server that ends every stream at once, and resubscribes without a read', async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const scripts = Array.from({ length: 100 }, () => [subscribed('one', 0), streamError()]);
+    const { connection, requests } = scriptedConnection(scripts);
+    const watch = watchMessages(connection);
+    await vi.advanceTimersByTimeAsync(3_000);
+    expect(requests).toHaveLength(7); // The delays are 50, 100, 200, 400, 800 and 1,000 ms.
+    await watch.return();
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
+  test('a watch stops receiving while its buffer is full, and continues when it is read', async () => {
+    let sentCount = 0;
+    async function* watchRumors(): AsyncGenerator<WatchRumorsResponse> {
+      for (;;) yield live('one', 0, { ...message('a', ++sentCount, 0), text: 'x'.repeat(8_000) });
+    }
+    const watch = watchMessages({ node: { watchRumors } } as unknown as Connection, { timeout: 0 });
+    await setImmediate();
+    const bufferedCount = sentCount;
+    expect((bufferedCount * 8_000) / 2 ** 20).toBeCloseTo(4, 0);
+    for (let id = 1; id <= 2 * bufferedCount; id++) expect((await watch.next()).value?.id).toBe(id);
+    await watch.return();
+  });
+
+  test('a watch delivers what it has received before a permanent error, and then repeats the error', async () => {
+    const error = streamError(Status.OUT_OF_RANGE);
+    const { connection } = scriptedConnection([[subscribed('one', 0), live('one', 1, message('a', 1, 0)), error]]);
+    const watch = watchMessages(connection);
+    await setImmediate();
+    expect((await watch.next()).value).toMatchObject({ id: 1 });
+    for (let read = 0; read < 2; read++) await expect(watch.next()).rejects.toBe(error);
+  });
+
   test('a watch ends without an error if it is aborted between connection attempts', async () => {
     const stop = new AbortController();
     const { connection } = scriptedConnection([[subscribed('one', 0), streamError()]]);
-    const watching = watch(connection, { signal: stop.signal, onDisconnected: () => stop.abort() });
+    const watching = watchMessages(connection, { signal: stop.signal, onDisconnected: () => stop.abort() });
     expect(await watching.next()).toEqual({ done: true, value: undefined });
   });
 });

@@ -23,6 +23,8 @@ export interface Connection {
   readonly address: string;
   /** Generated NodeService client. */
   readonly node: NodeServiceClient;
+  /** Aborts with `CLIENT_CLOSED` when the connection is closed. */
+  readonly closed?: AbortSignal | undefined;
   /** Closes the connection. */
   close(): void;
 }
@@ -37,6 +39,8 @@ export interface ServerConnection {
   readonly networks: NetworkServiceClient;
   /** Returns a generated NodeService client for the target node, or for the standalone node if the target is empty. */
   node(target: NodeTarget): NodeServiceClient;
+  /** Aborts with `CLIENT_CLOSED` when the connection is closed. */
+  readonly closed?: AbortSignal | undefined;
   /** Closes the connection. */
   close(): void | Promise<void>;
 }

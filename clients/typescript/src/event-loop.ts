@@ -238,7 +238,9 @@ export class EventLoop implements AsyncDisposable {
       throw invalidStateError('the event loop is already running: in a handler, use callLater instead of waiting');
     this.state = 'running';
     signal?.addEventListener('abort', this.wake);
-    const entry = { networks: this.network?.rpc, flush: () => this.flush() };
+    // Like a condition that reads the clock, a condition that reads a watch can change without an event.
+    const onWatchRead = (): void => void (this.clock.wasRead = true);
+    const entry = { networks: this.network?.rpc, flush: () => this.flush(), onWatchRead };
     runningLoops.add(entry);
     try {
       const isMet = await this.runHandlers(ms, condition, signal);

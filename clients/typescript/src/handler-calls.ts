@@ -24,8 +24,14 @@ type Send = (
 export const handlerContext = new AsyncLocalStorage<(networks: object) => Invocation | undefined>();
 /** The open event loops, which read from trailers whether another call has moved a clock or changed a node. */
 export const stateListeners = new Set<WeakRef<(state: NetworkState) => void>>();
-/** The running event loops. A call outside their streams first sends the outputs of the loops on its connection. */
-export const runningLoops = new Set<{ readonly networks: object | undefined; flush(): Promise<void> }>();
+/** The event loops that are running. */
+export const runningLoops = new Set<{
+  readonly networks: object | undefined;
+  /** Sends the loop's outputs. Called before each call on the loop's connection that bypasses the loop's stream. */
+  flush(): Promise<void>;
+  /** Called for each read from a watch. The server cannot tell that a condition has read a watch's buffer. */
+  onWatchRead(): void;
+}>();
 
 export function reportState(trailer: Metadata): void {
   const state = trailer.get('peerster-network-state-bin');

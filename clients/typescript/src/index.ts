@@ -26,7 +26,7 @@ export { type ErrorReason, PeersterError } from './errors.js';
 export { type Application, EventLoop, type Handler, type Timer } from './event-loop.js';
 export * as faults from './faults.js';
 export type { Download, Search } from './files.js';
-export type { MemberUpdate, MemberWatchOptions } from './member-watch.js';
+export type { MemberUpdate } from './member-watch.js';
 export {
   type ExplainQuery,
   type FaultArguments,
@@ -39,5 +39,6 @@ export { Node, type NodeOrAddress, type SendBatchOptions, type SendOptions } fro
 export type { CallOptions, RestartOptions, WaitOptions } from './options.js';
 export { RunResult } from './run-result.js';
 export type { NodeArguments, NodeOrName, NodeSelector } from './selection.js';
+export type { CommonWatchOptions, StartingWatch, Watch } from './subscription.js';
 export type { VersionVector } from './values.js';
-export type { StartingWatch, Watch, WatchOptions } from './watch.js';
+export type { WatchOptions } from './watch.js';

@@ -43,6 +43,7 @@ export function createLazyConnection(address: string, connect: () => Promise<Ser
   return {
     address,
     networks,
+    closed: calls.closing.signal,
     node: (target) =>
       createLazyClient(NodeServiceDefinition, { calls, findHandler, findLoops, node: target.node }, async () =>
         (await open()).node(target),
@@ -137,18 +138,18 @@ function once<T>(create: () => Promise<T>): () => Promise<T> {
  * readers and the process waiting.
  */
 class ActiveCalls {
+  readonly closing = new AbortController();
   private readonly controllers = new Set<AbortController>();
-  private isClosed = false;
 
   /** Fails all current and future calls with the reason `CLIENT_CLOSED`. */
   close(): void {
-    this.isClosed = true;
+    this.closing.abort(closedError());
     for (const call of this.controllers) call.abort();
   }
 
   /** Runs a call. `start` receives `options` with a signal that also aborts when the connection closes. */
   async *track(options: CallOptions, start: (options: CallOptions) => AsyncGenerator): AsyncGenerator {
-    if (this.isClosed) throw closedError();
+    if (this.closing.signal.aborted) throw closedError();
     requireRealNextTick();
     const { signal } = options;
     const call = new AbortController();
@@ -162,7 +163,7 @@ class ActiveCalls {
     try {
       return yield* start({ ...options, onTrailer, signal: call.signal });
     } catch (error) {
-      throw this.isClosed ? closedError() : error;
+      throw this.closing.signal.aborted ? closedError() : error;
     } finally {
       this.controllers.delete(call);
       call.abort(); // Removes the listener from the caller's signal, which may be long-lived.

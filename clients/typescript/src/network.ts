@@ -44,8 +44,9 @@ import {
   requireNodes,
   splitArguments,
 } from './selection.js';
+import type { StartingWatch } from './subscription.js';
 import { readAll, toVersionVector, type VersionVector } from './values.js';
-import type { StartingWatch, WatchOptions } from './watch.js';
+import type { WatchOptions } from './watch.js';
 
 const DEFAULT_TIMEOUT_MS = 60_000;
 const MAX_PAGE_SIZE = 10_000;

@@ -25,7 +25,7 @@ import { areDifferentMachines, isLoopbackTarget } from './hosts.js';
 import { formatObject, INSPECT, withInspect, withMessageInspect } from './inspect.js';
 import { connectLazily } from './lazy-connection.js';
 import { type NodeIdentity, type NodeLifecycle, networkLifecycle, UNMANAGED_LIFECYCLE } from './lifecycle.js';
-import { type MemberUpdate, type MemberWatchOptions, watchMemberUpdates } from './member-watch.js';
+import { type MemberUpdate, watchMemberUpdates } from './member-watch.js';
 import {
   type CallOptions,
   type RestartOptions,
@@ -34,9 +34,10 @@ import {
   requireTags,
   type WaitOptions,
 } from './options.js';
+import { type CommonWatchOptions, type StartingWatch, toStartingWatch } from './subscription.js';
 import { ADDRESS_REFRESH_TIMEOUT_MS } from './timeouts.js';
 import { fromVersionVector, pagesOf, readAll, toVersionVector, type VersionVector } from './values.js';
-import { type StartingWatch, toStartingWatch, type WatchOptions, watchMessages } from './watch.js';
+import { type WatchOptions, watchMessages } from './watch.js';
 
 /** Options for {@link Node.send}. */
 export interface SendOptions extends CallOptions {
@@ -129,6 +130,7 @@ export class Node implements AsyncDisposable {
     let client: NodeServiceClient | undefined;
     const connection = {
       address: server.address,
+      closed: server.closed,
       // Created on first use, because a network may have 100,000 nodes.
       get node() {
         return (client ??= server.node(target));
@@ -289,8 +291,12 @@ export class Node implements AsyncDisposable {
    * foreground wait, which runs an emulated network until a message arrives. A `for await` loop is a background
    * reader, which never advances virtual time and has no default timeout.
    *
-   * @throws {PeersterError} `TIMED_OUT` if no message arrives within the timeout, `RESUME_TOKEN_EXPIRED` if the node
-   *   has discarded unread messages, or the connection error if the first attempt fails.
+   * The watch receives in the background until it is closed, and buffers about 4 MiB of unread messages.
+   *
+   * @throws {PeersterError} `INVALID_REQUEST` at once if the timeout is negative or NaN. A read fails with `TIMED_OUT` if
+   *   no message arrives within the timeout, which ends only that read. All further reads fail with
+   *   `RESUME_TOKEN_EXPIRED` if the node has discarded unread messages, or with the connection error if the first
+   *   attempt to subscribe has failed.
    * @example
    * ```ts
    * for await (const { origin, text } of node.watch({ from: 'beginning' })) console.log(origin, text);
@@ -417,7 +423,7 @@ export class Node implements AsyncDisposable {
    * }
    * ```
    */
-  watchMembers(options: MemberWatchOptions = {}): StartingWatch<MemberUpdate> {
+  watchMembers(options: CommonWatchOptions = {}): StartingWatch<MemberUpdate> {
     return toStartingWatch(watchMemberUpdates(this.connection, options), (each) =>
       withInspect(each, () => this.formatWatch()),
     );

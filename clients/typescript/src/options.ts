@@ -33,6 +33,12 @@ export function rejectUnknownOptions(options: object, known: readonly string[]):
     throw invalidRequestError(`unknown option "${unknown}": must be one of ${known.join(', ')}`);
 }
 
+/** Returns a timeout in milliseconds, which may be `Infinity`. Throws `INVALID_REQUEST` if it is negative or NaN. */
+export function requireTimeout(option: string, ms: number): number {
+  if (typeof ms === 'number' && ms >= 0) return ms;
+  throw invalidRequestError(`invalid ${option} ${String(ms)}: must be a non-negative number of milliseconds`);
+}
+
 /** Returns a copy of an array. Throws `TypeError` for other values, because a string would be split into characters. */
 export function requireArray<Item>(option: string, items: readonly Item[]): Item[] {
   if (Array.isArray(items)) return [...items];

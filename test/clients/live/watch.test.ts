@@ -1,10 +1,13 @@
 // Tests that a watch in the TypeScript client survives lost connections and node crashes.
 
+import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { promisify } from 'node:util';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { Node } from '../../../clients/typescript/src/node.js';
 import { startNode } from '../../../clients/typescript/src/testing/index.js';
 import { MessageKind } from '../../../src/gen/peerster/v1/node.js';
+import { ROOT } from '../../architecture/sources.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 
 const DISCONNECTS = 20;
@@ -140,4 +143,30 @@ test('a loop that is repeated after a timeout continues on the same stream', asy
   for (let loop = 0; loop < 2; loop++)
     await expect(watch[Symbol.asyncIterator]().next()).rejects.toMatchObject({ reason: 'TIMED_OUT' });
   await watch.return();
+});
+
+test.each([
+  ['exits after a loop has timed out', 'try { for await (const _ of watch); } catch {}'],
+  ['exits while an unread watch is reconnecting', 'await node.kill();'],
+  ['stays alive while a read waits for a node that is down', 'await node.kill(); await watch.next().catch(() => {});'],
+  [
+    'resumes a watch whose stream it has released',
+    `try { for await (const _ of watch); } catch {}
+     await new Promise((resolve) => setTimeout(resolve, 1_200));
+     await node.send('late');
+     while (!(await watch.next().catch(() => {})));
+     if (subscriptions !== 2) process.exit(1);
+     await watch.return();`,
+  ],
+])('a program %s', async (_, steps) => {
+  const program = `
+    import { startNode } from 'peerster/testing';
+    const node = await startNode();
+    let subscriptions = 0;
+    const watch = await node.watch({ timeout: 200, onSubscribed: () => subscriptions++ });
+    ${steps}
+    console.log('done');`;
+  const options = { cwd: ROOT, timeout: 60_000 };
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], options);
+  expect(stdout).toBe('done\n');
 });

@@ -130,7 +130,7 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
   const server = connectAndOwn(ready['uiAddress'] as string, await credentialsFor(ready), () => program.stop());
   const rpc = server.node({});
   const node = new Node(
-    { address: server.address, node: rpc, close: () => server.close() },
+    { address: server.address, node: rpc, closed: server.closed, close: () => server.close() },
     { name: ready['name'], gossipAddress: ready['gossipAddress'] },
     processLifecycle(program, pinIdentity(argv, ready), rpc),
   );

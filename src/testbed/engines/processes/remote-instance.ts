@@ -6,7 +6,7 @@ import { EventEmitter, once, setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../../../clients/typescript/src/connect.js';
 import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
-import { watch } from '../../../../clients/typescript/src/watch.js';
+import { watchMessages } from '../../../../clients/typescript/src/watch.js';
 import { enumToString } from '../../../api/messages/enums.js';
 import { API_EVENT_KINDS, toSearchEndReason } from '../../../api/messages/event-messages.js';
 import { type Content, createContent, pickAttributes } from '../../../core/protocol/content.js';
@@ -392,9 +392,10 @@ class VectorMirror {
     const onSubscribed = (): void => void (isWatched = true);
     while (!isWatched && !signal.aborted) {
       try {
-        for await (const message of watch(connection, { from: 'beginning', signal, onSubscribed })) this.read(message);
+        const watch = watchMessages(connection, { from: 'beginning', signal, onSubscribed });
+        for await (const message of watch) this.read(message);
       } catch {
-        // After the first successful subscription, `watch` reconnects by itself.
+        // After the first successful subscription, the watch reconnects by itself.
         await sleep(RETRY_DELAY_MS, undefined, { ref: false });
       }
     }

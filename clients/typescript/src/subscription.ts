@@ -1,0 +1,207 @@
+// The reading half of a watch. A read takes the next item from the buffer of the watch's `Receiver`, or waits for one.
+// A timeout ends only that read.
+//
+// A stream never advances the clock of an emulated network, because time must pass only while the test waits. A
+// foreground wait therefore makes a long poll, which runs the network until the stream has something new. All other
+// reads wait in real time. See "Watches and virtual time" in clients/README.md.
+
+import { Status } from 'nice-grpc-common';
+import type { Connection } from './connect.js';
+import { asTransientError, PeersterError } from './errors.js';
+import { runningLoops } from './handler-calls.js';
+import { requireTimeout } from './options.js';
+import { Receiver, type StreamSource } from './receiver.js';
+
+/** Time after a loop has failed at which its stream is closed, unless another read has started. */
+const IDLE_LOOP_TIMEOUT_MS = 1_000;
+/** Virtual time for which an emulated network runs during a foreground wait without a timeout. */
+const DEFAULT_VIRTUAL_TIMEOUT_MS = 60_000;
+
+export const FOREGROUND_HINT =
+  'A loop over a watch does not advance virtual time. To advance it, call watch.next() or set advanceTime: true';
+const BACKGROUND_HINT =
+  'To read in the background without advancing virtual time, use a for await loop or set advanceTime: false';
+
+/** Options that watches of messages and watches of members have in common. */
+export interface CommonWatchOptions {
+  /** Aborting this signal ends the watch without an error. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Maximum wait of each read, in milliseconds, after which the read fails with `TIMED_OUT`. The watch stays subscribed.
+   * Zero returns only what has already arrived, and `Infinity` means no limit. `next()` measures network time, unless
+   * the server is unreachable. A loop measures real time. Default: 60,000 for `next()` in an emulated network, otherwise
+   * none.
+   */
+  readonly timeout?: number | undefined;
+  /**
+   * Whether reads advance an emulated network. By default, `next()` does and a `for await` loop does not, and a loop
+   * fails with `TIMED_OUT` after about 20 seconds in which a message is on its way but no call advances virtual time.
+   */
+  readonly advanceTime?: boolean | undefined;
+  /** Called when the watch is established, and again after each reconnection. */
+  readonly onSubscribed?: ((isReconnect: boolean) => void) | undefined;
+  /** Called after each lost connection or failed reconnection attempt, before the next attempt. */
+  readonly onDisconnected?: ((error: PeersterError) => void) | undefined;
+}
+
+/** A watch of messages or members. It ends when the caller leaves a loop, calls `return`, or aborts the signal. */
+export interface Watch<Item> extends AsyncIterableIterator<Item, void> {
+  /** Waits for the next item in the foreground. An emulated network runs until the item arrives. */
+  next(): Promise<IteratorResult<Item, void>>;
+  /** Ends the watch. */
+  return(): Promise<IteratorResult<Item, void>>;
+  /** Reads in the background. A `for await` loop never advances an emulated network and has no default timeout. */
+  [Symbol.asyncIterator](): AsyncIterableIterator<Item, void>;
+}
+
+/** A watch that is being established. Await it to be sure that it is subscribed, or read from it directly. */
+export type StartingWatch<Item> = Watch<Item> & PromiseLike<Watch<Item>>;
+
+/** What distinguishes a watch of messages from a watch of members. */
+export interface WatchSource<Item, Response> extends StreamSource<Item, Response> {
+  /** The start of the error message for a timeout, for example "no message arrived". */
+  readonly timeoutSummary: string;
+  /** Runs an emulated network for up to `timeout` milliseconds, until the stream has a response after the position. */
+  poll(streamId: string, timeout: number, signal: AbortSignal): Promise<{ isReady: boolean; explanation?: string }>;
+  /** Asks the server why nothing has arrived in real time. Never rejects. */
+  explain?(signal: AbortSignal): Promise<string>;
+  /** Throws `TIMED_OUT` if a background read that began at `startedAt` waits for a clock that no call advances. */
+  checkStall?(startedAt: number): void;
+}
+
+export class Subscription<Item> implements Watch<Item> {
+  private readonly closing = new AbortController();
+  /** Aborts when the watch or its client is closed. */
+  private readonly signal: AbortSignal;
+  private readonly receiver: Receiver<Item>;
+  /** Resolves when the first attempt to subscribe has ended. */
+  private readonly started: Promise<void>;
+  /** Concurrent reads take turns, so that they receive the items in order. */
+  private lastRead: Promise<unknown> = Promise.resolve();
+
+  constructor(
+    private readonly connection: Connection,
+    private readonly source: WatchSource<Item, unknown>,
+    private readonly options: CommonWatchOptions,
+  ) {
+    if (options.timeout !== undefined) requireTimeout('timeout', options.timeout);
+    this.signal = AbortSignal.any([this.closing.signal, options.signal ?? [], connection.closed ?? []].flat());
+    this.receiver = new Receiver(source, this.signal, options);
+    this.started = this.receiver.until(() => this.receiver.hasSubscribed);
+  }
+
+  /** Waits until the watch is subscribed. Rejects if the first attempt fails. */
+  async established(): Promise<void> {
+    await this.started;
+    if (!this.receiver.hasSubscribed && !this.isClosed) this.throwIfFailed();
+  }
+
+  next(): Promise<IteratorResult<Item, void>> {
+    return this.read(false);
+  }
+
+  async return(): Promise<IteratorResult<Item, void>> {
+    this.closing.abort();
+    await this.receiver.finished;
+    return { done: true, value: undefined };
+  }
+
+  [Symbol.asyncIterator](): AsyncIterableIterator<Item, void> {
+    const loop = { next: () => this.read(true), return: () => this.return(), [Symbol.asyncIterator]: () => loop };
+    return loop;
+  }
+
+  private get isClosed(): boolean {
+    return this.closing.signal.aborted || this.options.signal?.aborted === true;
+  }
+
+  private throwIfFailed(): void {
+    this.connection.closed?.throwIfAborted();
+    if (this.receiver.failure !== undefined) throw this.receiver.failure.error;
+  }
+
+  private async read(isLoop: boolean): Promise<IteratorResult<Item, void>> {
+    await this.started; // Only the first response reveals which clock the timeout refers to.
+    const startedAt = performance.now();
+    const result = this.lastRead.then(() => this.awaitItem(this.options.advanceTime ?? !isLoop, startedAt));
+    // A loop that fails does not call `return`, so its stream would stay open and keep the process alive.
+    this.lastRead = result.catch(() => isLoop && this.receiver.releaseAfter(IDLE_LOOP_TIMEOUT_MS));
+    return result;
+  }
+
+  private async awaitItem(isForeground: boolean, startedAt: number): Promise<IteratorResult<Item, void>> {
+    const { receiver, source } = this;
+    const { timeout = Number.POSITIVE_INFINITY, advanceTime } = this.options;
+    receiver.retain();
+    for (const loop of runningLoops) loop.onWatchRead();
+    // Even a read with a timeout of zero waits once, so that a loop of such reads lets the receiver run.
+    for (let hasWaited = false; !this.isClosed; hasWaited = true) {
+      if (receiver.hasItem && !this.signal.aborted) return { done: false, value: receiver.take() };
+      this.throwIfFailed();
+      if (isForeground && source.isVirtual && !receiver.isUnreachable) {
+        await this.runNetwork();
+        continue;
+      }
+      const remaining = Math.max(0, startedAt + timeout - performance.now());
+      if (remaining === 0 && hasWaited) throw await this.realTimeoutError(timeout, isForeground);
+      if (!isForeground && advanceTime === undefined) source.checkStall?.(startedAt);
+      receiver.resubscribe('after backoff');
+      await this.awaitEventAfter(receiver.eventCount, remaining);
+    }
+    return { done: true, value: undefined };
+  }
+
+  /** Advances virtual time until the receiver has a new event, or the node is back. Throws `TIMED_OUT`. */
+  private async runNetwork(): Promise<void> {
+    const { receiver, source } = this;
+    if (receiver.state !== 'subscribed') {
+      // No backoff is needed, because a poll follows each attempt and lasts until the node is back.
+      receiver.resubscribe('now');
+      await this.awaitEventAfter(receiver.eventCount);
+      if (receiver.hasItem || receiver.isUnreachable || receiver.failure !== undefined) return;
+    }
+    const { eventCount, streamId } = receiver;
+    const { timeout = DEFAULT_VIRTUAL_TIMEOUT_MS } = this.options;
+    // The poll has no limit in real time, because the simulation may take arbitrarily long.
+    const poll = await source.poll(streamId, timeout, this.signal).catch((error: unknown) => {
+      if (!this.signal.aborted && asTransientError(error) === undefined) throw error;
+      receiver.isUnreachable = true;
+    });
+    if (poll === undefined) return;
+    if (!poll.isReady)
+      throw this.timeoutError(`${timeout} ms of virtual time`, poll.explanation, `\n${BACKGROUND_HINT}`);
+    if (receiver.state === 'subscribed') await this.awaitEventAfter(eventCount);
+  }
+
+  private awaitEventAfter(eventCount: number, ms = Number.POSITIVE_INFINITY): Promise<void> {
+    return this.receiver.until(() => this.receiver.eventCount > eventCount, ms);
+  }
+
+  private async realTimeoutError(timeout: number, isForeground: boolean): Promise<PeersterError> {
+    const { receiver, source } = this;
+    if (source.isVirtual)
+      return this.timeoutError(`${timeout} ms`, isForeground ? 'the network server is unreachable' : FOREGROUND_HINT);
+    const canExplain = timeout > 0 && receiver.state === 'subscribed';
+    return this.timeoutError(`${timeout} ms`, canExplain ? await source.explain?.(this.signal) : '');
+  }
+
+  private timeoutError(limit: string, explanation = '', advice = ''): PeersterError {
+    const message = `${this.source.timeoutSummary} within ${limit}${explanation && `: ${explanation}`}${advice}`;
+    return new PeersterError(Status.DEADLINE_EXCEEDED, 'TIMED_OUT', message);
+  }
+}
+
+/** Makes a subscription awaitable. `decorate` is applied to both the result and the awaited watch. */
+export function toStartingWatch<Item>(
+  subscription: Subscription<Item>,
+  decorate: <Value extends object>(value: Value) => Value,
+): StartingWatch<Item> {
+  const established = (): Promise<Watch<Item>> => subscription.established().then(() => decorate(subscription));
+  return decorate<StartingWatch<Item>>({
+    next: () => subscription.next(),
+    return: () => subscription.return(),
+    [Symbol.asyncIterator]: () => subscription[Symbol.asyncIterator](),
+    // biome-ignore lint/suspicious/noThenProperty: awaiting a watch waits for its subscription.
+    then: (onFulfilled, onRejected) => established().then(onFulfilled, onRejected), // oxlint-disable-line no-thenable
+  });
+}

@@ -1,0 +1,130 @@
+// Tests that a foreground wait polls only if nothing has arrived, and that a run does not depend on which polls it skips.
+
+import { setImmediate, setTimeout } from 'node:timers/promises';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { toDuration } from '../../clients/typescript/src/durations.js';
+import type { PeersterError } from '../../clients/typescript/src/errors.js';
+import { EventLoop } from '../../clients/typescript/src/event-loop.js';
+import { createLazyConnection } from '../../clients/typescript/src/lazy-connection.js';
+import { Network } from '../../clients/typescript/src/network.js';
+import { type NetworkOptions, toCreateRequest } from '../../clients/typescript/src/network-options.js';
+import type { Watch } from '../../clients/typescript/src/subscription.js';
+import { Random } from '../../src/core/protocol/random.js';
+import type { NodeMessage, NodeServiceClient } from '../../src/gen/peerster/v1/node.js';
+import { FailureReportFormat } from '../../src/gen/peerster/v1alpha/network.js';
+import { connectToRegistry } from '../../src/testbed/server/in-process-connection.js';
+import { NetworkRegistry } from '../../src/testbed/server/network-registry.js';
+import { replayHint, seeds } from '../support/seeds.js';
+
+/** Receives a stream as fast as gRPC would, but delivers each response after the test has gone on to its next read. */
+async function* lag<Response>(responses: AsyncIterable<Response>): AsyncGenerator<Response> {
+  const received: Response[] = [];
+  let hasEnded = false;
+  const receiving = (async () => {
+    for await (const response of responses) received.push(response);
+  })().finally(() => (hasEnded = true));
+  receiving.catch(() => {});
+  while (!hasEnded || received.length > 0) {
+    await setTimeout(3);
+    const next = received.shift();
+    if (next !== undefined) yield next;
+  }
+  await receiving;
+}
+
+/** Opens a network in this process, and counts the polls that the test makes outside an event loop. */
+async function openCounted(options: NetworkOptions, isLagging = false) {
+  const server = connectToRegistry(new NetworkRegistry(undefined, ['emulated']));
+  const polls = { count: 0 };
+  const wrap = (rpc: NodeServiceClient): NodeServiceClient => ({
+    ...rpc,
+    watchRumors: (...args) => (isLagging ? lag(rpc.watchRumors(...args)) : rpc.watchRumors(...args)),
+    listMessages: (...args) => {
+      polls.count++;
+      return rpc.listMessages(...args);
+    },
+  });
+  const connection = createLazyConnection('', async () => ({ ...server, node: (target) => wrap(server.node(target)) }));
+  const network = await Network.create(connection, toCreateRequest(options));
+  onTestFinished(() => network.close());
+  return { network, polls };
+}
+
+test('reading 100 messages that have already arrived makes no poll', async () => {
+  const { network, polls } = await openCounted({ nodes: 2 });
+  const watch = await network.node('n2').watch();
+  for (let count = 0; count < 100; count++) await network.node('n1').awaitMessage(await network.node('n2').send('x'));
+  await setImmediate();
+  for (let count = 0; count < 100; count++) await watch.next();
+  expect(polls.count).toBe(0);
+});
+
+test('an event loop checks a condition again after the condition has read a buffered message', async () => {
+  const { network } = await openCounted({ nodes: 1 });
+  const watch = await network.node('n1').watch();
+  await network.node('n1').sendBatch(['a', 'b', 'c']);
+  await using loop = new EventLoop(network);
+  await loop.runUntil(async () => (await watch.next()).value?.text === 'c');
+  expect(await network.advance(0)).toBe(200);
+});
+
+test('a watch reads the backed-up stream of a paused node without advancing virtual time', {
+  tags: ['slow'],
+}, async () => {
+  const { network } = await openCounted({ nodes: 1 });
+  const node = network.node('n1');
+  const watch = await node.watch({ timeout: 1_000 });
+  const count = 1_500; // About three times the size of the watch's buffer.
+  for (let sent = 0; sent < count; sent += 250) await node.sendBatch(Array<string>(250).fill('x'.repeat(8_000)));
+  await network.pause('n1');
+  const start = await network.advance(0);
+  for (let id = 1; id <= count; id++) expect((await watch.next()).value?.id).toBe(id);
+  expect(await network.advance(0)).toBe(start);
+});
+
+/** Sends, reads and schedules faults at random. Appends the result of each read to `trace`. */
+async function runSteps(network: Network, watches: readonly Watch<NodeMessage>[], random: Random, trace: string[]) {
+  const pick = <Item>(items: readonly Item[]): Item => items[random.below(items.length)] as Item;
+  const read = async (): Promise<void> => {
+    const { value } = await pick(watches).next();
+    trace.push(`${value?.node} ${value?.kind} ${value?.text} ${value?.acceptTime?.nanos}`);
+  };
+  const crashAtOnce = async (): Promise<void> => {
+    const nodes = { names: [pick(network.nodes).name] };
+    const restart = { at: toDuration(20), action: { $case: 'restart', value: { nodes } } } as const;
+    const entries = [{ at: toDuration(0), action: { $case: 'crash', value: nodes } } as const, restart];
+    await network.rpc.runTimeline({ network: network.name, entries });
+  };
+  for (let step = 0; step < 30; step++) {
+    const rumor = () => pick(network.nodes).send(`rumor ${step}`);
+    const datagram = () => network.node('n1').send(`datagram ${step}`, { destination: 'n2', bestEffort: true });
+    const action = pick([read, read, read, read, rumor, rumor, datagram, crashAtOnce, () => network.advance(3)]);
+    await action().catch(({ reason }: PeersterError) => trace.push(`${step} ${reason}`));
+  }
+}
+
+describe.each([
+  { isInHandler: false, storage: false, delay: 0 },
+  { isInHandler: false, storage: true, delay: 2 },
+  { isInHandler: true, storage: false, delay: 0 },
+  { isInHandler: true, storage: true, delay: 2 },
+])('with %o', ({ isInHandler, ...options }) => {
+  test.each(seeds(3))('a run is the same whether its reads poll or not (seed %i)', { tags: ['slow'] }, async (seed) => {
+    const run = async (isLagging: boolean): Promise<string[]> => {
+      const { network } = await openCounted({ nodes: 3, seed, ...options }, isLagging);
+      const watches = [await network.node('n2').watch({ timeout: 50 }), await network.watch({ timeout: 50 })];
+      const trace: string[] = [];
+      const steps = () => runSteps(network, watches, new Random(seed), trace);
+      if (isInHandler) {
+        await using loop = new EventLoop(network);
+        await loop.start((app) => app.onMessage(({ text }) => trace.push(`${app.name} handles ${text}`)));
+        let isDone = false;
+        loop.callLater(0, () => steps().then(() => (isDone = true)));
+        await loop.runUntil(() => isDone);
+      } else await steps();
+      const format = FailureReportFormat.FAILURE_REPORT_FORMAT_DIGEST_ONLY;
+      return [...trace, (await network.rpc.getFailureReport({ network: network.name, format })).digest];
+    };
+    expect(await run(true), replayHint(seed)).toEqual(await run(false));
+  });
+});
