@@ -39,7 +39,8 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s: %s", reason, e.Message)
 }
 
-// Unwrap returns the underlying error, such as the gRPC error or the cause of a failed start. It may return nil.
+// Unwrap returns the underlying error, such as the gRPC error, the context's cause or the cause of a failed start. It
+// may return nil.
 func (e *Error) Unwrap() error { return e.cause }
 
 // GRPCStatus returns the gRPC status, including its details.
@@ -108,6 +109,26 @@ func invalidState(format string, args ...any) error {
 	return &Error{Code: codes.FailedPrecondition, Reason: ReasonInvalidState, Message: fmt.Sprintf(format, args...)}
 }
 
+func timedOut(format string, args ...any) *Error {
+	return &Error{Code: codes.DeadlineExceeded, Reason: ReasonTimedOut, Message: fmt.Sprintf(format, args...)}
+}
+
+func clientClosed(cause error) *Error {
+	return &Error{Code: codes.Canceled, Reason: ReasonClientClosed, Message: "the client is closed", cause: cause}
+}
+
+// errWatchClientClosed is the cause with which a client cancels the contexts of its watches.
+var errWatchClientClosed = errors.New("the watch's client is closed")
+
+// contextError returns the error for a call that ctx has ended. The error wraps the context's cause.
+func contextError(ctx context.Context) error {
+	cause := context.Cause(ctx)
+	if cause == errWatchClientClosed {
+		return clientClosed(nil)
+	}
+	return &Error{Code: status.FromContextError(ctx.Err()).Code(), Message: cause.Error(), cause: cause}
+}
+
 // wrap converts a non-nil error to an *Error.
 func wrap(err error) error {
 	if err == nil {
@@ -121,7 +142,7 @@ func toError(err error) *Error {
 		return e // Already converted.
 	}
 	if errors.Is(err, grpc.ErrClientConnClosing) {
-		return &Error{Code: codes.Canceled, Reason: ReasonClientClosed, Message: "the client is closed", cause: err}
+		return clientClosed(err)
 	}
 	s := status.Convert(err)
 	if message := explainConnectionFailure(s); message != "" {

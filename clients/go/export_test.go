@@ -4,5 +4,5 @@ import "time"
 
 // WithStallTimeout shortens the time after which a stalled background reader fails.
 func WithStallTimeout(timeout time.Duration) WatchOption {
-	return watchOption(func(w *Watch) { w.stallTimeout = timeout })
+	return watchOption(func(o *watchOptions) { o.stallTimeout = timeout })
 }

@@ -99,7 +99,9 @@ func NewEventLoop[T *Network | *Node](ctx context.Context, target T, options ...
 		l.source = &nodeSource{client: target, created: time.Now()}
 	}
 	response, err := l.exchange(ctx, &loopRequest{Action: &npb.RunEventLoopRequest_Open{Open: open}})
-	if err != nil {
+	if err != nil && ctx.Err() != nil {
+		return nil, contextError(ctx) // The loop's stream has a context of its own.
+	} else if err != nil {
 		return nil, err
 	}
 	if start := response.GetOpened().GetVirtualStartTime(); start != nil {
@@ -148,7 +150,8 @@ func (l *EventLoop) timeAfter(delay time.Duration) time.Duration {
 func (l *EventLoop) Run(ctx context.Context) error { return l.RunFor(ctx, never) }
 
 // RunFor runs the applications for the given duration of network time. It fails with reason HANDLER_FAILED if a handler
-// returns an error, panics or keeps virtual time from advancing, and with INVALID_STATE if the loop is already running.
+// returns an error, panics or keeps virtual time from advancing, with INVALID_STATE if the loop is already running, and
+// with INVALID_REQUEST if the duration is negative.
 func (l *EventLoop) RunFor(ctx context.Context, duration time.Duration) error {
 	_, err := l.run(ctx, duration, nil)
 	return l.recordResult(err)
@@ -190,6 +193,7 @@ func (l *EventLoop) run(ctx context.Context, duration time.Duration, condition f
 	defer l.isRunning.Store(false)
 	l.testGoroutines.Store(goroutineID(), true)
 	defer func() { err = cmp.Or(err, l.flush(ctx)) }() // Also runs after t.Fatal.
+	earlierReadCount := l.countWatchReads()
 	hasEnded, err := l.requestBatch(ctx, &npb.NextEvents{})
 	wait := &npb.NextEvents{Wait: true, HasCondition: condition != nil}
 	if duration != never {
@@ -201,7 +205,8 @@ func (l *EventLoop) run(ctx context.Context, duration time.Duration, condition f
 			if err := catchPanic(func() (err error) { isMet, err = condition(ctx); return err }); err != nil {
 				return false, l.failure(ctx, "the condition", err)
 			}
-			wait.ConditionReadClock = l.wasClockRead.Load()
+			// The server checks the condition periodically after a call, but real time decides whether a read makes a call.
+			wait.ConditionReadClock = l.wasClockRead.Load() || l.countWatchReads() > earlierReadCount
 		}
 		switch {
 		case isMet || hasEnded:
@@ -219,6 +224,13 @@ func (l *EventLoop) run(ctx context.Context, duration time.Duration, condition f
 		}
 	}
 	return false, err
+}
+
+func (l *EventLoop) countWatchReads() uint64 {
+	if l.network == nil {
+		return 0
+	}
+	return l.network.watches.foregroundReadCount.Load()
 }
 
 func (l *EventLoop) areInstancesCurrent() bool {

@@ -174,7 +174,7 @@ func (l *EventLoop) await(ctx context.Context, h *invocation, calls <-chan *npb.
 			}
 			slog.Warn("peerster: " + message)
 			if ctx.Err() != nil {
-				return nil, &Error{Code: codes.Aborted, Reason: ReasonHandlerFailed, Message: message, cause: ctx.Err()}
+				return nil, &Error{Code: codes.Aborted, Reason: ReasonHandlerFailed, Message: message, cause: contextError(ctx)}
 			}
 		}
 	}
@@ -385,5 +385,3 @@ func toStatusError(failure *npb.CallError) error {
 	_ = proto.UnmarshalOptions{Merge: true}.Unmarshal(failure.GetDetails(), result) // The details are optional.
 	return status.ErrorProto(result)
 }
-
-func contextError(ctx context.Context) error { return wrap(status.FromContextError(ctx.Err()).Err()) }

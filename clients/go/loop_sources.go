@@ -142,7 +142,7 @@ func (s *nodeSource) probe(ctx context.Context) {
 	info, err := s.client.Info(ctx)
 	isInconclusive := ctx.Err() != nil || status.Code(err) == codes.DeadlineExceeded
 	if !isInconclusive && !proto.Equal(info.GetStartTime(), s.info.StartTime) {
-		s.cancel(cmp.Or(err, errStreamCanceled))
+		s.cancel(cmp.Or(err, status.Error(codes.Unavailable, "the node has restarted")))
 	}
 }
 

@@ -1,19 +1,17 @@
 // This file implements cluster membership: listing and watching members, joining, and tags.
 //
-// A member watch needs no resume token, because every stream starts with a snapshot. Before each receive, it calls
-// ListMembers with a wait timeout if it has to advance virtual time or to enforce a timeout.
+// A member watch needs no resume token, because every stream starts with a snapshot. subscription.go has the receiver
+// and the reads.
 
 package peerster
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"iter"
+	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -77,15 +75,13 @@ func (n *Node) ForceLeave(ctx context.Context, name string) error {
 //
 // Only one goroutine may read from a MemberWatch at a time. Close may be called from any goroutine.
 type MemberWatch struct {
-	subscription
-	stream   *receiver[pb.WatchMembersResponse]
-	unread   *pb.WatchMembersResponse // received but not yet yielded, or nil
-	revision string                   // revision of the last response
+	node         *Node
+	subscription *subscription[*pb.WatchMembersResponse]
 }
 
 // WatchMembers subscribes to the members of the node's cluster. Every change after WatchMembers returns is delivered.
-// The watch ends when ctx is done or [MemberWatch.Close] is called. The options are [WithTimeout],
-// [WithAdvancingTime] and [WithoutAdvancingTime].
+// The watch receives in the background until ctx is done, or until the watch or its client is closed. The options are
+// [WithTimeout], [WithAdvancingTime] and [WithoutAdvancingTime].
 //
 // WatchMembers fails with reason INVALID_STATE if the node runs without membership, and with codes.Unavailable if
 // the node is unreachable or does not respond within 30 seconds.
@@ -99,22 +95,22 @@ type MemberWatch struct {
 //		}
 //	}
 func (n *Node) WatchMembers(ctx context.Context, options ...WatchOption) (*MemberWatch, error) {
-	configured := n.newWatch(ctx, "member change", options)
-	watch := &MemberWatch{subscription: configured.subscription}
-	if proto.Size(configured.request) > 0 {
-		watch.Close()
-		message := "WatchMembers accepts only the options WithTimeout, WithAdvancingTime and WithoutAdvancingTime"
-		return nil, &Error{Code: codes.InvalidArgument, Reason: ReasonInvalidRequest, Message: message}
-	}
-	if err := watch.subscribe(); err != nil {
-		watch.Close()
+	o, err := configureWatch(options)
+	if err != nil {
 		return nil, err
 	}
-	return watch, nil
+	if proto.Size(o.request) > 0 {
+		return nil, invalidRequest("WatchMembers accepts only the options WithTimeout, WithAdvancingTime and WithoutAdvancingTime")
+	}
+	subscription, err := subscribe(ctx, n, "member change", memberSource{n}, o)
+	if err != nil {
+		return nil, err
+	}
+	return &MemberWatch{n, subscription}, nil
 }
 
 // Close ends the watch and unblocks a pending read. It is safe to call Close more than once.
-func (w *MemberWatch) Close() { w.cancel() }
+func (w *MemberWatch) Close() { w.subscription.cancel(nil) }
 
 // String returns a description such as "MemberWatch(Node(alice at 127.0.0.1:10000))".
 func (w *MemberWatch) String() string { return fmt.Sprintf("MemberWatch(%v)", w.node) }
@@ -123,86 +119,30 @@ func (w *MemberWatch) String() string { return fmt.Sprintf("MemberWatch(%v)", w.
 // errors that [MemberWatch.All] yields. If the watch is closed or its context is canceled,
 // Next returns an error that matches context.Canceled.
 func (w *MemberWatch) Next() (*pb.WatchMembersResponse, error) {
-	for update, err := range w.items(false) {
-		return update, err
-	}
-	return nil, wrap(status.FromContextError(w.ctx.Err()).Err())
+	return w.subscription.read(!w.subscription.isPassive)
 }
 
 // All returns an iterator over the updates. After a break, another call to All continues with the next update. The
 // loop is a background reader, which never advances an emulated network. The iteration ends as described for
 // [Watch.All].
-func (w *MemberWatch) All() iter.Seq2[*pb.WatchMembersResponse, error] { return w.items(true) }
+func (w *MemberWatch) All() iter.Seq2[*pb.WatchMembersResponse, error] { return w.subscription.all() }
 
-func (w *MemberWatch) items(isLoop bool) iter.Seq2[*pb.WatchMembersResponse, error] {
-	return func(yield func(*pb.WatchMembersResponse, error) bool) {
-		w.beginRead(isLoop)
-		for w.ctx.Err() == nil {
-			if update := w.unread; update != nil {
-				w.unread, w.backoff = nil, minBackoff
-				if !yield(update, nil) {
-					return
-				}
-				w.beginRead(isLoop)
-			} else if err := w.resume(w.receiveWithTimeout(), w.subscribe, w.awaitChange); err != nil {
-				yield(nil, err)
-				return
-			}
+// memberSource is the watchSource for WatchMembers. Its tokens are revisions.
+type memberSource struct{ node *Node }
+
+func (s memberSource) open(ctx context.Context, _ string) (func() (watchResponse[*pb.WatchMembersResponse], error), error) {
+	stream, err := s.node.RPC.WatchMembers(ctx, &pb.WatchMembersRequest{})
+	return func() (result watchResponse[*pb.WatchMembersResponse], err error) {
+		update, err := receiveContent(stream)
+		if err == nil {
+			result.items, result.token, result.isVirtual = append(result.items, update), update.Revision, update.VirtualTime
 		}
-		if errors.Is(w.ctx.Err(), context.DeadlineExceeded) {
-			yield(nil, wrap(status.FromContextError(w.ctx.Err()).Err()))
-		}
-	}
+		return result, err
+	}, err
 }
 
-// subscribe replaces the current stream and receives the snapshot of the new stream.
-func (w *MemberWatch) subscribe() error {
-	return w.replaceStream(func() error {
-		stream, err := w.node.RPC.WatchMembers(w.withStreamID(), &pb.WatchMembersRequest{})
-		if err != nil {
-			return err
-		}
-		recv := func() (*pb.WatchMembersResponse, error) { return receiveContent(stream) }
-		w.stream = &receiver[pb.WatchMembersResponse]{recv: recv}
-		return w.store(recv())
-	})
-}
-
-// receiveWithTimeout receives the next update. It advances virtual time if necessary.
-func (w *MemberWatch) receiveWithTimeout() error {
-	switch {
-	case w.streamCtx.Err() != nil:
-		return errStreamCanceled
-	case w.isVirtual && w.isForeground:
-		if err := w.awaitChange(); err != nil {
-			return err
-		}
-	case w.isVirtual:
-		return w.receiveInBackground(w.receive)
-	}
-	return w.receive()
-}
-
-// awaitChange advances virtual time until the members differ from the last response.
-func (w *MemberWatch) awaitChange() error {
-	limit := cmp.Or(w.timeout, defaultVirtualTimeout)
-	request := &pb.ListMembersRequest{PageSize: 1, Revision: w.revision, WaitTimeout: durationpb.New(limit)}
-	page, err := w.node.RPC.ListMembers(w.withStreamID(), request)
-	if err != nil {
-		return err
-	}
-	if page.Revision == w.revision {
-		return w.waitTimedOut(limit, "")
-	}
-	return nil
-}
-
-func (w *MemberWatch) receive() error { return w.store(w.stream.next(&w.subscription)) }
-
-// store makes response the unread update, unless err is set. It returns err.
-func (w *MemberWatch) store(response *pb.WatchMembersResponse, err error) error {
-	if err == nil {
-		w.unread, w.revision, w.isVirtual = response, response.Revision, response.VirtualTime
-	}
-	return err
+func (s memberSource) poll(ctx context.Context, after streamPosition, timeout time.Duration) (bool, string, error) {
+	request := &pb.ListMembersRequest{PageSize: 1, Revision: after.token, WaitTimeout: durationpb.New(timeout)}
+	page, err := s.node.RPC.ListMembers(metadata.AppendToOutgoingContext(ctx, watchMetadataKey, after.streamID), request)
+	return page.GetRevision() != after.token, "", err
 }

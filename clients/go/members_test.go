@@ -84,7 +84,7 @@ func TestReconnectingMemberWatchAdvancesVirtualTime(t *testing.T) {
 	ctx, network := testContext(t), createCluster(t)
 	watch := must(network.Node("n1").WatchMembers(ctx, peerster.WithTimeout(100*time.Millisecond)))(t)
 	defer watch.Close()
-	for _, err := range watch.All() { // The timeout of this background read cancels the stream.
+	for _, err := range watch.All() {
 		if err != nil {
 			expectTimeout(t, err, "does not advance virtual time")
 		}

@@ -40,6 +40,7 @@ type Network struct {
 	isEmulated  bool
 	connection  *grpc.ClientConn
 	clients     sync.Map // node name to *Node
+	watches     watchSet
 	warn        func(note string)
 	beforeClose func()      // may be nil
 	afterRun    func(error) // may be nil
@@ -148,13 +149,13 @@ func (n *Network) String() string {
 // Seed returns the network's random seed.
 func (n *Network) Seed() uint64 { return n.seed }
 
-// Close closes the connection. Unless the network comes from [OpenNetwork], Close also stops the nodes and frees their
-// resources. It is safe to call Close more than once.
+// Close closes the connection and its watches. Unless the network comes from [OpenNetwork], Close also stops the nodes and
+// frees their resources. It is safe to call Close more than once.
 func (n *Network) Close() error {
 	if n.beforeClose != nil {
 		n.beforeClose()
 	}
-	err := closeConnection(n.connection)
+	err := closeConnection(n.connection, &n.watches)
 	if n.release != nil {
 		n.release()
 	}

@@ -31,6 +31,7 @@ type Node struct {
 	connection *grpc.ClientConn
 	network    *Network     // nil for a standalone node
 	process    *nodeProcess // nil unless StartNode started the node
+	ownWatches watchSet     // empty for a network node
 
 	mutex         sync.Mutex // guards name and gossipAddress
 	name          string     // empty until first looked up if Connect created the node
@@ -138,23 +139,33 @@ func (n *Node) String() string {
 	return fmt.Sprintf("Node(%s at %s)", name, n.address)
 }
 
-// Close closes the connection and, if [StartNode] started the node, stops the process. Close has no effect on a network
-// node, which shares the network's connection. It is safe to call Close more than once.
+// Close closes the connection and its watches. If [StartNode] started the node, Close also stops the process and waits
+// for it to exit. Close has no effect on a network node, which shares the network's connection. It is safe to call Close
+// more than once.
 //
 // The process stops without handing over its messages. For a graceful stop, call [Node.Shutdown] first.
 func (n *Node) Close() error {
 	if n.network != nil {
 		return nil
 	}
-	err := closeConnection(n.connection)
+	err := closeConnection(n.connection, n.watches())
 	if n.process != nil {
 		n.process.stop()
 	}
 	return err
 }
 
-func closeConnection(connection *grpc.ClientConn) error {
-	err := connection.Close()
+// watches returns the open watches on the node's connection.
+func (n *Node) watches() *watchSet {
+	if n.network != nil {
+		return &n.network.watches
+	}
+	return &n.ownWatches
+}
+
+func closeConnection(connection *grpc.ClientConn, watches *watchSet) error {
+	err := connection.Close() // No watch can start after this call.
+	watches.closeAll()
 	if errors.Is(err, grpc.ErrClientConnClosing) {
 		return nil // Closing twice is not an error.
 	}

@@ -56,12 +56,17 @@ type TimeoutOption struct{ timeout time.Duration }
 // WithTimeout limits a wait, in network time. The default is 60 seconds for the waits of a [Network] and 10 seconds for
 // the waits of a [Node]. For a send, it limits all waits together, including backpressure and replicas.
 //
-// For a watch, it limits the wait for each message. If the timeout expires, the read fails with reason TIMED_OUT, and the
-// watch remains usable. Next measures network time. A loop over All, or any read while the node is down, measures real
-// time. The default is one minute for Next on an emulated network and no limit otherwise.
+// For a watch, it limits each read. If the timeout expires, only that read fails, with reason TIMED_OUT, and the watch
+// stays subscribed. With a timeout of 0, a read returns what has already arrived. Next measures network time, unless the
+// server is unreachable, and a loop over All measures real time. The default is one minute for Next on an emulated
+// network and no limit otherwise.
+//
+// A call with a negative timeout fails with reason INVALID_REQUEST.
 func WithTimeout(timeout time.Duration) TimeoutOption { return TimeoutOption{timeout} }
 
-func (o TimeoutOption) applyToWatch(w *Watch) { w.timeout = o.timeout }
+func (o TimeoutOption) applyToWatch(watch *watchOptions) {
+	watch.timeout, watch.virtualTimeout = o.timeout, o.timeout
+}
 
 func (o TimeoutOption) applyToSend(send *sendOptions) { send.timeout = durationpb.New(o.timeout) }
 
@@ -75,6 +80,14 @@ func waitTimeout(defaultTimeout time.Duration, options []TimeoutOption) *duratio
 		return durationpb.New(defaultTimeout)
 	}
 	return durationpb.New(options[len(options)-1].timeout)
+}
+
+// checkDuration refuses a negative duration. The name identifies the option or the method that received the duration.
+func checkDuration(name string, duration time.Duration) error {
+	if duration < 0 {
+		return invalidRequest("invalid duration %v for %s: must not be negative", duration, name)
+	}
+	return nil
 }
 
 // checkRealTime fails inside a testing/synctest bubble, which it detects by the missing monotonic clock reading. gRPC
