@@ -1,15 +1,15 @@
 // This file implements killing and restarting a single node. A network node delegates to its
 // server. A node from StartNode controls its own process. A node from Connect supports neither operation.
+//
+// Kill, Restart and Close of one process take turns, so Close cannot miss a process that a restart is starting.
 
 package peerster
 
 import (
 	"context"
-	"fmt"
-	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 
 	"github.com/peerster/peerster/clients/go/internal/program"
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
@@ -39,7 +39,7 @@ func memoryFor(options []RestartOption) npb.NodeMemory {
 }
 
 // Kill stops the node abruptly, as a crash does. A process from [StartNode] receives SIGKILL. Killing a node that is
-// already down is an INVALID_STATE error.
+// already down is an INVALID_STATE error. See [Node.Restart] for concurrent calls.
 //
 // Kill fails with reason UNSUPPORTED for a node from [Connect]. Use [Node.Shutdown] to stop such a node.
 func (n *Node) Kill(ctx context.Context) error {
@@ -47,18 +47,23 @@ func (n *Node) Kill(ctx context.Context) error {
 	case n.network != nil:
 		return n.network.Kill(ctx, n.Name())
 	case n.process != nil:
-		if !n.process.current().Kill() {
-			message := fmt.Sprintf("cannot kill %v: its process has already exited; call Restart first", n)
-			return &Error{Code: codes.FailedPrecondition, Reason: ReasonInvalidState, Message: message}
-		}
-		return nil
+		return n.process.inTurn(ctx, func() error {
+			if !n.process.current.Load().Kill() {
+				return invalidState("cannot kill %v: its process has already exited; call Restart first", n)
+			}
+			return nil
+		})
 	}
 	return unsupported("cannot kill %v: only nodes in a network or started by StartNode can be killed; use Shutdown instead", n)
 }
 
 // Restart starts the node again, after killing it if it is still running. Like a real process, the node loses its
-// in-memory state unless [KeepMemory] is given. Persistent storage survives. A node from [StartNode] keeps its flags
-// and addresses. A network node may get a new gossip address. The Node and its watches remain usable.
+// in-memory state unless [KeepMemory] is given. Persistent storage survives. A node from [StartNode] keeps the
+// program, flags, ports, working directory and environment of its first start. A network node may get a new gossip
+// address. The Node and its watches remain usable.
+//
+// Concurrent calls of Kill, Restart and Close take turns, and ctx also limits the wait for a turn. After Close, Kill and
+// Restart fail with reason CLIENT_CLOSED. After a failed restart, the node can be restarted again or closed.
 //
 // Restart fails with reason UNSUPPORTED for a node from [Connect] or if the node does not support [KeepMemory], and
 // then leaves a running node running. It fails with NOT_STARTED if a process from [StartNode] fails to start, and with
@@ -76,14 +81,23 @@ func (n *Node) Restart(ctx context.Context, options ...RestartOption) error {
 	if err := checkRealTime(); err != nil {
 		return err
 	}
-	if err := n.process.restart(ctx); err != nil {
-		return err
+	return n.process.inTurn(ctx, func() error { return n.restartProcess(ctx) })
+}
+
+func (n *Node) restartProcess(ctx context.Context) error {
+	previous := n.process.current.Load()
+	previous.Kill()
+	previous.Stop() // Releases the pipe to the old process.
+	process, _, err := n.process.launcher.Start(ctx, n.process.args...)
+	if err != nil {
+		return notStarted(err)
 	}
+	n.process.current.Store(process)
 	// gRPC fails calls immediately while it backs off from the killed process, so wait until it has reconnected.
 	n.connection.ResetConnectBackoff()
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
-	_, err := n.RPC.GetNode(ctx, &pb.GetNodeRequest{}, grpc.WaitForReady(true))
+	_, err = n.RPC.GetNode(ctx, &pb.GetNodeRequest{}, grpc.WaitForReady(true))
 	return wrap(err)
 }
 
@@ -93,46 +107,42 @@ func (n *Node) Output() string {
 	if n.process == nil {
 		return ""
 	}
-	return n.process.current().Output()
+	return n.process.current.Load().Output()
 }
 
 // nodeProcess is the process of a node from StartNode, across restarts.
 type nodeProcess struct {
-	args    []string // command line that starts the node again on the same addresses
-	private privateDirectory
+	launcher *program.Launcher
+	args     []string // arguments that start the node again on the same ports
+	private  privateDirectory
+	current  atomic.Pointer[program.Process]
 
-	mutex     sync.Mutex // guards the fields below and serializes restarts
-	process   *program.Process
-	isStopped bool
+	// turn has an element while an operation is in progress. Unlike a mutex, it lets a context end the wait.
+	turn     chan struct{}
+	isClosed bool // guarded by turn
 }
 
-func (p *nodeProcess) current() *program.Process {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	return p.process
-}
-
-func (p *nodeProcess) restart(ctx context.Context) error {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	if p.isStopped {
-		return &Error{Code: codes.FailedPrecondition, Reason: ReasonInvalidState, Message: "cannot restart a closed node"}
+// inTurn waits for the operations in progress, and then calls operation unless the node is closed or ctx is done.
+func (p *nodeProcess) inTurn(ctx context.Context, operation func() error) error {
+	select {
+	case p.turn <- struct{}{}:
+		defer func() { <-p.turn }()
+	case <-ctx.Done():
 	}
-	p.process.Kill()
-	p.process.Stop() // Releases the pipe to the old process.
-	process, _, err := program.Start(ctx, Version, p.args...)
-	if err != nil {
-		return notStarted(err)
+	if ctx.Err() != nil {
+		return contextError(ctx)
+	} else if p.isClosed {
+		return clientClosed(nil)
 	}
-	p.process = process
-	return nil
+	return operation()
 }
 
-// stop terminates the process and prevents further restarts.
-func (p *nodeProcess) stop() {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	p.isStopped = true
-	p.process.Stop()
-	p.private.remove()
+// close stops the process and refuses all later operations.
+func (p *nodeProcess) close() {
+	_ = p.inTurn(context.Background(), func() error { // Fails only if an earlier call has stopped the process.
+		p.isClosed = true
+		p.current.Load().Stop()
+		p.private.remove()
+		return nil
+	})
 }

@@ -150,7 +150,7 @@ func (n *Node) Close() error {
 	}
 	err := closeConnection(n.connection, n.watches())
 	if n.process != nil {
-		n.process.stop()
+		n.process.close()
 	}
 	return err
 }

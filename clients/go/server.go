@@ -108,7 +108,11 @@ type server struct {
 
 func startServer(ctx context.Context, directory string, flags ...string) (*server, error) {
 	args := append([]string{"network", "serve", "--port", "0", "--ready"}, flags...)
-	process, ready, err := program.StartIn(ctx, Version, directory, args...)
+	launcher, err := program.NewLauncher(ctx, Version, directory)
+	if err != nil {
+		return nil, notStarted(err)
+	}
+	process, ready, err := launcher.Start(ctx, args...)
 	if err != nil {
 		return nil, notStarted(err)
 	}

@@ -3,10 +3,11 @@
 package peerster
 
 import (
+	"cmp"
 	"context"
-	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -23,25 +24,31 @@ import (
 //
 // The flags are passed to "peerster node", for example "--data=alice-data" for persistent storage, or "--join=ADDRESS",
 // "--cluster-key=FILE" and "--tag=KEY=VALUE" for a member of a cluster. StartNode does not wait until the node has reached
-// a seed. The flag "--course" selects the course mode. Relative paths are resolved against the working directory.
+// a seed. The flag "--course" selects the course mode. Relative paths are resolved against the working directory. The node
+// ignores environment variables that stand for flags, such as PEERSTER_PEERS, except PEERSTER_OUTPUT and PEERSTER_LOG_LEVEL.
 //
 // By default, shared and downloaded files are in a temporary directory that [Node.Close] removes. With "--shared" or
 // "--downloads", the node requires a token, which the returned client sends.
 //
 // StartNode fails with reason NOT_STARTED if the program is missing, does not have version [Version], exits, or is not
-// ready within 20 seconds. The error includes the program's output.
+// ready within 20 seconds. The error includes the program's output. If ctx ends first, the error also matches the error
+// of ctx.
 //
 //	alice, err := peerster.StartNode(ctx, "alice", "--data=alice-data")
 func StartNode(ctx context.Context, name string, flags ...string) (*Node, error) {
 	if err := checkRealTime(); err != nil {
 		return nil, err
 	}
+	launcher, err := program.NewLauncher(ctx, Version, "")
+	if err != nil {
+		return nil, notStarted(err)
+	}
 	private, err := makePrivateDirectory()
 	if err != nil {
 		return nil, notStarted(err)
 	}
 	args := []string{
-		"node", "--name=" + name, "--ui-port=0", "--gossip-addr=127.0.0.1:0", "--ready",
+		"node", "--name=" + name, "--ui-port=0", "--gossip-addr=127.0.0.1:0", "--ready", "--ignore-env",
 		private.flag("shared", "_SharedFiles"), private.flag("downloads", "_Downloads"),
 	}
 	if lastFlagValue(flags, "shared", "downloads") != "" {
@@ -49,7 +56,7 @@ func StartNode(ctx context.Context, name string, flags ...string) (*Node, error)
 	}
 	args = append(args, flags...)
 	trackStrategy(lastFlagValue(flags, "strategy"))
-	process, ready, err := program.Start(ctx, Version, args...)
+	process, ready, err := launcher.Start(ctx, args...)
 	if err != nil {
 		private.remove()
 		return nil, notStarted(err)
@@ -61,7 +68,8 @@ func StartNode(ctx context.Context, name string, flags ...string) (*Node, error)
 		return nil, err
 	}
 	node.name, node.gossipAddress = ready["name"].(string), ready["gossipAddress"].(string)
-	node.process = &nodeProcess{process: process, private: private, args: pinPorts(args, node.address, node.gossipAddress)}
+	node.process = &nodeProcess{launcher: launcher, args: pinPorts(args, ready), private: private, turn: make(chan struct{}, 1)}
+	node.process.current.Store(process)
 	return node, nil
 }
 
@@ -69,7 +77,11 @@ func StartNode(ctx context.Context, name string, flags ...string) (*Node, error)
 type privateDirectory string
 
 func makePrivateDirectory() (privateDirectory, error) {
-	path, err := os.MkdirTemp("", "peerster-")
+	parent, err := filepath.Abs(os.TempDir()) // The working directory can change before the directory is removed.
+	if err != nil {
+		return "", err
+	}
+	path, err := os.MkdirTemp(parent, "peerster-")
 	return privateDirectory(path), err
 }
 
@@ -85,16 +97,24 @@ func (d privateDirectory) remove() {
 
 // pinPorts returns args with additional flags that select the ports that the node chose at startup. If a flag is
 // repeated, the node uses the last value.
-func pinPorts(args []string, apiAddress, gossipAddress string) []string {
-	_, apiPort, _ := net.SplitHostPort(apiAddress)
-	pinned := append(slices.Clone(args), "--ui-port="+apiPort)
-	// The reported gossip address can differ from the address that the node binds, so use only its port.
-	if host, port, _ := net.SplitHostPort(lastFlagValue(args, "gossip-addr", "gossipAddr")); port == "0" {
-		_, port, _ = net.SplitHostPort(gossipAddress)
-		pinned = append(pinned, "--gossip-addr="+net.JoinHostPort(host, port))
+func pinPorts(args []string, ready map[string]any) []string {
+	pin := func(address any, names ...string) {
+		bound, _ := address.(string)
+		if match := portPattern.FindStringSubmatch(bound); match != nil {
+			value := lastFlagValue(args, names...)
+			host := value[:strings.LastIndex(value, ":")+1] // The reported host can differ from the host that the node binds.
+			args = append(slices.Clip(args), "--"+names[0]+"="+host+match[1])
+		}
 	}
-	return pinned
+	pin(ready["uiAddress"], "ui-port", "UIPort")
+	pin(cmp.Or(ready["boundAddress"], ready["gossipAddress"]), "gossip-addr", "gossipAddr")
+	pin(ready["webUrl"], "gui-port", "GUIPort")
+	pin(ready["metricsUrl"], "metrics")
+	return args
 }
+
+// portPattern matches the port of an address or a URL.
+var portPattern = regexp.MustCompile(`:(\d+)(?:$|/)`)
 
 // lastFlagValue returns the last value of a flag that has any of the given names, with one or two dashes.
 // The value follows an equals sign or is the next argument.

@@ -125,7 +125,7 @@ func TestStartedNodeRestartsOnSameAddressesWithItsData(t *testing.T) {
 		expectEqual(t, peerster.ReasonOf(err), "UNSUPPORTED")
 	}
 	check(t, node.Close())
-	expectEqual(t, peerster.ReasonOf(node.Restart(ctx)), "INVALID_STATE")
+	expectEqual(t, peerster.ReasonOf(node.Restart(ctx)), "CLIENT_CLOSED")
 }
 
 func stateOf(t *testing.T, network *peerster.Network, name string) npb.NodeState {

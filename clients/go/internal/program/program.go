@@ -5,6 +5,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode/utf8"
 )
 
 const (
@@ -51,40 +53,83 @@ func Fingerprint(ctx context.Context, version string) ([]string, error) {
 
 var programVariables = regexp.MustCompile(`^(PEERSTER_|NODE_|TMPDIR=)`)
 
-// StartIn is like Start, but runs the program in directory, or in the working directory if directory is empty.
-func StartIn(ctx context.Context, version, directory string, args ...string) (*Process, map[string]any, error) {
-	return start(ctx, version, directory, args)
+// Launcher starts a program. It does not depend on later changes to the working directory or the environment of this
+// process.
+type Launcher struct {
+	command     []string // begins with an absolute path
+	directory   string
+	environment []string
 }
 
-// Start starts the given version of the program, waits for its JSON ready line, and returns the process and the parsed
-// line.
-func Start(ctx context.Context, version string, args ...string) (*Process, map[string]any, error) {
-	return start(ctx, version, "", args)
+// NewLauncher finds the given version of the program. The program runs in directory, or in the current working directory
+// if directory is empty.
+func NewLauncher(ctx context.Context, version, directory string) (*Launcher, error) {
+	command, err := find(ctx, version)
+	if err != nil && ctx.Err() != nil {
+		return nil, interrupted(ctx)
+	} else if err != nil {
+		return nil, err
+	}
+	if command[0], err = exec.LookPath(command[0]); err != nil {
+		return nil, err
+	}
+	if directory == "" {
+		directory, _ = os.Getwd() // The program can also inherit a directory that has no path.
+	}
+	// Without a terminal, a node prints nothing by default. Failure reports quote its output. The last value wins.
+	environment := slices.Concat([]string{"PEERSTER_OUTPUT=text"}, os.Environ(), []string{"PEERSTER_EXIT_ON_STDIN_CLOSE=1"})
+	return &Launcher{command: command, directory: directory, environment: environment}, nil
 }
 
-func start(ctx context.Context, version, directory string, args []string) (*Process, map[string]any, error) {
-	program, err := find(ctx, version)
-	if err != nil {
+// Start starts the program, waits for its JSON ready line, and returns the process and the parsed line. If Start fails,
+// no process remains.
+func (l *Launcher) Start(ctx context.Context, args ...string) (*Process, map[string]any, error) {
+	if err := l.check(ctx, args); err != nil {
 		return nil, nil, err
 	}
-	command := exec.Command(program[0], slices.Concat(program[1:], args)...)
-	command.Dir = directory
-	// Without a terminal, a node prints nothing by default. Failure reports quote its output.
-	command.Env = append([]string{"PEERSTER_OUTPUT=text"}, os.Environ()...)
-	command.Env = append(command.Env, "PEERSTER_EXIT_ON_STDIN_CLOSE=1") // The last value wins.
+	command := exec.Command(l.command[0], slices.Concat(l.command[1:], args)...)
+	command.Dir, command.Env = l.directory, l.environment
 	p := &Process{command: command, ready: make(chan map[string]any, 1), exited: make(chan struct{})}
 	if err := p.run(); err != nil {
-		return nil, nil, fmt.Errorf("cannot start %s: %w", program[0], err)
+		return nil, nil, fmt.Errorf("cannot start %s: %w", command.Path, err)
 	}
 	select {
 	case ready := <-p.ready:
 		return p, ready, nil
-	case <-p.exited:
 	case <-ctx.Done():
+		p.Kill()
+		return nil, nil, errors.Join(interrupted(ctx), outputError(p.Output()))
+	case <-p.exited:
 	case <-time.After(readyTimeout):
 	}
 	p.Stop()
 	return nil, nil, fmt.Errorf("peerster did not become ready; its output was:\n%s", p.Output())
+}
+
+// check reports the problems that package exec would attribute to the program, or that would alter an argument.
+func (l *Launcher) check(ctx context.Context, args []string) error {
+	for _, arg := range args {
+		if !utf8.ValidString(arg) || strings.ContainsRune(arg, 0) {
+			return fmt.Errorf("invalid argument %q: must be valid UTF-8 without null characters", arg)
+		}
+	}
+	// The final dot makes the call fail for a file, and for a directory that this user cannot enter.
+	if _, err := os.Stat(l.directory + "/."); err != nil {
+		return fmt.Errorf("cannot use the working directory %s: %w", l.directory, errors.Unwrap(err))
+	}
+	if ctx.Err() != nil {
+		return interrupted(ctx)
+	}
+	return nil
+}
+
+// interrupted returns an error that matches both the error and the cause of a context that is done.
+func interrupted(ctx context.Context) error {
+	err := fmt.Errorf("the context ended before peerster was ready: %w", ctx.Err())
+	if cause := context.Cause(ctx); cause != ctx.Err() {
+		return fmt.Errorf("%w: %w", err, cause)
+	}
+	return err
 }
 
 func (p *Process) run() error {

@@ -24,7 +24,11 @@ func start(t *testing.T, script string) (*program.Process, error) {
 		t.Fatal(err)
 	}
 	t.Setenv("PEERSTER_PROGRAM", path)
-	process, _, err := program.Start(context.Background(), "1.2.3")
+	launcher, err := program.NewLauncher(context.Background(), "1.2.3", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	process, _, err := launcher.Start(context.Background())
 	return process, err
 }
 
@@ -60,7 +64,7 @@ func TestKillDoesNotWaitForOrphanedChild(t *testing.T) {
 
 func TestStartReportsMissingProgram(t *testing.T) {
 	t.Setenv("PEERSTER_PROGRAM", "/nowhere/dist/peerster.cjs")
-	_, _, err := program.Start(context.Background(), "1.2.3")
+	_, err := program.NewLauncher(context.Background(), "1.2.3", "")
 	if err == nil || !strings.HasPrefix(err.Error(), "/nowhere/dist/peerster.cjs does not exist") ||
 		!strings.Contains(err.Error(), "Peerster 1.2.3") {
 		t.Fatalf("got %v", err)
