@@ -181,6 +181,9 @@ func StartApplication[T any](ctx context.Context, loop *EventLoop, start func(ct
 		names = []string{"*"}
 	}
 	action := &npb.StartApplications{FactoryId: uint32(len(loop.factories)), Nodes: selectNodes(names...)}
+	if err := checkStrings(action); err != nil { // A request that cannot be encoded would end the loop's stream.
+		return nil, err
+	}
 	if _, err := loop.exchange(ctx, &loopRequest{Action: &npb.RunEventLoopRequest_Start{Start: action}}); err != nil {
 		return nil, err
 	}

@@ -69,6 +69,9 @@ func credentialOptions(c config.Connection) ([]grpc.DialOption, error) {
 	if err != nil {
 		return nil, err
 	}
+	if strings.ContainsFunc(token, func(r rune) bool { return r < ' ' || r > '~' }) {
+		return nil, invalidCredentials(nil, "invalid token: must consist of printable ASCII characters, without a line break")
+	}
 	security := insecure.NewCredentials()
 	if directory != "" {
 		config, err := loadTLSConfig(directory, token != "")
@@ -220,6 +223,9 @@ func dial(address string, c config.Connection) (*grpc.ClientConn, error) {
 	if err := checkRealTime(); err != nil {
 		return nil, err
 	}
+	if address == "" {
+		return nil, invalidRequest("the address is empty: pass the host:port of the server's API")
+	}
 	reconnect := backoff.DefaultConfig
 	reconnect.BaseDelay, reconnect.MaxDelay = minBackoff, maxBackoff
 	resolved, err := credentialOptions(c)
@@ -231,8 +237,8 @@ func dial(address string, c config.Connection) (*grpc.ClientConn, error) {
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepAliveInterval, Timeout: keepAliveTimeout}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes)),
 		grpc.WithNoProxy(), // Like the other clients, ignore $HTTPS_PROXY, which is meant for web traffic.
-		grpc.WithChainUnaryInterceptor(requireRealTime, explainDeadline, routeCall),
-		grpc.WithChainStreamInterceptor(requireRealTimeForStream, routeStream),
+		grpc.WithChainUnaryInterceptor(requireRealTime, explainCall, explainDeadline, routeCall),
+		grpc.WithChainStreamInterceptor(requireRealTimeForStream, explainStream, routeStream),
 	}
 	if isLocal(address) {
 		// By default, gRPC sends a ping after almost every response, to size its windows to the bandwidth-delay product.

@@ -3,17 +3,23 @@
 package peerster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protopath"
+	"google.golang.org/protobuf/reflect/protorange"
 )
 
 // Error is the error type of this package. It also works with status.Code and status.FromError from gRPC.
@@ -101,8 +107,10 @@ func unsupported(format string, args ...any) error {
 	return &Error{Code: codes.Unimplemented, Reason: ReasonUnsupported, Message: fmt.Sprintf(format, args...)}
 }
 
+// invalidRequest formats its message like fmt.Errorf, so the verb %w sets the cause.
 func invalidRequest(format string, args ...any) error {
-	return &Error{Code: codes.InvalidArgument, Reason: ReasonInvalidRequest, Message: fmt.Sprintf(format, args...)}
+	err := fmt.Errorf(format, args...)
+	return &Error{Code: codes.InvalidArgument, Reason: ReasonInvalidRequest, Message: err.Error(), cause: errors.Unwrap(err)}
 }
 
 func invalidState(format string, args ...any) error {
@@ -181,6 +189,63 @@ func explainDeadline(ctx context.Context, method string, request, response any, 
 	}
 	name := path.Base(method)
 	return status.Errorf(codes.DeadlineExceeded, "%s received no response %s%s", name, limit, retryAdvice(name))
+}
+
+// explainCall is a unary interceptor that applies explainInput.
+func explainCall(ctx context.Context, method string, request, response any, connection *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	return explainInput(ctx, request, invoke(ctx, method, request, response, connection, options...))
+}
+
+// explainStream is a stream interceptor that applies explainInput.
+func explainStream(ctx context.Context, description *grpc.StreamDesc, connection *grpc.ClientConn, method string, open grpc.Streamer, options ...grpc.CallOption) (grpc.ClientStream, error) {
+	stream, err := open(ctx, description, connection, method, options...)
+	return explainingStream{stream, ctx}, explainInput(ctx, nil, err)
+}
+
+type explainingStream struct {
+	grpc.ClientStream
+	ctx context.Context
+}
+
+func (s explainingStream) SendMsg(request any) error {
+	return explainInput(s.ctx, request, s.ClientStream.SendMsg(request))
+}
+
+func (s explainingStream) RecvMsg(response any) error {
+	return explainInput(s.ctx, nil, s.ClientStream.RecvMsg(response))
+}
+
+// explainInput adds to the error of a call what gRPC omits: the string that it could not encode, or the cause with which
+// the caller has ended the context.
+func explainInput(ctx context.Context, request any, err error) error {
+	if err == nil || err == io.EOF {
+		return err
+	}
+	s := status.Convert(err)
+	if message, ok := request.(proto.Message); ok && strings.Contains(s.Message(), "invalid UTF-8") {
+		return cmp.Or(checkStrings(message), err)
+	}
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= 0 {
+		<-ctx.Done() // gRPC can notice the deadline just before the context does.
+	}
+	cause := context.Cause(ctx)
+	if cause == ctx.Err() || errors.Is(err, cause) || s.Code() != status.FromContextError(ctx.Err()).Code() || len(s.Details()) > 0 {
+		return err
+	}
+	return &Error{Code: s.Code(), Message: fmt.Sprintf("%s: %v", s.Message(), cause), cause: cause}
+}
+
+// checkStrings returns an error that names a string of the request that is not valid UTF-8, or nil if there is none.
+func checkStrings(request proto.Message) error {
+	return protorange.Range(request.ProtoReflect(), func(values protopath.Values) error {
+		last := values.Index(-1)
+		for _, value := range []any{last.Value.Interface(), last.Step.MapIndex().Interface()} {
+			if text, ok := value.(string); ok && !utf8.ValidString(text) {
+				return invalidRequest("invalid %s %.100q: must be valid UTF-8", values.Path[1:].String()[1:], text)
+			}
+		}
+		return nil
+	})
 }
 
 // retryAdvice returns the error message suffix for an RPC that timed out, or "" for a read-only RPC. RPCs are

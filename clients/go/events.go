@@ -4,10 +4,8 @@ package peerster
 
 import (
 	"context"
-	"fmt"
 	"iter"
 
-	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
@@ -94,11 +92,8 @@ func WithCount(count int) RunOption { return countOption(count) }
 type countOption int
 
 func (count countOption) applyToRun(request *npb.RunUntilRequest) error {
-	if count < 1 {
-		return invalidRequest("invalid event count %d: must be at least 1", count)
-	}
 	request.GetEvent().Count = uint32(count)
-	return nil
+	return checkCount("event count", int(count))
 }
 
 // RunUntil runs the network until matching events have occurred. It fails with reason TIMED_OUT after 60 seconds of
@@ -121,8 +116,7 @@ func (n *Network) RunUntil(ctx context.Context, options ...RunOption) error {
 	if err != nil || response.ConditionMet {
 		return wrap(err)
 	}
-	message := fmt.Sprintf("the number of matching events did not reach %d within %v of network time", condition.Count, request.Timeout.AsDuration())
-	return &Error{Code: codes.DeadlineExceeded, Reason: ReasonTimedOut, Message: message}
+	return timedOut("the number of matching events did not reach %d within %v of network time", condition.Count, request.Timeout.AsDuration())
 }
 
 // ExplainQuery selects the subject of [Network.Explain].

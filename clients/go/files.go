@@ -5,9 +5,9 @@ package peerster
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"iter"
+	"strings"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
@@ -24,36 +24,10 @@ const uploadBufferBytes = 256 << 10
 // Share fails with reason INVALID_FILE if the name is invalid or the content is empty or larger than 1 GiB. An error
 // from the reader is returned unchanged, and nothing is shared.
 func (n *Node) Share(ctx context.Context, name string, content io.Reader) (*pb.NodeFile, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stream, err := n.RPC.ShareFile(ctx)
-	if err != nil {
-		return nil, wrap(err)
+	if content == nil {
+		return nil, invalidRequest("the reader for %q is nil", name)
 	}
-	if err = stream.Send(&pb.ShareFileRequest{Content: &pb.ShareFileRequest_Name{Name: name}}); err == nil {
-		_, err = io.CopyBuffer(uploadWriter{stream}, struct{ io.Reader }{content}, make([]byte, uploadBufferBytes))
-	}
-	return finishUpload(stream, err)
-}
-
-// uploadWriter sends each write as one request of a ShareFile call.
-type uploadWriter struct {
-	stream grpc.ClientStreamingClient[pb.ShareFileRequest, pb.ShareFileResponse]
-}
-
-func (s uploadWriter) Write(piece []byte) (int, error) {
-	// Copy the data, because the caller reuses the buffer and gRPC may still read the message after Send returns.
-	request := &pb.ShareFileRequest{Content: &pb.ShareFileRequest_Data{Data: bytes.Clone(piece)}}
-	return len(piece), wrapUnlessEOF(s.stream.Send(request))
-}
-
-// wrapUnlessEOF wraps err but preserves io.EOF, which means that the node ended the call. In that case, the actual
-// error is in the call's status.
-func wrapUnlessEOF(err error) error {
-	if errors.Is(err, io.EOF) {
-		return io.EOF
-	}
-	return wrap(err)
+	return n.upload(ctx, &pb.ShareFileRequest{Content: &pb.ShareFileRequest_Name{Name: name}}, content)
 }
 
 // SharePath shares a file by its path relative to the node's shared directory. It fails with reason UNKNOWN_FILE if the
@@ -61,18 +35,34 @@ func wrapUnlessEOF(err error) error {
 //
 // Start a network with [WithDirectory], and put the file in _SharedFiles there, or start a node with "--shared=DIR".
 func (n *Node) SharePath(ctx context.Context, path string) (*pb.NodeFile, error) {
-	stream, err := n.RPC.ShareFile(ctx)
-	if err != nil {
-		return nil, wrap(err)
-	}
-	return finishUpload(stream, stream.Send(&pb.ShareFileRequest{Content: &pb.ShareFileRequest_Path{Path: path}}))
+	return n.upload(ctx, &pb.ShareFileRequest{Content: &pb.ShareFileRequest_Path{Path: path}}, strings.NewReader(""))
 }
 
-// finishUpload closes the stream and returns the node's response, unless sending failed with an error other than
-// io.EOF.
-func finishUpload(stream grpc.ClientStreamingClient[pb.ShareFileRequest, pb.ShareFileResponse], err error) (*pb.NodeFile, error) {
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
+// upload sends the first request and then the content. Closing the stream makes the node share the file, so every
+// failure cancels the stream instead.
+func (n *Node) upload(ctx context.Context, first *pb.ShareFileRequest, content io.Reader) (*pb.NodeFile, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := n.RPC.ShareFile(ctx)
+	if err == nil {
+		err = stream.Send(first)
+	}
+	buffer := make([]byte, uploadBufferBytes)
+	for isComplete := false; err == nil && !isComplete; {
+		size, readErr := content.Read(buffer)
+		// An error that only wraps io.EOF, such as that of a broken connection, is not the end of the content.
+		if isComplete = readErr == io.EOF; readErr != nil && !isComplete {
+			return nil, readErr
+		}
+		if ctx.Err() != nil { // The reader may have ended early for this reason.
+			return nil, contextError(ctx)
+		}
+		if size > 0 { // Copy the data, because gRPC may still read the message after Send returns.
+			err = stream.Send(&pb.ShareFileRequest{Content: &pb.ShareFileRequest_Data{Data: bytes.Clone(buffer[:size])}})
+		}
+	}
+	if err != nil && err != io.EOF { // After io.EOF, the call has ended and its status has the error.
+		return nil, wrap(err)
 	}
 	response, err := stream.CloseAndRecv()
 	return response.GetFile(), wrap(err)
@@ -89,6 +79,9 @@ func (n *Node) Files(ctx context.Context) ([]*pb.NodeFile, error) {
 // ReadFile copies the content of the file with the given metahash (64 hex digits) to writer. It fails with reason
 // UNKNOWN_FILE if the node does not have the file. An error from the writer is returned unchanged.
 func (n *Node) ReadFile(ctx context.Context, metahash string, writer io.Writer) error {
+	if writer == nil {
+		return invalidRequest("the writer for the file %s is nil", metahash)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := n.RPC.ReadFile(ctx, &pb.ReadFileRequest{Metahash: metahash})
@@ -258,7 +251,7 @@ func responses[T any](stream grpc.ServerStreamingClient[T]) iter.Seq2[*T, error]
 	return func(yield func(*T, error) bool) {
 		for {
 			response, err := receiveContent(stream)
-			if errors.Is(err, io.EOF) || !yield(response, wrap(err)) || err != nil {
+			if err == io.EOF || !yield(response, wrap(err)) || err != nil {
 				return
 			}
 		}

@@ -153,6 +153,9 @@ func (l *EventLoop) Run(ctx context.Context) error { return l.RunFor(ctx, never)
 // returns an error, panics or keeps virtual time from advancing, with INVALID_STATE if the loop is already running, and
 // with INVALID_REQUEST if the duration is negative.
 func (l *EventLoop) RunFor(ctx context.Context, duration time.Duration) error {
+	if err := checkDuration("RunFor", duration); err != nil {
+		return err
+	}
 	_, err := l.run(ctx, duration, nil)
 	return l.recordResult(err)
 }
@@ -161,6 +164,9 @@ func (l *EventLoop) RunFor(ctx context.Context, duration time.Duration) error {
 // handler, except while an application is starting. A condition that reads the clock or the network is also checked every
 // 100 ms. RunUntil fails like [EventLoop.RunFor], and with reason TIMED_OUT after the timeout, in network time.
 func (l *EventLoop) RunUntil(ctx context.Context, timeout time.Duration, condition func(ctx context.Context) (bool, error)) error {
+	if err := checkDuration("RunUntil", timeout); err != nil {
+		return err
+	}
 	if isMet, err := l.run(ctx, timeout, condition); isMet || err != nil {
 		return l.recordResult(err)
 	}

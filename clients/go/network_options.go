@@ -4,6 +4,7 @@ package peerster
 
 import (
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -63,11 +64,19 @@ func invalidOption(format string, args ...any) NetworkOption {
 	return config.Option(func(*config.Network) error { return invalidRequest(format, args...) })
 }
 
+// checkCount refuses a count that is not positive, or that a conversion to 32 bits would alter.
+func checkCount(name string, count int) error {
+	if count < 1 || int64(count) > math.MaxUint32 {
+		return invalidRequest("invalid %s %d: must be at least 1 and less than 2^32", name, count)
+	}
+	return nil
+}
+
 // WithTopology sets the topology, for example "line" or "regular:4", and the number of nodes. The nodes are named n1, n2
 // and so on. "peerster help network up" lists the topologies. The default is a ring of five nodes.
 func WithTopology(name string, nodes int) NetworkOption {
-	if nodes < 1 {
-		return invalidOption("invalid node count %d: must be at least 1", nodes)
+	if err := checkCount("node count", nodes); err != nil {
+		return config.Option(func(*config.Network) error { return err })
 	}
 	return shapeOption(func(r *npb.CreateNetworkRequest) {
 		r.Shape = &npb.CreateNetworkRequest_Topology{Topology: &npb.Topology{Name: name, Nodes: uint32(nodes)}}
@@ -99,12 +108,12 @@ func WithLinks(links [][2]string) NetworkOption {
 func WithFile(path string, referencedFiles ...string) NetworkOption {
 	content, err := os.ReadFile(path)
 	if err != nil {
-		return invalidOption("cannot read the network file: %v", err)
+		return invalidOption("cannot read the network file: %w", err)
 	}
 	files := map[string][]byte{}
 	for _, name := range referencedFiles {
 		if files[name], err = os.ReadFile(filepath.Join(filepath.Dir(path), name)); err != nil {
-			return invalidOption("cannot read a file that %s refers to: %v", path, err)
+			return invalidOption("cannot read a file that %s refers to: %w", path, err)
 		}
 	}
 	return shapeOption(func(r *npb.CreateNetworkRequest) {
@@ -135,7 +144,7 @@ func WithStrategy(strategy string) NetworkOption {
 	if isCustomStrategy(strategy) {
 		absolute, err := filepath.Abs(strategy)
 		if err != nil {
-			return invalidOption("cannot resolve the strategy %q: %v", strategy, err)
+			return invalidOption("cannot resolve the strategy %q: %w", strategy, err)
 		}
 		strategy = absolute
 	}
@@ -240,7 +249,7 @@ func WithExternal(program ExternalProgram) NetworkOption {
 	if program.Directory != "" {
 		absolute, err := filepath.Abs(program.Directory)
 		if err != nil {
-			return invalidOption("cannot resolve the directory %q: %v", program.Directory, err)
+			return invalidOption("cannot resolve the directory %q: %w", program.Directory, err)
 		}
 		program.Directory = absolute
 	}

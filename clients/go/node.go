@@ -301,6 +301,9 @@ func (n *Node) AwaitRumors(ctx context.Context, vector VersionVector, options ..
 // Private and simple messages have no ID, so AwaitMessage fails for them with reason INVALID_REQUEST. Use [Node.Watch]
 // on the receiving node instead.
 func (n *Node) AwaitMessage(ctx context.Context, sent *pb.SendMessageResponse, options ...TimeoutOption) error {
+	if sent == nil {
+		return invalidRequest("the message to wait for is nil: check the error of Send")
+	}
 	entry := &pb.VersionVectorEntry{Origin: sent.Origin, Epoch: sent.Epoch, LastId: sent.Id}
 	request := &pb.AwaitRumorsRequest{VersionVector: []*pb.VersionVectorEntry{entry}, Timeout: waitTimeout(nodeWaitTimeout, options)}
 	_, err := n.RPC.AwaitRumors(ctx, request)

@@ -4,6 +4,8 @@ package peerster
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"unicode/utf8"
 
 	"google.golang.org/grpc/codes"
@@ -76,17 +78,21 @@ func WithRequestID(id string) SendOption {
 	return sendOption(func(o *sendOptions) { o.requestID = id })
 }
 
-func configureSend(options []SendOption, payloads ...string) (o sendOptions, err error) {
+func configureSend(options []SendOption) (o sendOptions) {
 	o.timeout = durationpb.New(nodeWaitTimeout)
 	for _, option := range options {
 		option.applyToSend(&o)
 	}
-	for _, payload := range payloads {
-		if !o.isBinary && !utf8.ValidString(payload) {
-			return o, &Error{Code: codes.InvalidArgument, Reason: ReasonInvalidText, Message: "the payload is not valid UTF-8: pass AsBinary to send arbitrary bytes"}
-		}
-	}
-	return o, nil
+	return o
+}
+
+func (o sendOptions) isInvalidText(payload string) bool {
+	return !o.isBinary && !utf8.ValidString(payload)
+}
+
+func invalidText(name string, metadata map[string]string) error {
+	message := name + " is not valid UTF-8: pass AsBinary to send arbitrary bytes"
+	return &Error{Code: codes.InvalidArgument, Reason: ReasonInvalidText, Message: message, Metadata: metadata}
 }
 
 // Send publishes payload (1 to 8,192 bytes) as a rumor. It returns when this node has accepted the message. Pass the
@@ -99,9 +105,9 @@ func configureSend(options []SendOption, payloads ...string) (o sendOptions, err
 //
 //	sent, err := node.Send(ctx, "hello", peerster.WithTopic("greetings"), peerster.WithMinReplicas(2))
 func (n *Node) Send(ctx context.Context, payload string, options ...SendOption) (*pb.SendMessageResponse, error) {
-	o, err := configureSend(options, payload)
-	if err != nil {
-		return nil, err
+	o := configureSend(options)
+	if o.isInvalidText(payload) {
+		return nil, invalidText("the payload", nil)
 	}
 	request := &pb.SendMessageRequest{Topic: o.topic, RequestId: o.requestID, MinReplicas: o.minReplicas, Timeout: o.timeout, BestEffort: o.isBestEffort}
 	if o.destination != nil {
@@ -126,11 +132,11 @@ func (n *Node) Send(ctx context.Context, payload string, options ...SendOption) 
 //	err = other.AwaitMessage(ctx, last)
 //
 // SendBatch fails like [Node.Send], and with reason INVALID_REQUEST if the batch is empty, is too long or has a
-// destination. If the node rejects a payload, Metadata["index"] is the index of that payload.
+// destination. If a payload is invalid, Metadata["index"] is the index of that payload.
 func (n *Node) SendBatch(ctx context.Context, payloads []string, options ...SendOption) (*pb.BatchSendMessagesResponse, error) {
-	o, err := configureSend(options, payloads...)
-	if err != nil {
-		return nil, err
+	o := configureSend(options)
+	if i := slices.IndexFunc(payloads, o.isInvalidText); i >= 0 {
+		return nil, invalidText(fmt.Sprintf("payloads[%d]", i), map[string]string{"index": fmt.Sprint(i)})
 	}
 	if o.destination != nil || o.isBestEffort {
 		return nil, invalidRequest("a batch cannot have a destination or be best-effort: call Send for each private message")
