@@ -318,7 +318,7 @@ class FlakyService(node_pb2_grpc.NodeServiceServicer):
 
 
 def test_watch_retries_a_subscription_that_gets_no_response(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("peerster.sync.watch.RESUBSCRIBE_TIMEOUT_SECONDS", 0.2)
+    monkeypatch.setattr("peerster.sync._subscription.RESUBSCRIBE_TIMEOUT_SECONDS", 0.2)
     server, service = grpc.server(ThreadPoolExecutor()), FlakyService()  # type: ignore[abstract]
     node_pb2_grpc.add_NodeServiceServicer_to_server(service, server)
     port = server.add_insecure_port("127.0.0.1:0")

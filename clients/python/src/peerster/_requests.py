@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from enum import Enum
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol, SupportsFloat, TypeVar
 
 from google.protobuf.duration_pb2 import Duration
 
@@ -15,6 +15,9 @@ from peerster.v1 import node_pb2 as pb
 from peerster.v1alpha import network_pb2 as npb
 
 KEY_WITH_EPOCH = re.compile(r"(.+)@([0-9a-f]{16})")
+
+_MAX_SECONDS = 100 * 365.25 * 24 * 3_600
+"""The longest duration. gRPC's deadlines overflow after about 290 years, and then expire at once."""
 
 
 class Named(Protocol):
@@ -43,10 +46,36 @@ def collection(option: str, items: _Items) -> _Items:
     return items
 
 
-def duration(time: Seconds) -> Duration:
-    result = Duration()
-    result.FromTimedelta(time if isinstance(time, timedelta) else timedelta(seconds=time))
+def seconds(option: str, time: Seconds) -> float:
+    """Returns a duration in seconds. Raises TypeError or ValueError unless it is between 0 and 100 years."""
+    result = _non_negative_seconds(option, time)
+    if result > _MAX_SECONDS:
+        raise ValueError(f"invalid {option} {time!r}: must be at most 100 years")
+    return float(result)
+
+
+def timeout_seconds(timeout: Seconds) -> float:
+    """Like ``seconds``, but shortens a longer timeout, including infinity, to 100 years."""
+    return float(min(_non_negative_seconds("timeout", timeout), _MAX_SECONDS))
+
+
+def _non_negative_seconds(option: str, time: Seconds) -> float:
+    result = time.total_seconds() if isinstance(time, timedelta) else time
+    if not isinstance(result, SupportsFloat):
+        raise TypeError(f"invalid {option} {time!r}: must be a number of seconds or a timedelta")
+    if not result >= 0:  # Also true for NaN.
+        raise ValueError(f"invalid {option} {time!r}: must be a non-negative number of seconds")
     return result
+
+
+def duration(time: Seconds, option: str = "duration") -> Duration:
+    result = Duration()
+    result.FromTimedelta(timedelta(seconds=seconds(option, time)))
+    return result
+
+
+def timeout(time: Seconds) -> Duration:
+    return duration(timeout_seconds(time))
 
 
 def enum_prefix(descriptor: Any) -> str:

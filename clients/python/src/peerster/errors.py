@@ -172,7 +172,10 @@ def to_rpc_error(error: CallError) -> grpc.RpcError:
 
 def timed_out(deadline: Deadline, explanation: str = "") -> PeersterError:
     """Returns the error for a stream that produced no response before the deadline."""
-    message = f"nothing was received within {deadline.seconds:g} s{explanation and f': {explanation}'}"
+    return timeout_error(f"nothing was received within {deadline.seconds:g} s{explanation and f': {explanation}'}")
+
+
+def timeout_error(message: str) -> PeersterError:
     return PeersterError(grpc.StatusCode.DEADLINE_EXCEEDED, message, "TIMED_OUT")
 
 

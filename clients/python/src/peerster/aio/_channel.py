@@ -98,23 +98,21 @@ async def call(
     timeout: float | None = CALL_TIMEOUT_SECONDS,
 ) -> Out:
     """Makes a unary call. ``timeout`` is in seconds."""
-    timeout_message = describe_timeout(type(request).__name__.removesuffix("Request"), timeout)
-    with translate_errors(timeout_message):
+    with translate_errors(_describe_timeout(request, timeout)):
         if (handler := current_handler.get()) and (reply := await handler.call(method, request, metadata, timeout)):
             return cast(Out, reply)
-        try:
-            response, _ = await _call_directly(method, request, metadata, timeout)
-        except TimeoutError:
-            raise PeersterError(grpc.StatusCode.DEADLINE_EXCEEDED, timeout_message) from None
+        response, _ = await _call_directly(method, request, metadata, timeout)
         return response
 
 
-async def poll_watch(method: UnaryUnaryMultiCallable[In, Out], request: In, metadata: Metadata) -> tuple[Out, bool]:
-    """Makes a long poll without a deadline. Returns the response, and whether the watch's stream is ready to read."""
+async def poll_watch(
+    method: UnaryUnaryMultiCallable[In, Out], request: In, metadata: Metadata, timeout: float | None
+) -> tuple[Out, bool]:
+    """Makes a long poll. Returns the response, and whether the watch's stream is ready to read."""
     with translate_errors():
-        if (handler := current_handler.get()) and (tunneled := handler.tunnel(method, request, metadata, None)):
+        if (handler := current_handler.get()) and (tunneled := handler.tunnel(method, request, metadata, timeout)):
             return await tunneled.next(None), tunneled.is_watch_ready
-        response, trailers = await _call_directly(method, request, metadata, None)
+        response, trailers = await _call_directly(method, request, metadata, timeout)
         return response, any(key == _WATCH_READY_TRAILER_KEY for key, _ in trailers or ())
 
 
@@ -124,17 +122,23 @@ async def _call_directly(
     """Makes a unary call outside the stream of any event loop, and returns its response and its trailers."""
     invoke = call_without_deadline if is_wall_clock_faked() else call_with_deadline
     with defer_interrupts():
-        await _flush_loop()
+        await flush_loop()
         try:
             response, trailers = await invoke(method, request, metadata, timeout)
         except grpc.RpcError as error:
             _report_state(getattr(error, "trailing_metadata", tuple)())
             raise
+        except TimeoutError:
+            raise PeersterError(grpc.StatusCode.DEADLINE_EXCEEDED, _describe_timeout(request, timeout)) from None
         _report_state(trailers)
     return response, trailers
 
 
-async def _flush_loop() -> None:
+def _describe_timeout(request: object, timeout: float | None) -> str:
+    return describe_timeout(type(request).__name__.removesuffix("Request"), timeout)
+
+
+async def flush_loop() -> None:
     if flush := current_flush.get():
         await resolve(flush())
 
@@ -175,7 +179,7 @@ async def pages(
 async def upload(method: StreamUnaryMultiCallable[In, Out], requests: Iterator[In], metadata: Metadata) -> Out:
     """Makes a client-streaming call without a timeout."""
     with translate_errors(), defer_interrupts():
-        await _flush_loop()
+        await flush_loop()
         response, _ = await call_without_deadline(cast(Any, method), requests, metadata, None)
         return cast(Out, response)
 
@@ -209,14 +213,12 @@ class Stream(AsyncIterator[Out], Generic[Out]):
         if (handler := current_handler.get()) and (tunneled := handler.tunnel(method, request, metadata, None)):
             return cls(tunneled, timeout)
         with translate_errors(), defer_interrupts():
-            call_if_sync(_flush_loop)
+            call_if_sync(flush_loop)
             return cls(method(request, metadata=metadata), timeout, arrival)
 
     async def __anext__(self) -> Out:
-        return await self.read_content(Deadline(self._timeout))
-
-    async def read_content(self, deadline: Deadline) -> Out:
-        """Like ``read``, but skips heartbeats and kinds of response that this client does not know."""
+        """Skips heartbeats and kinds of response that this client does not know."""
+        deadline = Deadline(self._timeout)
         while True:
             response = await self.read(deadline)
             if _has_content(response):

@@ -78,11 +78,12 @@ async def resolve(result: Result[Out]) -> Out:
     return cast(Out, await result if inspect.isawaitable(result) else result)
 
 
-async def _wait_for_result(call: Awaitable[Out]) -> Out:
-    """Waits for the result of a call."""
+async def _wait_for_result(call: Awaitable[Out], timeout: float | None = None) -> Out:
+    """Waits for the result of a call. Cancels it and raises TimeoutError after ``timeout`` seconds."""
     pending = asyncio.ensure_future(call)
     try:
-        await asyncio.wait({pending})
+        if not (await asyncio.wait({pending}, timeout=timeout))[0]:
+            raise TimeoutError
     finally:
         pending.cancel()
     # gRPC cancels the pending task when the channel closes. The caller's task was not canceled, so raise an error.
@@ -121,10 +122,13 @@ class ResponseStream(Protocol[Out_co]):
     def trailing_metadata(self) -> Any: ...
 
 
-async def iterate_responses(call: ResponseStream[Out]) -> AsyncIterator[Out]:
+async def iterate_responses(call: ResponseStream[Out], first_timeout: float | None = None) -> AsyncIterator[Out]:
+    """Cancels the call and raises TimeoutError if the first response takes more than ``first_timeout`` seconds."""
     # Use read() instead of iteration: closing a channel cancels only tasks that wait in a method of the call.
-    while (response := await _wait_for_result(call.read())) is not grpc.aio.EOF:
+    response = await _wait_for_result(call.read(), first_timeout)
+    while response is not grpc.aio.EOF:
         yield cast(Out, response)
+        response = await _wait_for_result(call.read())
 
 
 def open_duplex(

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
-from typing import Generic, TypeVar
+from typing import Any, Generic, TypeVar, cast
 from weakref import finalize
 
 from peerster._deadline import Deadline
@@ -30,7 +30,7 @@ class StreamReader(Generic[Out]):
 
     def __init__(
         self,
-        call: ResponseStream[Out],
+        call: ResponseStream[Out] | None,
         owner: object,
         arrival: Wakeup | None = None,
         on_end: Callable[[], None] = lambda: None,
@@ -38,27 +38,28 @@ class StreamReader(Generic[Out]):
         """Starts reading.
 
         Args:
-            call: The call to read from.
+            call: The call to read from, or None if a subclass starts the calls.
             owner: The call is canceled when this object is garbage collected.
             arrival: Is set whenever ``is_ready`` may have become true.
             on_end: Is called when the call has ended.
         """
+        self.is_closed = self._has_ended = False
         self._call, self._on_end = call, on_end
         self._responses: deque[tuple[Out, int]] = deque()
         # Each counter has only one writer, so neither needs a lock.
         self._received_bytes = self._consumed_bytes = 0
         self._error: Exception | None = None
-        self._has_ended = self._is_closed = False
-        self._arrival, self._capacity = arrival or Wakeup(), Wakeup()
+        self._close_error: Exception | None = None
+        self._arrival, self._proceed = arrival or Wakeup(), Wakeup()
         self._finalizer = finalize(owner, self.close)
         self._finalizer.atexit = False
         track(self)
-        self._background = start_background(self._receive)
+        self._background = start_background(self._run)
 
     @property
     def is_ready(self) -> bool:
         """Whether ``next`` would return or raise without waiting."""
-        return bool(self._responses) or self._has_ended or self._is_closed
+        return bool(self._responses) or self._has_ended or self.is_closed
 
     async def next(self, timeout: float | None) -> Out:
         """Returns the next response. Raises TimeoutError after ``timeout`` seconds, or the error that ended the call."""
@@ -67,22 +68,23 @@ class StreamReader(Generic[Out]):
             await self._arrival.wait(deadline.remaining())
             if deadline.remaining() == 0 and not self.is_ready:
                 raise TimeoutError
-        if self._is_closed or not self._responses:
-            raise StopAsyncIteration if self._is_closed or self._error is None else self._error
+        if self.is_closed or not self._responses:
+            raise (self._close_error if self.is_closed else self._error) or StopAsyncIteration
         response, size = self._responses.popleft()
         self._consumed_bytes += size
-        self._capacity.set()
+        self._proceed.set()
         return response
 
-    def close(self) -> None:
-        """Cancels the call and ends the iteration."""
-        if self._is_closed or is_inherited(self):
+    def close(self, error: Exception | None = None) -> None:
+        """Cancels the call. All later reads raise ``error``, or end the iteration."""
+        if self.is_closed or is_inherited(self):
             return
         with defer_interrupts():
-            self._is_closed = True
+            self._close_error, self.is_closed = error, True
             self._finalizer.detach()
-            self._call.cancel()
-            self._capacity.set()
+            if self._call is not None:
+                self._call.cancel()
+            self._proceed.set()
             self._arrival.set()
 
     async def wait_closed(self) -> None:
@@ -91,15 +93,21 @@ class StreamReader(Generic[Out]):
             await self._arrival.wait(None)
 
     async def _receive(self) -> None:
+        async for response in iterate_responses(cast(Any, self._call)):
+            await self._store(response, response.ByteSize())
+
+    async def _store(self, response: Out, size: int) -> None:
+        size += _RESPONSE_OVERHEAD_BYTES
+        self._received_bytes += size
+        self._responses.append((response, size))
+        self._arrival.set()
+        while self._received_bytes - self._consumed_bytes >= MAX_READ_AHEAD_BYTES and not self.is_closed:
+            await self._proceed.wait(None)
+
+    async def _run(self) -> None:
         error: Exception | None = client_closed()  # Applies if asyncio cancels the task.
         try:
-            async for response in iterate_responses(self._call):
-                size = response.ByteSize() + _RESPONSE_OVERHEAD_BYTES  # type: ignore[attr-defined]
-                self._received_bytes += size
-                self._responses.append((response, size))
-                self._arrival.set()
-                while self._received_bytes - self._consumed_bytes >= MAX_READ_AHEAD_BYTES and not self._is_closed:
-                    await self._capacity.wait(None)
+            await self._receive()
             error = None
         except Exception as failure:
             error = failure

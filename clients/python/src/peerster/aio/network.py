@@ -31,7 +31,7 @@ from peerster._queries import Query, build_explain_request
 from peerster._requests import NodeRef, Nodes, Seconds
 from peerster._responses import convert
 from peerster.aio._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages
-from peerster.aio._grpc import Channel, call_if_sync, close_channel, open_channel, run_blocking
+from peerster.aio._grpc import Channel, call_if_sync, open_channel, run_blocking
 from peerster.aio._interrupts import uninterrupted
 from peerster.aio._start import start_dedicated_server
 from peerster.aio.events import EventStream
@@ -266,7 +266,7 @@ class Network:
         if before_close is not None:
             await run_blocking(partial(before_close, sys.exc_info()[1]))
         self._closed = True
-        await close_channel(self._channel)
+        await self._node_template._disconnect()
         if self._release is not None:
             await run_blocking(self._release)
 
@@ -551,7 +551,7 @@ class Network:
                 the call would skip the applications of an event loop, as described for ``advance``.
         """
         self._check_wait("await_converged")
-        request = pb.AwaitConvergedRequest(network=self.name, timeout=to.duration(timeout))
+        request = pb.AwaitConvergedRequest(network=self.name, timeout=to.timeout(timeout))
         response = await self._call(self.rpc.AwaitConverged, request, timeout=None)
         return _responses.version_vector(response.version_vector)
 
@@ -583,7 +583,7 @@ class Network:
             raise ValueError(f"invalid count {count}: must be at least 1")
         self._check_wait("run_until")
         condition = pb.EventCondition(filter=to.event_filter(kinds, nodes, origin, trace_kinds), count=count)
-        request = pb.RunUntilRequest(network=self.name, event=condition, timeout=to.duration(timeout))
+        request = pb.RunUntilRequest(network=self.name, event=condition, timeout=to.timeout(timeout))
         if not (await self._call(self.rpc.RunUntil, request, timeout=None)).condition_met:
             events = "no matching event" if count == 1 else f"fewer than {count} matching events"
             message = f"{events} occurred within {request.timeout.ToTimedelta().total_seconds():g} s of network time"

@@ -43,10 +43,11 @@ from peerster.aio._grpc import (
 )
 from peerster.aio._interrupts import uninterrupted
 from peerster.aio._start import start_program
+from peerster.aio._subscription import Subscription
 from peerster.aio.download import Download, FileContents
 from peerster.aio.events import EventStream
 from peerster.aio.search import Search
-from peerster.aio.watch import MemberWatch, WaitOptions, Watch
+from peerster.aio.watch import MemberWatch, Watch
 from peerster.enums import EventKind, MemberState, MessageKind, StrategyName
 from peerster.errors import PeersterError, client_closed
 from peerster.v1 import node_pb2 as pb
@@ -121,6 +122,7 @@ class Node:
         self._owns_channel = True
         self._owner = threading.current_thread()
         self._closed = False
+        self._subscriptions: set[Subscription] = set()  # The receivers of the open watches.
         track(self)
         self.rpc = node_stub(self._channel)
         self._network_rpc = network_stub(self._channel)
@@ -248,7 +250,7 @@ class Node:
         if not self._owns_channel or is_inherited(self):
             return
         self._closed = True
-        await close_channel(self._channel)
+        await self._disconnect()
         if self.process is not None:
             await run_blocking(self.process.stop)
 
@@ -311,7 +313,7 @@ class Node:
         else:
             request.data = to.binary_payload(text)
         request.min_replicas = min_replicas
-        request.timeout.CopyFrom(to.duration(timeout))
+        request.timeout.CopyFrom(to.timeout(timeout))
         response = await self._call(self.rpc.SendMessage, request, _send_call_timeout(request))
         return convert(models.SentMessage, response)
 
@@ -353,7 +355,7 @@ class Node:
         if request.texts and request.data:
             raise TypeError("a batch cannot mix strings and bytes; send them in separate batches")
         request.min_replicas = min_replicas
-        request.timeout.CopyFrom(to.duration(timeout))
+        request.timeout.CopyFrom(to.timeout(timeout))
         response = await self._call(self.rpc.BatchSendMessages, request, _send_call_timeout(request))
         return convert(models.SentBatch, response)
 
@@ -412,14 +414,15 @@ class Node:
                 course mode.
             timeout: Maximum time to wait for each message, in seconds. A foreground wait measures network time, and
                 defaults to 60 seconds on an emulated network and with the pytest fixtures. A background reader, or
-                any reader while the node is down, measures real time.
+                any reader while the server is unreachable, measures real time. A timeout ends only that read. With 0,
+                a read returns a message that has already arrived, or fails at once.
             advance_time: True makes every read a foreground wait, and False makes every read a background read. If
                 None, a background reader raises TIMED_OUT after about 20 seconds in which a message is on its way but
                 no call advances virtual time.
 
         Raises:
             PeersterError: RESUME_TOKEN_EXPIRED if the log no longer contains the messages after ``resume_token``.
-            ValueError: ``resume_token`` is an empty string.
+            ValueError: ``resume_token`` is an empty string, or ``timeout`` is negative or NaN.
 
         Example:
             async with await bob.watch(timeout=5) as watch:
@@ -427,8 +430,7 @@ class Node:
                 assert (await anext(watch)).text == "hello"
         """
         state = ResumeState(resume_token, from_beginning, to.message_filter(origin, kind, conversation, topic))
-        options = WaitOptions(timeout, self._default_timeout, advance_time, self._owner)
-        return await Watch(self._name or self.address, self.rpc, self._metadata, state, options)._open()
+        return await Watch(self, timeout, advance_time, state)._open(state.request)
 
     async def await_message(self, sent: models.SentMessage | models.Message, timeout: Seconds = 10.0) -> None:
         """Waits until the node has a rumor. An emulated network runs in virtual time during the wait.
@@ -444,7 +446,7 @@ class Node:
                 message; INVALID_STATE as in ``await_rumors``.
         """
         entry = pb.VersionVectorEntry(origin=sent.origin, epoch=sent.epoch, last_id=sent.id)
-        request = pb.AwaitRumorsRequest(version_vector=[entry], timeout=to.duration(timeout))
+        request = pb.AwaitRumorsRequest(version_vector=[entry], timeout=to.timeout(timeout))
         await self._call(self.rpc.AwaitRumors, request, timeout=None)
 
     async def await_rumors(self, version_vector: Mapping[str, int], timeout: Seconds = 10.0) -> dict[str, int]:
@@ -468,7 +470,7 @@ class Node:
             ValueError: ``version_vector`` is empty.
         """
         keys = list(version_vector)
-        request = pb.AwaitRumorsRequest(version_vector=to.version_vector(version_vector), timeout=to.duration(timeout))
+        request = pb.AwaitRumorsRequest(version_vector=to.version_vector(version_vector), timeout=to.timeout(timeout))
         response = await self._call(self.rpc.AwaitRumors, request, timeout=None)
         return {key: entry.last_id for key, entry in zip(keys, response.version_vector, strict=True)}
 
@@ -561,6 +563,7 @@ class Node:
 
         Raises:
             PeersterError: INVALID_STATE if the node runs without membership.
+            ValueError: ``timeout`` is negative or NaN.
 
         Example:
             async with await node.watch_members() as watch:
@@ -568,8 +571,7 @@ class Node:
                 await other.shutdown()
                 change = await anext(watch)
         """
-        options = WaitOptions(timeout, self._default_timeout, advance_time, self._owner)
-        return await MemberWatch(self._name or self.address, self.rpc, self._metadata, options)._open()
+        return await MemberWatch(self, timeout, advance_time)._open(pb.WatchMembersRequest())
 
     async def join(self, *seeds: Node | str, timeout: Seconds | None = None) -> list[str]:
         """Joins the node to a cluster through any of its members, and waits until one of them has responded.
@@ -587,7 +589,7 @@ class Node:
                 member has this node's name; TIMED_OUT, after which the node keeps trying in the background.
         """
         addresses = [await _reachable_address(seed, self.address) for seed in seeds]
-        request = pb.JoinRequest(addresses=addresses, timeout=None if timeout is None else to.duration(timeout))
+        request = pb.JoinRequest(addresses=addresses, timeout=None if timeout is None else to.timeout(timeout))
         return list((await self._call(self.rpc.Join, request, timeout=None)).reached_addresses)
 
     async def update_tags(
@@ -793,6 +795,12 @@ class Node:
                 failure for broadcasts, send with ``min_replicas=2``, which waits for an acknowledgment.
         """
         await self._call(self.rpc.Shutdown, pb.ShutdownRequest(), timeout=None)  # drainTimeout limits the wait.
+
+    async def _disconnect(self) -> None:
+        """Closes the channel, and ends the watches, which would not notice that during a backoff or with a full buffer."""
+        for subscription in list(self._subscriptions):
+            subscription.close(client_closed())
+        await close_channel(self._channel)
 
     async def _wait_until_connected(self) -> None:
         """Waits out the channel's reconnect backoff, during which calls fail even though the node is ready."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import threading
 from collections.abc import Callable, Iterator
+from itertools import islice
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Annotated, Any, Protocol, TypeAlias, TypeVar
 
@@ -130,8 +131,23 @@ class ResponseStream(Protocol[Out_co]):
     def trailing_metadata(self) -> Any: ...
 
 
-def iterate_responses(call: ResponseStream[Out]) -> Iterator[Out]:
-    return iter(call)
+def iterate_responses(call: ResponseStream[Out], first_timeout: float | None = None) -> Iterator[Out]:
+    """Cancels the call and raises TimeoutError if the first response takes more than ``first_timeout`` seconds."""
+    responses = iter(call)
+    if first_timeout is not None:
+        deadline, timer = Deadline(first_timeout), threading.Timer(first_timeout, call.cancel)
+        timer.name, timer.daemon = "peerster-timer", True
+        timer.start()
+        try:
+            first = list(islice(responses, 1))
+        except grpc.RpcError:
+            if deadline.remaining() == 0:
+                raise TimeoutError from None
+            raise
+        finally:
+            timer.cancel()
+        yield from first
+    yield from responses
 
 
 def open_duplex(

@@ -32,7 +32,7 @@ from peerster._queries import Query, build_explain_request
 from peerster._requests import NodeRef, Nodes, Seconds
 from peerster._responses import convert
 from peerster.sync._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages
-from peerster.sync._grpc import Channel, call_if_sync, close_channel, open_channel, run_blocking
+from peerster.sync._grpc import Channel, call_if_sync, open_channel, run_blocking
 from peerster.sync._interrupts import uninterrupted
 from peerster.sync._start import start_dedicated_server
 from peerster.sync.events import EventStream
@@ -267,7 +267,7 @@ class Network:
         if before_close is not None:
             run_blocking(partial(before_close, sys.exc_info()[1]))
         self._closed = True
-        close_channel(self._channel)
+        self._node_template._disconnect()
         if self._release is not None:
             run_blocking(self._release)
 
@@ -552,7 +552,7 @@ class Network:
                 the call would skip the applications of an event loop, as described for ``advance``.
         """
         self._check_wait("await_converged")
-        request = pb.AwaitConvergedRequest(network=self.name, timeout=to.duration(timeout))
+        request = pb.AwaitConvergedRequest(network=self.name, timeout=to.timeout(timeout))
         response = self._call(self.rpc.AwaitConverged, request, timeout=None)
         return _responses.version_vector(response.version_vector)
 
@@ -584,7 +584,7 @@ class Network:
             raise ValueError(f"invalid count {count}: must be at least 1")
         self._check_wait("run_until")
         condition = pb.EventCondition(filter=to.event_filter(kinds, nodes, origin, trace_kinds), count=count)
-        request = pb.RunUntilRequest(network=self.name, event=condition, timeout=to.duration(timeout))
+        request = pb.RunUntilRequest(network=self.name, event=condition, timeout=to.timeout(timeout))
         if not (self._call(self.rpc.RunUntil, request, timeout=None)).condition_met:
             events = "no matching event" if count == 1 else f"fewer than {count} matching events"
             message = f"{events} occurred within {request.timeout.ToTimedelta().total_seconds():g} s of network time"

@@ -1,48 +1,36 @@
 # Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """Streams of messages and of cluster members that survive lost connections and node restarts.
 
-A watch is subscribed, reconnecting or closed. After a transient error, it resubscribes with exponential backoff. A
-message watch continues from its last resume token, which ``ResumeState`` tracks. A member watch starts with a snapshot.
+A receiver owns the stream, and a read only waits. The receiver is a ``Subscription``, which runs in the background until
+the watch or its client is closed, or until a final error. A read takes updates from the receiver's buffer until it has
+an item, so a timeout or an interrupt ends nothing but that read.
 
-Each read is a foreground wait, which advances an emulated network, or a background read, which never does. See "Watches
-and virtual time" in clients/README.md.
+An emulated network stands still while a read waits. A foreground wait that finds the buffer empty therefore first makes
+a long poll, which runs the network until an update is on its way. See "Watches and virtual time" in clients/README.md.
 """
 
 from __future__ import annotations
 
-import threading
-import uuid
+import copy
 from abc import abstractmethod
 from collections import deque
 from collections.abc import Iterator
-from dataclasses import dataclass
-from types import TracebackType
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
-
-import grpc
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from peerster._deadline import Deadline
-from peerster._requests import Seconds, duration
+from peerster._requests import Seconds, duration, timeout_seconds
 from peerster._responses import convert
-from peerster._resume import Backoff, ResumeState
-from peerster.sync._channel import (
-    CALL_TIMEOUT_SECONDS,
-    WATCH_METADATA_KEY,
-    In,
-    Metadata,
-    Stream,
-    call,
-    poll_watch,
-    take_first,
-)
-from peerster.sync._grpc import BACKGROUND_HINT, FOREGROUND_HINT, NodeStub, is_foreground, sleep
+from peerster._resume import ResumeState
+from peerster.sync._channel import WATCH_METADATA_KEY, call, current_flush, flush_loop, poll_watch, take_first
+from peerster.sync._grpc import BACKGROUND_HINT, FOREGROUND_HINT, is_foreground
 from peerster.sync._interrupts import defer_interrupts
-from peerster.errors import PeersterError, timed_out
+from peerster.sync._subscription import Subscription, Update
+from peerster.errors import PeersterError, timed_out, timeout_error
 from peerster.models import MemberChange, MemberSnapshot, Message
 from peerster.v1 import node_pb2 as pb
 
 if TYPE_CHECKING:
-    from peerster.sync._grpc import UnaryStreamMultiCallable
+    from peerster.sync.node import Node
 
 DEFAULT_VIRTUAL_TIMEOUT_SECONDS = 60.0
 """Virtual time for which an emulated network runs during a foreground wait without a timeout."""
@@ -52,181 +40,141 @@ STALL_TIMEOUT_SECONDS = 20.0
 
 HEARTBEATS_PER_STALL_TIMEOUT = 4
 
-RESUBSCRIBE_TIMEOUT_SECONDS = 10.0
-"""Timeout for one attempt to resubscribe. gRPC can leave a call pending forever if the server exits at that moment."""
-
-EXPLAIN_TIMEOUT_SECONDS = 1.0
-"""Timeout for the call that fetches the explanation after a wait has timed out."""
+QUERY_TIMEOUT_SECONDS = 1.0
+"""Timeout for a poll that only fetches an explanation or checks whether the server is reachable."""
 
 _Item = TypeVar("_Item")
-_Response = TypeVar("_Response")
-_Self = TypeVar("_Self", bound="_ReconnectingWatch[Any, Any]")
-
-
-def _timeout_error(message: str) -> PeersterError:
-    return PeersterError(grpc.StatusCode.DEADLINE_EXCEEDED, message, "TIMED_OUT")
-
-
-def _virtual_timeout_error(seconds: float, explanation: str = "") -> PeersterError:
-    return _timeout_error(
-        f"nothing was received within {seconds:g} s of virtual time{explanation and f': {explanation}'}\n"
-        f"To read in the background without advancing virtual time, {BACKGROUND_HINT}"
-    )
-
-
-@dataclass(frozen=True)
-class WaitOptions:
-    """The settings that determine how a watch waits. See ``Node.watch``."""
-
-    timeout: Seconds | None
-    default_timeout: Seconds | None
-    advance_time: bool | None
-    owner: threading.Thread
-    """The thread that created the client."""
+_Self = TypeVar("_Self", bound="_BaseWatch[Any]")
 
 
 class _Loop(Iterator[_Item]):
     """The iterator of a loop over a watch."""
 
-    def __init__(self, watch: _ReconnectingWatch[_Item, Any]) -> None:
+    def __init__(self, watch: _BaseWatch[_Item]) -> None:
         self._watch = watch
 
     def __next__(self) -> _Item:
-        return self._watch._next(is_loop=True)
+        return self._watch._read(is_loop=True)
 
 
-class _ReconnectingWatch(Iterator[_Item], Generic[_Item, _Response]):
-    """The iteration, timeouts and reconnection that all watches have in common."""
+class _BaseWatch(Iterator[_Item]):
+    """The reads of a watch. Its state follows the updates that it has taken, so the receiver never changes it."""
 
-    def __init__(self, target: str, stub: NodeStub, metadata: Metadata, options: WaitOptions) -> None:
-        self._target = target
-        self._rpc = stub
-        self._metadata = metadata
-        self._options = options
-        self._virtual = False
-        self._responses: Stream[_Response] | None = None
-        self._stream_id = ""  # Identifies the current stream in the calls that advance virtual time.
-        self._subscribed = False
-        self._closed = False
-        self._backoff = Backoff()
-        self._buffer: deque[_Item] = deque()
+    def __init__(self, node: Node, timeout: Seconds | None, advance_time: bool | None) -> None:
+        self._node, self._advance_time = node, advance_time
+        self._timeout = None if timeout is None else timeout_seconds(timeout)
+        self._items: deque[_Item] = deque()
+        self._latest = Update("")
 
-    def _open(self: _Self) -> _Self:
-        """Waits until the subscription is active."""
-        try:
-            self._subscribe(Deadline(CALL_TIMEOUT_SECONDS))
-        except BaseException:
-            self.close()
-            raise
+    def _open(self: _Self, request: pb.WatchRumorsRequest | pb.WatchMembersRequest) -> _Self:
+        """Starts the receiver, and waits until the subscription is active."""
+        with defer_interrupts():
+            flush_loop()
+            self._subscription = Subscription(self._node, copy.copy(request), owner=self)
+            try:
+                self._take(self._subscription.next(None))
+            except BaseException:
+                self.close()
+                raise
         return self
 
     def __repr__(self) -> str:
-        state = "closed" if self._closed else "subscribed" if self._subscribed else "reconnecting"
-        return f"<{type(self).__name__} node={self._target!r} {state}>"
+        state = "subscribed" if self._subscription.is_subscribed else "reconnecting"
+        target = self._node._name or self._node.address
+        return f"<{type(self).__name__} node={target!r} {'closed' if self._subscription.is_closed else state}>"
 
     def __enter__(self: _Self) -> _Self:
         return self
 
-    def __exit__(
-        self, exc_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self.close()
 
     def __iter__(self) -> Iterator[_Item]:
         return _Loop(self)
 
     def __next__(self) -> _Item:
-        return self._next(is_loop=False)
-
-    def _next(self, is_loop: bool) -> _Item:
-        options = self._options
-        foreground = is_foreground(is_loop, options.owner) if options.advance_time is None else options.advance_time
-        deadline = Deadline(options.default_timeout if foreground and options.timeout is None else options.timeout)
-        stall_deadline = Deadline(STALL_TIMEOUT_SECONDS if not foreground and options.advance_time is None else None)
-        while not self._buffer:
-            with defer_interrupts():
-                response = self._read(deadline, foreground)
-            # A heartbeat that was queued before this read began may describe a stall that has ended.
-            if response is not None and stall_deadline.remaining() == 0:
-                self._check_stall(response)
-        self._backoff.reset()
-        return take_first(self._buffer)
+        return self._read(is_loop=False)
 
     def close(self) -> None:
         """Cancels the subscription and ends the iteration. The synchronous client allows calls from another thread."""
-        self._closed = True
-        if self._responses is not None:
-            self._responses.close()
+        self._subscription.close()
 
-    @abstractmethod
-    def _subscribe(self, deadline: Deadline) -> None:
-        """Replaces the current stream, if any, with a new subscription."""
+    def _read(self, is_loop: bool) -> _Item:
+        subscription, node = self._subscription, self._node
+        foreground = is_foreground(is_loop, node._owner) if self._advance_time is None else self._advance_time
+        deadline = Deadline(node._default_timeout if foreground and self._timeout is None else self._timeout)
+        stall_deadline = Deadline(STALL_TIMEOUT_SECONDS if not foreground and self._advance_time is None else None)
+        has_lost_connection = False
+        while not self._items or subscription.is_closed:
+            with defer_interrupts():
+                is_update_due = False  # If the server has promised an update, real time does not limit the wait.
+                if foreground and self._needs_poll():
+                    if not self._latest.is_connection_lost:
+                        is_update_due = self._advance(deadline.seconds)
+                    elif not has_lost_connection:  # Reconnect first, because a poll cannot detect what no stream gets.
+                        is_update_due, has_lost_connection = self._query() is not None, True
+                if self._latest.response is None:
+                    subscription.replace(self._latest.stream_id)
+                try:
+                    self._take(subscription.next(None if is_update_due else deadline.remaining()))
+                except TimeoutError:
+                    raise timed_out(deadline, self._explain(deadline, foreground)) from None
+            # A heartbeat that was queued before this read began may describe a stall that has ended.
+            if stall_deadline.remaining() == 0 and isinstance(self._latest.response, pb.WatchRumorsResponse):
+                _check_stall(self._latest.response.progress)
+        return take_first(self._items)
 
-    @abstractmethod
-    def _advance(self, timeout: float) -> None:
-        """Runs the emulated network until the stream has an item to deliver, or raises TIMED_OUT."""
+    def _needs_poll(self) -> bool:
+        # Real time decides whether an update is in the buffer. This is harmless, because a poll that returns at once
+        # has no effect, except during the run of an event loop, which checks its condition more often after any call.
+        may_skip = self._subscription.is_ready and current_flush.get() is None
+        return self._subscription.is_virtual and not self._subscription.is_closed and not may_skip
 
-    @abstractmethod
-    def _receive(self, responses: Stream[_Response], deadline: Deadline) -> _Response:
-        """Reads one response, adds its items to the buffer and returns the response."""
-
-    def _check_stall(self, response: _Response) -> None:
-        """Raises TIMED_OUT if the response shows that the next item requires virtual time to advance."""
-
-    def _read(self, deadline: Deadline, foreground: bool) -> _Response | None:
-        """Reads one response, or makes one attempt to reconnect and returns None."""
-        if self._closed:  # A foreground wait would otherwise advance an emulated network until its timeout.
-            raise StopIteration
-        virtual_timeout = DEFAULT_VIRTUAL_TIMEOUT_SECONDS if deadline.seconds is None else deadline.seconds
+    def _advance(self, timeout: float | None) -> bool:
+        """Runs the network until an update is due, or raises TIMED_OUT. Returns false if the server is unreachable."""
+        seconds = DEFAULT_VIRTUAL_TIMEOUT_SECONDS if timeout is None else timeout
         try:
-            if self._responses is None or not self._subscribed:
-                if self._virtual and foreground:
-                    self._advance(virtual_timeout)  # If the node is down, this call waits for its restart.
-                    deadline = Deadline(None)
-                self._resubscribe(deadline)
-                return None
-            if self._virtual and foreground:
-                self._advance(virtual_timeout)
-                deadline = Deadline(None)  # The server has enforced the timeout in virtual time.
-            return self._receive(self._responses, deadline)
-        except (PeersterError, StopIteration) as error:
-            if self._closed:
-                raise StopIteration from None
-            if isinstance(error, PeersterError) and error.reason == "TIMED_OUT":
-                if self._virtual and self._subscribed and not foreground:
-                    hint = f"a background reader does not advance virtual time; to advance it, {FOREGROUND_HINT}"
-                    raise timed_out(deadline, hint) from None
-            if isinstance(error, PeersterError) and not error.is_transient:
-                raise
-        self._subscribed = False
-        sleep(deadline.clamp(self._backoff.next_delay()))
-        return None
-
-    def _resubscribe(self, deadline: Deadline) -> None:
-        """Makes one attempt to subscribe. The caller retries if the watch is still not subscribed."""
-        try:
-            self._subscribe(Deadline(deadline.clamp(RESUBSCRIBE_TIMEOUT_SECONDS)))
+            is_due, explanation = self._poll(seconds, None)
         except PeersterError as error:
-            if error.reason != "TIMED_OUT":
-                raise
-            if deadline.remaining() == 0:
-                raise timed_out(deadline) from None
+            if error.reason == "RESUME_TOKEN_EXPIRED":  # The node has a new log, which the next stream reports.
+                return True
+            if error.is_transient:
+                return False
+            raise
+        if not is_due and not self._subscription.is_closed:
+            raise timeout_error(
+                f"nothing was received within {seconds:g} s of virtual time{explanation and f': {explanation}'}\n"
+                f"To read in the background without advancing virtual time, {BACKGROUND_HINT}"
+            )
+        return True
 
-    def _replace_stream(
-        self, method: UnaryStreamMultiCallable[In, _Response], request: In, deadline: Deadline
-    ) -> _Response:
-        """Closes the current stream, if any, opens a new stream and returns its first response."""
-        if self._responses is not None:
-            self._responses.close()
-        self._stream_id = uuid.uuid4().hex
-        metadata = (*self._metadata, (WATCH_METADATA_KEY, self._stream_id))
-        responses = self._responses = Stream.open(method, request, metadata)
-        if self._closed:  # Another thread closed the watch before this stream was assigned.
-            responses.close()
-        return responses.read(deadline)
+    def _query(self) -> str | None:
+        """Makes a poll that does not wait. Returns its explanation, or None if the server is unreachable."""
+        try:
+            return (self._poll(0, QUERY_TIMEOUT_SECONDS))[1]
+        except PeersterError as error:
+            return "" if error.reason else None
+
+    def _explain(self, deadline: Deadline, foreground: bool) -> str:
+        """Returns the probable cause of a timeout in real time, or an empty string."""
+        if not self._subscription.is_subscribed:
+            return "the watch is reconnecting"
+        if self._subscription.is_virtual:
+            hint = f"a background reader does not advance virtual time; to advance it, {FOREGROUND_HINT}"
+            return "" if foreground else hint
+        can_miss_private_messages = isinstance(self, Watch) and self._node._network_name is not None
+        return (can_miss_private_messages and deadline.seconds and self._query()) or ""
+
+    @abstractmethod
+    def _take(self, update: Update) -> None:
+        """Stores an update as the latest one, together with its items and the position for the next poll."""
+
+    @abstractmethod
+    def _poll(self, wait: float, timeout: float | None) -> tuple[bool, str]:
+        """Waits for ``wait`` seconds of network time. Returns whether an update is due, and if not, an explanation."""
 
 
-class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
+class Watch(_BaseWatch[Message]):
     """An iterator over messages, returned by ``Node.watch`` and ``Network.watch``.
 
     If the watch continues in a different log, because the node has lost its data or another node answers, it yields an
@@ -240,79 +188,31 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
     Call ``close``, or use the watch as a context manager, to cancel the subscription.
     """
 
-    def __init__(
-        self,
-        target: str,
-        stub: NodeStub,
-        metadata: Metadata,
-        resume: ResumeState,
-        options: WaitOptions,
-    ) -> None:
-        super().__init__(target, stub, metadata, options)
+    def __init__(self, node: Node, timeout: Seconds | None, advance_time: bool | None, resume: ResumeState) -> None:
+        super().__init__(node, timeout, advance_time)
         self._resume = resume
         resume.request.progress_interval.CopyFrom(duration(STALL_TIMEOUT_SECONDS / HEARTBEATS_PER_STALL_TIMEOUT))
-        self._is_on_sockets = False  # Whether the node belongs to a network that runs in real time.
-        self._best_effort_count = 0  # Number of best-effort messages that have been read from the current stream.
+        self._best_effort_count = 0  # Number of best-effort messages that have been taken from the latest stream.
 
-    def _receive(self, responses: Stream[pb.WatchRumorsResponse], deadline: Deadline) -> pb.WatchRumorsResponse:
-        response = self._read_response(responses, deadline)
-        messages = self._resume.read(response)
+    def _take(self, update: Update) -> None:
+        if update.stream_id != self._latest.stream_id:
+            self._best_effort_count = 0
+        self._latest = update
+        messages = [] if update.response is None else self._resume.read(update.response)
         self._best_effort_count += sum(message.best_effort for message in messages)
-        self._buffer.extend(convert(Message, message) for message in messages)
-        return response
+        self._items.extend(convert(Message, message) for message in messages)
 
-    def _check_stall(self, response: pb.WatchRumorsResponse) -> None:
-        if response.progress.stall_duration.ToTimedelta().total_seconds() >= STALL_TIMEOUT_SECONDS:
-            raise _timeout_error(
-                f"virtual time has not advanced for {STALL_TIMEOUT_SECONDS:g} s although "
-                f"{response.progress.pending_message}. A background reader does not advance virtual time. To advance "
-                f"it, {FOREGROUND_HINT}. To keep waiting for other calls to advance it, pass advance_time=False"
-            )
-
-    def _advance(self, timeout: float) -> None:
+    def _poll(self, wait: float, timeout: float | None) -> tuple[bool, str]:
         start = self._resume.request
         request = pb.ListMessagesRequest(
-            page_token=start.resume_token, page_size=1, filter=start.filter, wait_timeout=duration(timeout)
+            page_token=start.resume_token, page_size=1, filter=start.filter, wait_timeout=duration(wait)
         )
-        metadata = (*self._metadata, (WATCH_METADATA_KEY, f"{self._stream_id}:{self._best_effort_count}"))
-        try:
-            page, is_ready = poll_watch(self._rpc.ListMessages, request, metadata)
-        except PeersterError as error:
-            if error.reason == "RESUME_TOKEN_EXPIRED":  # The node restarted with a new log. The stream will report it.
-                return
-            raise
-        if not is_ready and not page.messages and not page.next_page_token:
-            raise _virtual_timeout_error(timeout, page.explanation)
-
-    def _read_response(
-        self, responses: Stream[pb.WatchRumorsResponse], deadline: Deadline
-    ) -> pb.WatchRumorsResponse:
-        """Returns the next response. After a timeout, asks the network server which private messages are missing."""
-        try:
-            return responses.read(deadline)
-        except PeersterError as error:
-            if error.reason != "TIMED_OUT" or not self._is_on_sockets:
-                raise
-        start = self._resume.request
-        request = pb.ListMessagesRequest(
-            page_token=start.resume_token, page_size=1, filter=start.filter, wait_timeout=duration(0)
-        )
-        try:
-            page = call(self._rpc.ListMessages, request, self._metadata, EXPLAIN_TIMEOUT_SECONDS)
-        except PeersterError:
-            raise timed_out(deadline) from None
-        raise timed_out(deadline, page.explanation)
-
-    def _subscribe(self, deadline: Deadline) -> None:
-        self._best_effort_count = 0
-        first = self._replace_stream(self._rpc.WatchRumors, self._resume.request, deadline)
-        self._virtual = first.subscribed.virtual_time
-        self._is_on_sockets = not first.subscribed.virtual_time and "peerster-node" in dict(self._metadata)
-        self._buffer.extend(convert(Message, message) for message in self._resume.read(first))
-        self._subscribed = True
+        metadata = (*self._node._metadata, (WATCH_METADATA_KEY, f"{self._latest.stream_id}:{self._best_effort_count}"))
+        page, is_ready = poll_watch(self._node.rpc.ListMessages, request, metadata, timeout)
+        return bool(is_ready or page.messages or page.next_page_token), page.explanation
 
 
-class MemberWatch(_ReconnectingWatch[MemberSnapshot | MemberChange, pb.WatchMembersResponse]):
+class MemberWatch(_BaseWatch[MemberSnapshot | MemberChange]):
     """An iterator over the members of a cluster, returned by ``Node.watch_members``.
 
     The first item is a ``MemberSnapshot``, and each later change is a ``MemberChange``. After a reconnection, or if the
@@ -324,26 +224,25 @@ class MemberWatch(_ReconnectingWatch[MemberSnapshot | MemberChange, pb.WatchMemb
 
     _revision = ""
 
-    def _subscribe(self, deadline: Deadline) -> None:
-        first = self._replace_stream(self._rpc.WatchMembers, pb.WatchMembersRequest(), deadline)
-        self._virtual = first.virtual_time
-        self._accept(first)
-        self._subscribed = True
-
-    def _advance(self, timeout: float) -> None:
-        request = pb.ListMembersRequest(page_size=1, revision=self._revision, wait_timeout=duration(timeout))
-        metadata = (*self._metadata, (WATCH_METADATA_KEY, self._stream_id))
-        if (call(self._rpc.ListMembers, request, metadata, None)).revision == self._revision:
-            raise _virtual_timeout_error(timeout)
-
-    def _receive(self, responses: Stream[pb.WatchMembersResponse], deadline: Deadline) -> pb.WatchMembersResponse:
-        response = responses.read_content(deadline)
-        self._accept(response)
-        return response
-
-    def _accept(self, response: pb.WatchMembersResponse) -> None:
-        self._revision = response.revision
+    def _take(self, update: Update) -> None:
+        self._latest, response = update, update.response or pb.WatchMembersResponse()
+        self._revision = response.revision or self._revision
         if response.HasField("snapshot"):
-            self._buffer.append(convert(MemberSnapshot, response.snapshot))
+            self._items.append(convert(MemberSnapshot, response.snapshot))
         elif response.HasField("change"):
-            self._buffer.append(convert(MemberChange, response.change))
+            self._items.append(convert(MemberChange, response.change))
+
+    def _poll(self, wait: float, timeout: float | None) -> tuple[bool, str]:
+        request = pb.ListMembersRequest(page_size=1, revision=self._revision, wait_timeout=duration(wait))
+        metadata = (*self._node._metadata, (WATCH_METADATA_KEY, self._latest.stream_id))
+        return (call(self._node.rpc.ListMembers, request, metadata, timeout)).revision != self._revision, ""
+
+
+def _check_stall(progress: pb.WatchProgress) -> None:
+    """Raises TIMED_OUT if a heartbeat shows that the next message requires virtual time to advance."""
+    if progress.stall_duration.ToTimedelta().total_seconds() >= STALL_TIMEOUT_SECONDS:
+        raise timeout_error(
+            f"virtual time has not advanced for {STALL_TIMEOUT_SECONDS:g} s although {progress.pending_message}. "
+            f"A background reader does not advance virtual time. To advance it, {FOREGROUND_HINT}. "
+            "To keep waiting for other calls to advance it, pass advance_time=False"
+        )

@@ -1,0 +1,92 @@
+# Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
+"""The receiver of a watch: a sequence of gRPC streams, each of which replaces a stream that has failed."""
+
+from __future__ import annotations
+
+import uuid
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+import grpc
+
+from peerster._deadline import Deadline
+from peerster._resume import MAX_BACKOFF_SECONDS, Backoff
+from peerster.sync._channel import CALL_TIMEOUT_SECONDS, WATCH_METADATA_KEY
+from peerster.sync._grpc import iterate_responses
+from peerster.sync._reader import StreamReader
+from peerster.errors import PeersterError, timed_out, translate_errors
+from peerster.v1.node_pb2 import WatchMembersRequest, WatchRumorsRequest
+
+if TYPE_CHECKING:
+    from peerster.sync.node import Node
+
+RESUBSCRIBE_TIMEOUT_SECONDS = 10.0
+"""Timeout for one attempt to resubscribe. gRPC can leave a call pending forever if the server exits at that moment."""
+
+
+class Update(NamedTuple):
+    """A response of a stream. In virtual time, an update without a response reports that the stream has failed."""
+
+    stream_id: str
+    response: Any = None
+    is_connection_lost: bool = False
+
+
+class Subscription(StreamReader[Update]):
+    """Subscribes again after each transient error, with exponential backoff. The first attempt is not repeated.
+
+    In virtual time, it also waits for a call to ``replace``. Otherwise, real time would decide which best-effort
+    messages and log resets a watch sees.
+    """
+
+    def __init__(self, node: Node, request: WatchRumorsRequest | WatchMembersRequest, owner: object) -> None:
+        self.is_subscribed = self.is_virtual = self._has_subscribed = False
+        self._node, self._request = node, request
+        self._backoff, self._replaced_id = Backoff(), ""
+        super().__init__(None, owner, on_end=lambda: node._subscriptions.discard(self))
+
+    def replace(self, stream_id: str) -> None:
+        """Allows one attempt to replace a stream that has failed in virtual time."""
+        self._replaced_id = stream_id
+        self._proceed.set()
+
+    def _receive(self) -> None:
+        self._node._subscriptions.add(self)
+        while not self.is_closed:
+            stream_id, trial, reason = uuid.uuid4().hex, Deadline(MAX_BACKOFF_SECONDS), ""
+            try:
+                self._receive_stream(stream_id)
+            except PeersterError as error:
+                if not self._has_subscribed or not (error.is_transient or error.reason == "TIMED_OUT"):
+                    raise
+                reason = error.reason if error.is_transient else ""
+            # A stream that fails at once lets the backoff grow, unless the test has stopped its emulated node.
+            if self.is_subscribed and (trial.remaining() == 0 or (self.is_virtual and reason == "CLOSED")):
+                self._backoff.reset()
+            self.is_subscribed = False
+            if self.is_virtual:
+                self._store(Update(stream_id, is_connection_lost=not reason), 0)
+            delay = Deadline(self._backoff.next_delay())
+            while not self.is_closed and (delay.remaining() or (self.is_virtual and self._replaced_id != stream_id)):
+                self._proceed.wait(delay.remaining() or None)
+
+    def _receive_stream(self, stream_id: str) -> None:
+        request, rpc = self._request, self._node.rpc
+        method: Any = rpc.WatchRumors if isinstance(request, WatchRumorsRequest) else rpc.WatchMembers
+        timeout = RESUBSCRIBE_TIMEOUT_SECONDS if self._has_subscribed else CALL_TIMEOUT_SECONDS
+        try:
+            with translate_errors():
+                call = self._call = method(request, metadata=(*self._node._metadata, (WATCH_METADATA_KEY, stream_id)))
+                if self.is_closed:  # Another thread has closed the watch and missed this call.
+                    call.cancel()
+                for response in iterate_responses(call, first_timeout=timeout):
+                    if not self.is_subscribed:
+                        self.is_virtual = getattr(response, "subscribed", response).virtual_time
+                        self.is_subscribed = self._has_subscribed = True
+                    if isinstance(request, WatchRumorsRequest):
+                        request.resume_token = response.resume_token
+                    if response.WhichOneof("event") in ("batch", "change"):
+                        self._backoff.reset()
+                    self._store(Update(stream_id, response), response.ByteSize())
+        except TimeoutError:
+            raise timed_out(Deadline(timeout)) from None
+        raise PeersterError(grpc.StatusCode.UNAVAILABLE, "the server has ended the stream")
