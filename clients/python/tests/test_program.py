@@ -121,7 +121,7 @@ def test_stopped_process_leaks_no_file_descriptors() -> None:
         ([], "127.0.0.1:5001"),
         (["--gossipAddr", "0.0.0.0:0"], "0.0.0.0:5001"),
         (["--gossip-addr=0.0.0.0:0"], "0.0.0.0:5001"),
-        (["-gossipAddr=[::]:7"], "[::]:7"),
+        (["-gossipAddr=[::]:5001"], "[::]:5001"),
     ],
 )
 def test_restart_binds_the_original_host_instead_of_the_advertised_host(flags: list[str], bound: str) -> None:

@@ -19,13 +19,14 @@ from functools import cached_property
 from io import BufferedReader
 from pathlib import Path
 from typing import cast
+from urllib.parse import urlsplit
 
 import grpc
 
 from peerster._credentials import Credentials, credentials_for_program
 from peerster._deadline import Deadline
 from peerster._fork import is_inherited, make_temporary_directory, spawn
-from peerster.errors import PeersterError
+from peerster.errors import PeersterError, client_closed
 from peerster_program import INSTALL_HINT, NodeNotFoundError, find_bundle, find_node
 
 # Exceeds the capacity of a pipe, so that one read empties the pipe.
@@ -81,11 +82,15 @@ def private_node_paths(flags: Sequence[str]) -> dict[str, str]:
 
 def pin_node_flags(command: Sequence[str], ready: Mapping[str, str]) -> list[str]:
     """Returns a command that starts a node again with the name and ports from its ready message."""
-    # Take the bind host from the flags, because the ready message contains only the advertised gossip address.
-    host, port = re.findall(r"(?:^|\0)--?(?:gossip-addr|gossipAddr)[=\0]([^\0]*):(\d+)", "\0".join(command))[-1]
-    gossip_port = int(port) or ready["gossipAddress"].rpartition(":")[2]
+    # Take the bind host from the flags, because the ready message can replace a wildcard address.
+    host = re.findall(r"(?:^|\0)--?(?:gossip-addr|gossipAddr)[=\0]([^\0]*):", "\0".join(command))[-1]
+    gossip_port = ready.get("boundAddress", ready["gossipAddress"]).rpartition(":")[2]
     ui_port = ready["uiAddress"].rpartition(":")[2]
     pinned = [f"--name={ready['name']}", f"--ui-port={ui_port}", f"--gossip-addr={host}:{gossip_port}"]
+    if "webUrl" in ready:
+        pinned.append(f"--gui-port={urlsplit(ready['webUrl']).port}")
+    if "metricsUrl" in ready:
+        pinned.append(f"--metrics={urlsplit(ready['metricsUrl']).netloc}")
     # Append the flags, because the last value of a flag wins. After an earlier restart, they are already present.
     return list(command) if list(command[-len(pinned) :]) == pinned else [*command, *pinned]
 
@@ -123,6 +128,9 @@ class Process:
         self._output: deque[str] = deque(maxlen=_MAX_OUTPUT_LINES)
         # The reader holds this lock from reading a chunk until it has stored the chunk's lines.
         self._chunk_stored = threading.Condition()
+        # A canceled call can leave a thread behind that still kills the child, and several clients can share a process.
+        self._child_lock = threading.RLock()
+        self._is_stopped = False
         self.respawn(command)
 
     def __repr__(self) -> str:
@@ -157,24 +165,19 @@ class Process:
         return credentials_for_program(self.ready_message)
 
     def respawn(self, command: Sequence[str]) -> None:
-        """Starts a new child with the same directory and environment. The previous child must have been stopped."""
-        self.command = list(command)
-        # Start the child in a new session so that Ctrl-C does not reach it. The test runner can then shut it down
-        # cleanly.
-        self._child = spawn(
-            command,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            cwd=self._directory,
-            start_new_session=True,
-            creationflags=CREATION_FLAGS,
-            env=self._env,
-        )
-        self._pipe = cast(BufferedReader, self._child.stdout)
-        self._is_ready = False
-        self._ready_or_exited = threading.Event()
-        self._reader = threading.Thread(target=self._read, args=(self._pipe, self._ready_or_exited), daemon=True)
-        self._reader.start()
+        """Starts a new child with the same directory and environment. The previous child must have been killed.
+
+        Raises:
+            PeersterError: CLIENT_CLOSED after ``stop``; NOT_STARTED if the program or its directory cannot be used.
+        """
+        with self._child_lock:
+            if self._is_stopped:
+                raise client_closed()
+            try:
+                self._spawn(command)
+            except OSError as error:
+                message = f"cannot start {command[0]} in {self._directory}: {error}"
+                raise PeersterError(grpc.StatusCode.UNAVAILABLE, message, "NOT_STARTED") from error
 
     def wait_until_ready(self, timeout: float = 20.0) -> dict[str, str]:
         """Waits up to ``timeout`` seconds for the ready message and returns it.
@@ -200,6 +203,8 @@ class Process:
         """
         if is_inherited(self._child):
             return
+        with self._child_lock:
+            self._is_stopped = True
         if self._child.stdin is not None:
             self._child.stdin.close()
         # The timeout of Popen.wait would never expire under a frozen clock.
@@ -211,8 +216,28 @@ class Process:
 
     def kill(self) -> None:
         """Kills the program and waits for it to exit."""
-        self._kill_child()
-        self._reap()
+        with self._child_lock:
+            self._kill_child()
+            self._reap()
+
+    def _spawn(self, command: Sequence[str]) -> None:
+        self.command = list(command)
+        # Start the child in a new session so that Ctrl-C does not reach it. The test runner can then shut it down
+        # cleanly.
+        self._child = spawn(
+            command,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            cwd=self._directory,
+            start_new_session=True,
+            creationflags=CREATION_FLAGS,
+            env=self._env,
+        )
+        self._pipe = cast(BufferedReader, self._child.stdout)
+        self._is_ready = False
+        self._ready_or_exited = threading.Event()
+        self._reader = threading.Thread(target=self._read, args=(self._pipe, self._ready_or_exited), daemon=True)
+        self._reader.start()
 
     def _wait_for_reader(self) -> None:
         if _has_unread_bytes(self._pipe):

@@ -5,6 +5,8 @@ A ``Node`` is one of three kinds, which differ only in their lifecycle methods:
 - A started node (``Node.start``) owns a child process. ``kill`` and ``restart`` act on that process.
 - A network node (``network["n1"]``) is reached through its network's server, which implements the lifecycle methods.
 - A connected node (``Node(address)``) was started elsewhere and cannot be killed or restarted.
+
+On a started node, ``kill``, ``restart`` and ``close`` take turns, so that a restart cannot start a process behind ``close``.
 """
 
 from __future__ import annotations
@@ -33,6 +35,7 @@ from peerster._resume import ResumeState, page_entries
 from peerster.aio._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages, upload
 from peerster.aio._grpc import (
     Channel,
+    Lock,
     call_if_sync,
     close_channel,
     network_stub,
@@ -49,7 +52,7 @@ from peerster.aio.events import EventStream
 from peerster.aio.search import Search
 from peerster.aio.watch import MemberWatch, Watch
 from peerster.enums import EventKind, MemberState, MessageKind, StrategyName
-from peerster.errors import PeersterError, client_closed
+from peerster.errors import PeersterError, client_closed, invalid_state
 from peerster.v1 import node_pb2 as pb
 from peerster.v1alpha import network_pb2 as npb
 
@@ -122,6 +125,7 @@ class Node:
         self._owns_channel = True
         self._owner = threading.current_thread()
         self._closed = False
+        self._lifecycle_lock = Lock()
         self._subscriptions: set[Subscription] = set()  # The receivers of the open watches.
         track(self)
         self.rpc = node_stub(self._channel)
@@ -147,7 +151,8 @@ class Node:
     ) -> Node:
         """Starts ``peerster node`` on free ports and waits until the node is ready.
 
-        The process stops when the client is closed or when this Python process exits.
+        The process stops when the client is closed or when this Python process exits. The node reads no option from
+        ``PEERSTER_*`` variables, except for its output format and its log level.
 
         Each process takes about 0.2 seconds to start and uses up to about 100 MB of memory. For several nodes,
         ``Network.start`` with ``engine="local"`` is cheaper. It runs nodes with real sockets in one process, and
@@ -197,7 +202,8 @@ class Node:
             "tls": None if tls is None else os.fspath(tls),
             "data": data,
         }
-        command = [*find_program(program_path), "node", "--ui-port=0", "--gossip-addr=127.0.0.1:0", "--ready"]
+        command = [*find_program(program_path), "node", "--ui-port=0", "--gossip-addr=127.0.0.1:0"]
+        command += ["--ready", "--ignore-env"]
         command += [f"--{flag}={value}" for flag, value in options.items() if value is not None]
         command += [f"--tag={key}={value}" for key, value in (tags or {}).items()]
         process = await start_program([*command, *flags], private_paths=private_node_paths(flags))
@@ -243,16 +249,17 @@ class Node:
 
     @uninterrupted
     async def close(self) -> None:
-        """Closes the connection and stops the process if ``start`` started it.
+        """Closes the connection and its watches, and stops the process if ``start`` started it. Idempotent.
 
         This method has no effect on a node obtained from a ``Network``, which shares the network's connection.
         """
         if not self._owns_channel or is_inherited(self):
             return
-        self._closed = True
-        await self._disconnect()
-        if self.process is not None:
-            await run_blocking(self.process.stop)
+        async with self._lifecycle_lock:
+            self._closed = True
+            await self._disconnect()
+            if self.process is not None:
+                await run_blocking(self.process.stop)
 
     async def info(self) -> models.NodeInfo:
         """Returns the node's identity, settings and counters."""
@@ -742,47 +749,46 @@ class Node:
 
         Raises:
             PeersterError: INVALID_STATE if the node is already down; UNSUPPORTED if the node is neither part of a
-                network nor started by ``Node.start``.
+                network nor started by ``Node.start``; CLIENT_CLOSED after ``close``.
         """
         if self._network_name is not None:
             request = npb.CrashNodesRequest(network=self._network_name, nodes=to.nodes(self))
             await self._call(self._network_rpc.CrashNodes, request)
             return
-        process = self._require_process("kill")
-        if not process.is_running:
-            message = f"cannot kill {self!r}: the node is already down; call restart() first"
-            raise PeersterError(grpc.StatusCode.FAILED_PRECONDITION, message, "INVALID_STATE")
-        await run_blocking(process.kill)
+        async with self._lifecycle_lock:
+            process = self._require_process("kill")
+            if not process.is_running:
+                raise invalid_state(f"cannot kill {self!r}: the node is already down; call restart() first")
+            await run_blocking(process.kill)
 
     @uninterrupted
     async def restart(self, *, keep_memory: bool = False) -> None:
         """Restarts the node and waits until it is ready. A node that is still running is killed first.
 
         Like a real process, the node loses its in-memory state but keeps its persistent storage. A started process
-        restarts with the same name, flags and addresses.
+        restarts with the name, ports, flags, program, working directory and environment of its first start.
 
         Args:
             keep_memory: Preserves the in-memory state. Requires an engine that supports it, such as emulated or local.
 
         Raises:
             PeersterError: UNSUPPORTED if the node is neither part of a network nor started by ``Node.start``, or if it
-                cannot keep its memory; NOT_STARTED if the new process does not become ready. If ``keep_memory`` is
-                rejected, a running node keeps running.
+                cannot keep its memory; NOT_STARTED if the new process does not become ready, after which you can try
+                again; CLIENT_CLOSED after ``close``. If ``keep_memory`` is rejected, a running node keeps running.
         """
         if self._network_name is not None:
             request = to.restart(self._network_name, to.nodes(self), keep_memory)
             for node in (await self._call(self._network_rpc.RestartNodes, request)).nodes:
                 self._gossip_address = node.gossip_address
             return
-        process = self._require_process("restart")
-        if keep_memory:
-            raise _unsupported("a process loses its in-memory state on restart: use Node.start(data=...) instead")
-        if self._closed:
-            raise client_closed()
-        await run_blocking(process.kill)
-        process.respawn(pin_node_flags(process.command, process.ready_message))
-        await run_blocking(process.wait_until_ready)
-        await self._wait_until_connected()
+        async with self._lifecycle_lock:
+            process = self._require_process("restart")
+            if keep_memory:
+                raise _unsupported("a process loses its in-memory state on restart: use Node.start(data=...) instead")
+            await run_blocking(process.kill)
+            process.respawn(pin_node_flags(process.command, process.ready_message))
+            await run_blocking(process.wait_until_ready)
+            await self._wait_until_connected()
 
     async def shutdown(self) -> None:
         """Stops the node gracefully, as SIGTERM does, and waits until it has handed over its messages.
@@ -821,6 +827,8 @@ class Node:
         return value
 
     def _require_process(self, action: str) -> Process:
+        if self._closed:
+            raise client_closed()
         if self.process is None:
             raise _unsupported(
                 f"cannot {action} {self!r}: the node must be started by Node.start or be part of a network"

@@ -32,7 +32,7 @@ from peerster._queries import Query, build_explain_request
 from peerster._requests import NodeRef, Nodes, Seconds
 from peerster._responses import convert
 from peerster.sync._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages
-from peerster.sync._grpc import Channel, call_if_sync, open_channel, run_blocking
+from peerster.sync._grpc import Channel, Lock, call_if_sync, open_channel, run_blocking
 from peerster.sync._interrupts import uninterrupted
 from peerster.sync._start import start_dedicated_server
 from peerster.sync.events import EventStream
@@ -103,6 +103,7 @@ class Network:
         self._release: Callable[[], None] | None = None
         self._before_close: Callable[[BaseException | None], None] | None = None
         self._closed = False
+        self._close_lock = Lock()
         self._wait_checks: set[Callable[[str], None]] = set()  # One for each loop with applications in virtual time.
         self._clients: dict[str, Node] = {}
         self._gossip_addresses: dict[str, str] = {}
@@ -263,13 +264,14 @@ class Network:
         """Closes the connection, and stops the network if ``start`` or a pytest fixture started it. Idempotent."""
         if is_inherited(self._node_template):
             return
-        before_close, self._before_close = self._before_close, None
-        if before_close is not None:
-            run_blocking(partial(before_close, sys.exc_info()[1]))
-        self._closed = True
-        self._node_template._disconnect()
-        if self._release is not None:
-            run_blocking(self._release)
+        with self._close_lock:
+            before_close, self._before_close = self._before_close, None
+            if before_close is not None:
+                run_blocking(partial(before_close, sys.exc_info()[1]))
+            self._closed = True
+            self._node_template._disconnect()
+            if self._release is not None:
+                run_blocking(self._release)
 
     def __getitem__(self, name: str) -> Node:
         """Returns a node by name. If the node does not exist, its methods fail with reason UNKNOWN_NODE."""
