@@ -225,17 +225,52 @@ def test_environment_sets_the_default_seed(pytester: pytest.Pytester, monkeypatc
     pytester.runpytest_inprocess("--peerster-seed=7").stdout.fnmatch_lines(["peerster: *, seed 7"])
 
 
-def test_a_network_that_a_failure_closes_still_has_a_trace(pytester: pytest.Pytester) -> None:
+@pytest.mark.slow
+def test_networks_and_nodes_that_a_failure_closes_are_reported(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(
         """
-        def test_closing(peerster_network):
-            with peerster_network("line", nodes=2) as network:
-                network["n1"].send("hello")
+        import asyncio
+        import pytest
+
+        def test_with(peerster_network, peerster_node):
+            for _ in range(16):  # Later networks have no digest.
+                peerster_network(nodes=1).close()
+            with peerster_node("alice") as alice, peerster_network(nodes=1) as network:
+                alice.send("with"), network["n1"].send("with")
                 assert False
+
+        @pytest.fixture
+        def network(peerster_network):
+            return peerster_network(nodes=1)
+
+        def test_fixture(network):
+            with network:
+                network["n1"].send("fixture")
+                assert False
+
+        def test_async_with(peerster_aio_network, peerster_aio_node):
+            async def main():
+                async with await peerster_aio_node("alice") as alice, await peerster_aio_network(nodes=1) as network:
+                    await alice.send("async-with"), await network["n1"].send("async-with")
+                    assert False
+            asyncio.run(main())
+
+        def test_finally(peerster_aio_network):
+            async def main():
+                network = await peerster_aio_network(nodes=1)
+                try:
+                    await network["n1"].send("finally")
+                    assert False
+                finally:
+                    await network.close()
+            asyncio.run(main())
         """
     )
-    result = pytester.runpytest_inprocess()
-    result.stdout.fnmatch_lines(["*n1 sends hello*", "trace: *.txt", "diagram: *.svg"])
+    result = pytester.runpytest_inprocess("-rN")
+    timelines = [line.split()[4] for line in result.outlines if " s  n1 sends " in line]
+    assert timelines == ["with", "fixture", "async-with", "finally"]
+    assert [line.split()[2] for line in result.outlines if line.startswith("CLIENT MESSAGE")] == ["with", "async-with"]
+    assert sum(line.startswith(("trace: ", "diagram: ")) for line in result.outlines) == 8
     result.stdout.no_fnmatch_line("*CLIENT_CLOSED*")
 
 

@@ -41,14 +41,16 @@ class Factory:
         owner = self._owners.current()
         node = Node.start(name, **self._node_options(**options))
         node._default_timeout = _DEFAULT_TIMEOUT_SECONDS
-        owner.add(node)
+        self._own(owner, node)
         return node
 
     async def start_aio_node(self, name: str | None = None, **options: Any) -> aio.Node:
         owner = self._owners.current()
         node = await aio.Node.start(name, **self._node_options(**options))
         node._default_timeout = _DEFAULT_TIMEOUT_SECONDS
-        owner.add(Node(node.address, process=node.process))
+        owned = Node(node.address, process=node.process)
+        self._own(owner, owned)
+        node._before_close = owned._before_close
         return node
 
     def start_network(self, topology: Topology | None = None, **options: Any) -> Network:
@@ -59,14 +61,28 @@ class Factory:
         assert owned.process is not None
         network = aio.Network._for_process(owned.process, owned.close)
         network._default_timeout = _DEFAULT_TIMEOUT_SECONDS
+        network._before_close, owned._before_close = owned._before_close, None
         await network._bind(owned.name, owned.seed)
         return network
 
     def warm_up(self) -> None:
         """Starts the shared server and runs a network on it, because a server's first network is its slowest."""
-        with self._start_network(Owner(), None, engine="emulated") as network:
+        with self._start_network(Owner(is_reported=False), None, engine="emulated") as network:
             network["n1"].send("hello")
             network.await_converged()
+
+    def _own(self, owner: Owner, resource: Node | Network) -> None:
+        """Assigns a resource to its owner, and collects what a report needs if the test closes the resource itself."""
+
+        def before_close(error: BaseException | None) -> None:
+            for digest in owner.digests:
+                if digest.network is resource:
+                    digest.update(self._owners.digests(self._owners.item), self._options.digests)
+            if error is not None:
+                self._owners.save_report(owner, resource, error)
+
+        resource._before_close = before_close
+        owner.add(resource)
 
     def _node_options(self, **overrides: Any) -> dict[str, Any]:
         return {"program_path": self._options.program, **overrides}
@@ -103,17 +119,9 @@ class Factory:
             owner.seeds.add(request.default_seed)
             raise
         network._default_timeout = _DEFAULT_TIMEOUT_SECONDS
-        owner.add(network)
         if len(owner.digests) < MAX_DIGESTS:
-            digest = Digest(network)
-            owner.digests.append(digest)
-
-            def before_close(error: BaseException | None) -> None:
-                digest.update(self._owners.digests(self._owners.item), self._options.digests)
-                if error is not None:
-                    self._owners.save_report(network, error)
-
-            network._before_close = before_close
+            owner.digests.append(Digest(network))
+        self._own(owner, network)
         owner.network_seeds.append(network.seed)
         if not has_own_seed:
             owner.seeds.add(network.seed)

@@ -27,19 +27,22 @@ class Owner:
 
     Attributes:
         is_shared: Whether the owner is a fixture that outlives a test.
+        is_reported: False for the examples that Hypothesis runs while it searches and shrinks.
         digests: The digests of the first networks, in the order of creation. The examples of Hypothesis are not
             checked, because a replay runs other examples.
         network_seeds: The seed of each network, in the order of creation.
         seeds: The seeds in use that ``--peerster-seed`` would override.
+        described: The resources whose diagnostics have already been saved.
         saved_sections: Diagnostics of resources that stopped before pytest created the report.
         example_digests: The digests of the Hypothesis example that has failed.
     """
 
-    def __init__(self, *, is_shared: bool = False) -> None:
-        self.is_shared = is_shared
+    def __init__(self, *, is_shared: bool = False, is_reported: bool = True) -> None:
+        self.is_shared, self.is_reported = is_shared, is_reported
         self.digests: list[Digest] = []
         self.network_seeds: list[int] = []
         self.resources: list[Node | Network] = []
+        self.described: list[Node | Network] = []
         self.seeds: set[int] = set()
         self.saved_sections: list[tuple[str, str]] = []
         self.example_digests: list[Digest] = []
@@ -57,16 +60,16 @@ class Owner:
 
         # A loop can close thousands of networks. Only the last closed resource can be relevant to the failure.
         shown = [each for each in self.resources if not each._closed or each is self.resources[-1]]
+        shown = [each for each in shown if each not in self.described]
         sections = [section for each in shown for section in describe_failure(each, trace_directory, error)]
         return [*self.saved_sections, *sections]
 
     def end(self) -> None:
         self._has_ended = True
-        for digest in self.digests:
-            digest.network._before_close = None
         resources, self.resources = self.resources, []
         with ExitStack() as stack:
             for resource in resources:
+                resource._before_close = None
                 stack.callback(resource.close)
 
 
@@ -126,24 +129,23 @@ class Owners:
         trace_directory = cache(partial(directories.mktemp, f"{name}-trace")) if directories else None
         return [section for owner in owners for section in owner.describe(trace_directory, error)]
 
-    def save_report(self, network: Network, error: BaseException) -> None:
-        """Describes a network of the test that an exception is about to close, in case the exception fails the test."""
-        if network in self._test.resources:
+    def save_report(self, owner: Owner, resource: Node | Network, error: BaseException) -> None:
+        """Describes a resource that an exception is about to close, in case the exception fails the test."""
+        if owner.is_reported and resource in owner.resources:
             closing = Owner()
-            closing.add(network)
-            self._test.resources.remove(network)
+            closing.add(resource)
             self._test.saved_sections += self.describe([closing], error)
+            owner.described.append(resource)
 
     def _example_owner(self) -> Owner | None:
         hypothesis = sys.modules.get("hypothesis.control")
         if hypothesis is None or not hypothesis.currently_in_test_context():
             return None
-        example, test = Owner(), self._test
+        example, test = Owner(is_reported=hypothesis.current_build_context().is_final), self._test
         example.seeds, example.network_seeds = test.seeds, test.network_seeds
-        is_reported = hypothesis.current_build_context().is_final  # False during generation and shrinking.
 
         def end_example() -> None:
-            if is_reported and (error := sys.exc_info()[1]) is not None:
+            if example.is_reported and (error := sys.exc_info()[1]) is not None:
                 test.saved_sections += self.describe([example], error)
                 test.example_digests = example.digests
                 check_replay(example.digests, ())

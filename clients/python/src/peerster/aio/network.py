@@ -256,17 +256,21 @@ class Network:
     async def __aexit__(
         self, exc_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
-        await self.close()
+        await self._close(error)
 
-    @uninterrupted
     async def close(self) -> None:
         """Closes the connection, and stops the network if ``start`` or a pytest fixture started it. Idempotent."""
+        await self._close(sys.exc_info()[1])
+
+    @uninterrupted
+    async def _close(self, error: BaseException | None) -> None:
+        """``error`` is the exception that the caller is handling. With asyncio, this method's own task cannot see it."""
         if is_inherited(self._node_template):
             return
         async with self._close_lock:
             before_close, self._before_close = self._before_close, None
             if before_close is not None:
-                await run_blocking(partial(before_close, sys.exc_info()[1]))
+                await run_blocking(partial(before_close, error))
             self._closed = True
             await self._node_template._disconnect()
             if self._release is not None:

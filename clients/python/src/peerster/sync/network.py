@@ -257,17 +257,21 @@ class Network:
     def __exit__(
         self, exc_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
-        self.close()
+        self._close(error)
 
-    @uninterrupted
     def close(self) -> None:
         """Closes the connection, and stops the network if ``start`` or a pytest fixture started it. Idempotent."""
+        self._close(sys.exc_info()[1])
+
+    @uninterrupted
+    def _close(self, error: BaseException | None) -> None:
+        """``error`` is the exception that the caller is handling. With asyncio, this method's own task cannot see it."""
         if is_inherited(self._node_template):
             return
         with self._close_lock:
             before_close, self._before_close = self._before_close, None
             if before_close is not None:
-                run_blocking(partial(before_close, sys.exc_info()[1]))
+                run_blocking(partial(before_close, error))
             self._closed = True
             self._node_template._disconnect()
             if self._release is not None:

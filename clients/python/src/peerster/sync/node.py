@@ -13,9 +13,11 @@ On a started node, ``kill``, ``restart`` and ``close`` take turns, so that a res
 from __future__ import annotations
 
 import os
+import sys
 import threading
-from collections.abc import Iterator, Iterable, Mapping, Sequence
+from collections.abc import Iterator, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING
@@ -126,6 +128,7 @@ class Node:
         self._owns_channel = True
         self._owner = threading.current_thread()
         self._closed = False
+        self._before_close: Callable[[BaseException | None], None] | None = None
         self._lifecycle_lock = Lock()
         self._subscriptions: set[Subscription] = set()  # The receivers of the open watches.
         track(self)
@@ -246,17 +249,24 @@ class Node:
     def __exit__(
         self, exc_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
-        self.close()
+        self._close(error)
 
-    @uninterrupted
     def close(self) -> None:
         """Closes the connection and its watches, and stops the process if ``start`` started it. Idempotent.
 
         This method has no effect on a node obtained from a ``Network``, which shares the network's connection.
         """
+        self._close(sys.exc_info()[1])
+
+    @uninterrupted
+    def _close(self, error: BaseException | None) -> None:
+        """``error`` is the exception that the caller is handling. With asyncio, this method's own task cannot see it."""
         if not self._owns_channel or is_inherited(self):
             return
         with self._lifecycle_lock:
+            before_close, self._before_close = self._before_close, None
+            if before_close is not None:
+                run_blocking(partial(before_close, error))
             self._closed = True
             self._disconnect()
             if self.process is not None:
