@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import itertools
 import threading
 from collections.abc import Callable, Iterator
@@ -13,7 +14,7 @@ from typing import TypeVar, cast
 import grpc
 import pytest
 
-from peerster import Application, EventKind, EventLoop, MemberChange, MessageKind, Node, PeersterError
+from peerster import Application, EventKind, EventLoop, MemberChange, MessageKind, Node, PeersterError, aio
 from peerster._resume import Backoff, Deduplicator
 from peerster.sync._channel import Stream
 from peerster.sync._reader import MAX_READ_AHEAD_BYTES
@@ -317,14 +318,25 @@ class FlakyService(node_pb2_grpc.NodeServiceServicer):
         )
 
 
-def test_watch_retries_a_subscription_that_gets_no_response(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("peerster.sync._subscription.RESUBSCRIBE_TIMEOUT_SECONDS", 0.2)
+def read_first_text(address: str) -> str:
+    with Node(address) as node, node.watch() as watch:
+        return next(watch).text
+
+
+async def read_first_text_with_asyncio(address: str) -> str:
+    async with aio.Node(address) as node, await node.watch() as watch:
+        return (await anext(watch)).text
+
+
+@pytest.mark.parametrize("client", ["sync", "aio"])
+def test_watch_retries_a_subscription_that_gets_no_response(monkeypatch: pytest.MonkeyPatch, client: str) -> None:
+    monkeypatch.setattr(f"peerster.{client}._subscription.RESUBSCRIBE_TIMEOUT_SECONDS", 0.2)
     server, service = grpc.server(ThreadPoolExecutor()), FlakyService()  # type: ignore[abstract]
     node_pb2_grpc.add_NodeServiceServicer_to_server(service, server)
-    port = server.add_insecure_port("127.0.0.1:0")
+    address = f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"
     server.start()
-    with Node(f"127.0.0.1:{port}") as node, node.watch() as watch:
-        assert next(watch).text == "at last"
+    text = read_first_text(address) if client == "sync" else asyncio.run(read_first_text_with_asyncio(address))
+    assert text == "at last"
     service.over.set()
     server.stop(None)
 

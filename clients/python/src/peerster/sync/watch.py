@@ -138,8 +138,8 @@ class _BaseWatch(Iterator[_Item]):
         except PeersterError as error:
             if error.reason == "RESUME_TOKEN_EXPIRED":  # The node has a new log, which the next stream reports.
                 return True
-            if error.is_transient:
-                return False
+            if error.is_transient:  # A lost connection also ends the stream, which is then the update.
+                return not error.reason and self._query() is not None
             raise
         if not is_due and not self._subscription.is_closed:
             raise timeout_error(
