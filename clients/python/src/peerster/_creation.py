@@ -156,7 +156,8 @@ def build_create_request(
     storage: bool = False,
 ) -> pb.CreateNetworkRequest:
     """Raises ValueError if the engine is unknown or options conflict, and OSError if a file cannot be read."""
-    request = pb.CreateNetworkRequest(
+    request = to.build(
+        pb.CreateNetworkRequest,
         engine=to.enum_value("engine", Engine, pb.NetworkEngine, engine),
         seed=seed,
         max_output_lines=max_output_lines,
@@ -174,19 +175,22 @@ def build_create_request(
         replaced = {"topology": topology, "nodes": nodes, "settings": settings, "delay": delay, "loss": loss}
         if conflicts := [option for option, value in replaced.items() if value is not None]:
             raise ValueError(f"file cannot be combined with {', '.join(conflicts)}: set the values in the network file")
-        request.network_file = Path(file).read_text(encoding="utf-8")
+        try:
+            request.network_file = Path(file).read_text(encoding="utf-8")
+        except UnicodeDecodeError as error:
+            raise ValueError(f"invalid file {os.fspath(file)!r}: a network file must be UTF-8 text") from error
         for path in to.collection("files", files):
             request.files[path] = (Path(file).parent / path).read_bytes()
         return request
     if files:
         raise ValueError("files requires file: pass the network file that references these files")
-    links = pb.LinkSettings(delay=None if delay is None else _delay_message(delay), loss=loss or 0)
-    request.MergeFrom(pb.CreateNetworkRequest(settings=settings or {}, links=links, default_jitter=True))
+    links = to.build(pb.LinkSettings, delay=None if delay is None else _delay_message(delay), loss=loss or 0)
+    request.MergeFrom(to.build(pb.CreateNetworkRequest, settings=settings or {}, links=links, default_jitter=True))
     node_count = _DEFAULT_NODE_COUNT if nodes is None else nodes
     if not isinstance(node_count, SupportsIndex):
         raise TypeError(f"invalid nodes {nodes!r}: must be an integer; to name the nodes, pass links as the topology")
     if topology is None or isinstance(topology, str):
-        request.topology.CopyFrom(pb.Topology(name=topology or "", nodes=node_count))
+        request.topology.CopyFrom(to.build(pb.Topology, name=topology or "", nodes=node_count))
     elif nodes is not None:
         raise ValueError(
             "nodes cannot be combined with a list of links or a graph, which defines the nodes: omit nodes"
@@ -240,7 +244,8 @@ def _program_message(external: ExternalProgramOrDirectory | None) -> pb.External
         return None
     if not isinstance(external, ExternalProgram):
         external = ExternalProgram(directory=external)
-    program = pb.ExternalProgram(
+    program = to.build(
+        pb.ExternalProgram,
         node=external.node,
         client=external.client,
         build=external.build,
@@ -258,10 +263,11 @@ def _program_message(external: ExternalProgramOrDirectory | None) -> pb.External
 
 
 def _limits_message(limits: ProgramLimits) -> pb.ProgramLimits:
-    return pb.ProgramLimits(
-        build=to.duration(limits.build),
-        start=to.duration(limits.start),
-        client=to.duration(limits.client),
+    return to.build(
+        pb.ProgramLimits,
+        build=to.duration(limits.build, "build"),
+        start=to.duration(limits.start, "start"),
+        client=to.duration(limits.client, "client"),
         memory_bytes=limits.memory_bytes,
         output_bytes=limits.output_bytes,
         open_files=limits.open_files,

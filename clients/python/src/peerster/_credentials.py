@@ -38,6 +38,8 @@ def choose_credentials(
     process: _LocalServer | None, channel: object | None, tls: Directory | None, token: str | None
 ) -> Credentials:
     """Returns the started server's credentials if there is one, and otherwise loads them from the options."""
+    if token is not None and not (isinstance(token, str) and token.isascii() and token.isprintable()):
+        raise _invalid("invalid token: must be a string of printable ASCII characters, without a line break")
     if process is not None:
         return process.credentials
     if channel is None:
@@ -85,17 +87,17 @@ def _read_directory(directory: Path, has_token: bool) -> grpc.ChannelCredentials
         context.load_verify_locations(authority)
         context.load_cert_chain(certificate, key)
     except ssl.SSLError as error:
-        raise _invalid(f"the certificates in {directory} cannot be used: {error}; {_COPY_HINT} again") from None
+        raise _invalid(f"the certificates in {directory} cannot be used: {error}; {_COPY_HINT} again") from error
     return grpc.ssl_channel_credentials(root, *client_identity)
 
 
 def _read(path: Path, hint: str) -> bytes:
     try:
         return path.read_bytes()
-    except FileNotFoundError:
-        raise _invalid(f"{path} does not exist: {hint}") from None
+    except FileNotFoundError as error:
+        raise _invalid(f"{path} does not exist: {hint}") from error
     except OSError as error:
-        raise _invalid(f"cannot read {path}: {error.strerror}; {hint}") from None
+        raise _invalid(f"cannot read {path}: {error.strerror}; {hint}") from error
 
 
 def _invalid(message: str) -> PeersterError:

@@ -58,7 +58,7 @@ def find_program(path_option: str | None = None) -> list[str]:
         try:
             return [find_node(), str(path)]
         except NodeNotFoundError as error:
-            raise PeersterError(grpc.StatusCode.UNAVAILABLE, str(error), "NOT_STARTED") from None
+            raise PeersterError(grpc.StatusCode.UNAVAILABLE, str(error), "NOT_STARTED") from error
     found = (path and shutil.which(str(path))) or shutil.which(named or "peerster")
     if found is None:
         problem = "is not an executable file" if path is not None and path.exists() else "does not exist"

@@ -60,11 +60,15 @@ def build_explain_request(network: str, query: Query | None) -> pb.ExplainReques
         case None:
             return pb.ExplainRequest(network=network)
         case RumorQuery(origin, id, node):
-            rumor = pb.RumorAtNode(origin=to.name(origin), id=id, node=to.name(node))
+            rumor = to.build(pb.RumorAtNode, origin=to.name(origin), id=id, node=to.name(node))
             return pb.ExplainRequest(network=network, rumor=rumor)
         case PrivateMessageQuery(origin, destination, text):
-            message = pb.PrivateMessageQuery(origin=to.name(origin), destination=to.name(destination), text=text)
+            message = to.build(
+                pb.PrivateMessageQuery, origin=to.name(origin), destination=to.name(destination), text=text
+            )
             return pb.ExplainRequest(network=network, private_message=message)
         case DownloadQuery(node, metahash):
-            return pb.ExplainRequest(network=network, download=pb.DownloadQuery(node=to.name(node), metahash=metahash))
+            return pb.ExplainRequest(
+                network=network, download=to.build(pb.DownloadQuery, node=to.name(node), metahash=metahash)
+            )
     raise TypeError(f"invalid query {query!r}: must be a RumorQuery, a PrivateMessageQuery or a DownloadQuery")

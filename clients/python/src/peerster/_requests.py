@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+import reprlib
+from collections.abc import Callable, Iterable, Mapping
 from datetime import timedelta
 from enum import Enum
-from typing import Any, Protocol, SupportsFloat, TypeVar
+from typing import Any, ParamSpec, Protocol, SupportsFloat, TypeVar
 
 from google.protobuf.duration_pb2 import Duration
 
@@ -37,6 +38,36 @@ Nodes = NodeRef | Iterable[NodeRef]
 """One or more nodes or names. A name can be a range such as ``"n3..n7"``, or ``"*"`` for all nodes."""
 
 _Items = TypeVar("_Items", bound=Iterable[Any])
+_Fields = ParamSpec("_Fields")
+_Message = TypeVar("_Message")
+
+
+def build(kind: Callable[_Fields, _Message], /, *args: _Fields.args, **fields: _Fields.kwargs) -> _Message:
+    """Creates a protobuf message from the user's values. Unlike protobuf's own errors, an error names the bad value."""
+    try:
+        return kind(*args, **fields)
+    except (TypeError, ValueError, OverflowError):
+        for field, value in fields.items():
+            try:
+                kind(**{field: value})  # type: ignore[arg-type, call-arg]
+            except (TypeError, ValueError, OverflowError) as error:
+                problem = f"invalid {field} {reprlib.repr(value)}"
+                if isinstance(error, TypeError):
+                    raise TypeError(f"{problem}: the value has the wrong type") from error
+                raise ValueError(f"{problem}: {error}") from error
+        raise
+
+
+def text(option: str, value: str) -> str:
+    """Returns ``value``. Raises TypeError unless it is a string, and ValueError if UTF-8 cannot encode it."""
+    if not isinstance(value, str):
+        raise TypeError(f"invalid {option} {reprlib.repr(value)}: must be a string")
+    try:
+        value.encode()
+    except UnicodeEncodeError as error:
+        problem = f"contains a lone surrogate at index {error.start}, which UTF-8 cannot encode"
+        raise ValueError(f"invalid {option} {reprlib.repr(value)}: {problem}") from error
+    return value
 
 
 def collection(option: str, items: _Items) -> _Items:
@@ -100,9 +131,9 @@ def version_vector(last_ids: Mapping[str, int]) -> list[pb.VersionVectorEntry]:
         raise ValueError('the version vector is empty: name at least one origin to wait for, for example {"n1": 1}')
     entries = []
     for key, last_id in last_ids.items():
-        match = KEY_WITH_EPOCH.fullmatch(key)
+        match = KEY_WITH_EPOCH.fullmatch(text("origin", key))
         origin, epoch = (match[1], match[2]) if match else (key, None)
-        entries.append(pb.VersionVectorEntry(origin=origin, epoch=epoch, last_id=last_id))
+        entries.append(build(pb.VersionVectorEntry, origin=origin, epoch=epoch, last_id=last_id))
     return entries
 
 
@@ -110,7 +141,7 @@ def name(node: NodeRef) -> str:
     result = node if isinstance(node, str) else getattr(node, "name", None)
     if not isinstance(result, str):
         raise TypeError(f'invalid node {node!r}: must be a node or a name such as "n1"')
-    return result
+    return text("node", result)
 
 
 def names(*selections: Nodes) -> list[str]:
@@ -155,20 +186,25 @@ def links_across(groups: Iterable[Nodes], one_way: bool) -> npb.LinkSelection:
     return npb.LinkSelection(groups=[*selections, *remainder], one_way=one_way)
 
 
-def binary_payload(payload: bytes) -> bytes:
-    """Copies a bytes-like object. Unlike ``bytes(payload)``, raises TypeError for an integer or a list."""
-    return bytes(memoryview(payload))
+def payload(option: str, value: str | bytes) -> str | bytes:
+    """Returns a valid string, or a copy of a bytes-like object."""
+    if isinstance(value, str):
+        return text(option, value)
+    try:
+        return bytes(memoryview(value))  # bytes(value) would also accept an integer or a list.
+    except TypeError as error:
+        raise TypeError(f"invalid {option} {reprlib.repr(value)}: must be a string or bytes") from error
 
 
 def message_filter(origin: NodeRef, kind: str | None, conversation: NodeRef, topic: str) -> pb.MessageFilter:
     kind_value = enum_value("kind", MessageKind, pb.MessageKind, kind)
-    return pb.MessageFilter(origin=name(origin), kind=kind_value, conversation=name(conversation), topic=topic)
+    return build(pb.MessageFilter, origin=name(origin), kind=kind_value, conversation=name(conversation), topic=topic)
 
 
 def member_filter(state: str | Iterable[str], tags: Mapping[str, str] | None) -> pb.MemberFilter:
     states = [state] if isinstance(state, str) else state
-    return pb.MemberFilter(
-        states=[enum_value("state", MemberState, pb.MemberState, each) for each in states], tags=tags
+    return build(
+        pb.MemberFilter, states=[enum_value("state", MemberState, pb.MemberState, each) for each in states], tags=tags
     )
 
 

@@ -139,3 +139,9 @@ def _value_converter(hint: Any, field: Any) -> _Converter:
     if hint is float:
         return lambda duration: duration.ToNanoseconds() / 1e9
     return partial(convert, hint)
+
+
+def check_sent(sent: object) -> None:
+    """Raises TypeError unless the argument is a message that a node has returned."""
+    if not isinstance(sent, models.SentMessage | models.Message):
+        raise TypeError(f"invalid message {sent!r}: pass the result of send, or a message that a node returned")

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from peerster._requests import build
 from peerster.v1 import node_pb2 as pb
 
 INITIAL_BACKOFF_SECONDS = 0.05
@@ -54,8 +55,11 @@ class ResumeState:
     ) -> None:
         if resume_token == "":
             raise ValueError("resume_token is empty: pass the token of a message, or None")
-        self.request = pb.WatchRumorsRequest(
-            resume_token=resume_token or "", from_beginning=from_beginning and not resume_token, filter=message_filter
+        self.request = build(
+            pb.WatchRumorsRequest,
+            resume_token=resume_token or "",
+            from_beginning=from_beginning and not resume_token,
+            filter=message_filter,
         )
         """The request for the next subscription."""
         self._seen = Deduplicator(self.request.from_beginning)

@@ -34,7 +34,7 @@ def loss(probability: float, *, at: Nodes | None = None) -> pb.Fault:
         probability: Probability that a packet is dropped.
         at: Restricts the fault to the links of these nodes. Defaults to all links.
     """
-    return pb.Fault(loss=probability, selection=to.links_at(at))
+    return to.build(pb.Fault, loss=probability, selection=to.links_at(at))
 
 
 def burst_loss(
@@ -54,8 +54,12 @@ def burst_loss(
         loss_when_bad: Loss probability in the bad state. Defaults to 1.
         at: Restricts the fault to the links of these nodes. Defaults to all links.
     """
-    kind = pb.BurstLossFault(
-        good_to_bad=good_to_bad, bad_to_good=bad_to_good, loss_when_good=loss_when_good, loss_when_bad=loss_when_bad
+    kind = to.build(
+        pb.BurstLossFault,
+        good_to_bad=good_to_bad,
+        bad_to_good=bad_to_good,
+        loss_when_good=loss_when_good,
+        loss_when_bad=loss_when_bad,
     )
     return pb.Fault(burst_loss=kind, selection=to.links_at(at))
 
@@ -69,9 +73,11 @@ def delay(min_delay: Seconds, max_delay: Seconds | None = None, *, at: Nodes | N
         at: Restricts the fault to the links of these nodes. Defaults to all links.
     """
     if max_delay is None:
-        kind = pb.DelayFault(constant=to.duration(min_delay))
+        kind = pb.DelayFault(constant=to.duration(min_delay, "delay"))
     else:
-        kind = pb.DelayFault(uniform=pb.UniformDelay(min=to.duration(min_delay), max=to.duration(max_delay)))
+        kind = pb.DelayFault(
+            uniform=pb.UniformDelay(min=to.duration(min_delay, "delay"), max=to.duration(max_delay, "delay"))
+        )
     return pb.Fault(delay=kind, selection=to.links_at(at))
 
 
@@ -82,7 +88,7 @@ def duplication(probability: float, *, at: Nodes | None = None) -> pb.Fault:
         probability: Probability that a packet is delivered twice.
         at: Restricts the fault to the links of these nodes. Defaults to all links.
     """
-    return pb.Fault(duplication=probability, selection=to.links_at(at))
+    return to.build(pb.Fault, duplication=probability, selection=to.links_at(at))
 
 
 def corruption(probability: float, *, at: Nodes | None = None) -> pb.Fault:
@@ -92,7 +98,7 @@ def corruption(probability: float, *, at: Nodes | None = None) -> pb.Fault:
         probability: Probability that one bit of a packet is flipped.
         at: Restricts the fault to the links of these nodes. Defaults to all links.
     """
-    return pb.Fault(corruption=probability, selection=to.links_at(at))
+    return to.build(pb.Fault, corruption=probability, selection=to.links_at(at))
 
 
 def bandwidth(bytes_per_second: int, *, queue_bytes: int | None = None, at: Nodes | None = None) -> pb.Fault:
@@ -103,7 +109,7 @@ def bandwidth(bytes_per_second: int, *, queue_bytes: int | None = None, at: Node
         queue_bytes: Capacity of the queue. Defaults to 64 KiB.
         at: Restricts the fault to the links of these nodes. Defaults to all links.
     """
-    kind = pb.BandwidthFault(bytes_per_second=bytes_per_second, queue_bytes=queue_bytes)
+    kind = to.build(pb.BandwidthFault, bytes_per_second=bytes_per_second, queue_bytes=queue_bytes)
     return pb.Fault(bandwidth=kind, selection=to.links_at(at))
 
 
@@ -114,7 +120,7 @@ def mtu(size: int, *, at: Nodes | None = None) -> pb.Fault:
         size: Size of the largest packet that passes, in bytes, including 28 bytes of IP and UDP headers.
         at: Restricts the fault to the links of these nodes. Defaults to all links.
     """
-    return pb.Fault(mtu=size, selection=to.links_at(at))
+    return to.build(pb.Fault, mtu=size, selection=to.links_at(at))
 
 
 def partition(*groups: Nodes, one_way: bool = False) -> pb.Fault:
@@ -137,4 +143,4 @@ def slow(nodes: Nodes, delay: Seconds) -> pb.Fault:
         nodes: The affected nodes.
         delay: Additional delay for each packet that the nodes send or receive, in seconds.
     """
-    return pb.Fault(slow=pb.SlowFault(delay=to.duration(delay)), selection=to.links_at(nodes))
+    return pb.Fault(slow=pb.SlowFault(delay=to.duration(delay, "delay")), selection=to.links_at(nodes))

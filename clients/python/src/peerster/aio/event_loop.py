@@ -17,10 +17,8 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass
-from datetime import timedelta
 from functools import partial
 from logging import LogRecord
-from math import inf
 from random import Random
 from types import MappingProxyType, TracebackType
 from typing import Any, TypeVar, overload
@@ -443,7 +441,7 @@ class EventLoop:
         """
         if not callable(condition):
             raise TypeError(f"invalid condition {condition!r}: must be a function, for example lambda: count == 3")
-        limit = None if timeout is None else _nanoseconds("timeout", timeout)
+        limit = None if timeout is None else _nanoseconds("timeout", to.timeout_seconds(timeout))
         if await self._run(condition, limit) or limit is None:
             return
         clock = "real" if self._virtual_start is None else "virtual"
@@ -789,10 +787,7 @@ def _describe(role: str, function: Any, app: Application | None) -> str:
 
 
 def _nanoseconds(label: str, duration: Seconds) -> int:
-    seconds = duration.total_seconds() if isinstance(duration, timedelta) else duration
-    if not 0 <= seconds < inf:
-        raise ValueError(f"invalid {label} {duration!r}: must be a finite, non-negative number of seconds")
-    return round(seconds * SECOND_NS)
+    return round(to.seconds(label, duration) * SECOND_NS)
 
 
 def _handler_failed(message: str) -> PeersterError:

@@ -15,7 +15,7 @@ import grpc
 
 from peerster._clock import is_wall_clock_faked
 from peerster._deadline import Deadline
-from peerster._requests import Seconds
+from peerster._requests import Seconds, text, timeout_seconds
 from peerster.sync._grpc import (
     ResponseStream,
     Result,
@@ -88,8 +88,8 @@ class TunneledCall:
 def build_metadata(token: str, node: str | None = None, network: str | None = None) -> Metadata:
     """Returns the gRPC metadata that authenticates a call and routes it to a node of a network."""
     authorization = (("authorization", f"Bearer {token}"),) if token else ()
-    names = (("peerster-node", node), ("peerster-network", network))
-    return (*authorization, *((key, quote(value)) for key, value in names if value))  # gRPC metadata must be ASCII.
+    names = {key: text(key, value) for key, value in (("node", node), ("network", network)) if value}
+    return (*authorization, *((f"peerster-{key}", quote(name)) for key, name in names.items()))  # Metadata is ASCII.
 
 
 def call(
@@ -178,11 +178,25 @@ def pages(
 
 
 def upload(method: StreamUnaryMultiCallable[In, Out], requests: Iterator[In], metadata: Metadata) -> Out:
-    """Makes a client-streaming call without a timeout."""
-    with translate_errors(), defer_interrupts():
-        flush_loop()
-        response, _ = call_without_deadline(cast(Any, method), requests, metadata, None)
-        return cast(Out, response)
+    """Makes a client-streaming call without a timeout. If ``requests`` fails, cancels the call and raises that error."""
+    failures: list[Exception] = []
+
+    def record_failure() -> Iterator[In]:
+        try:
+            yield from requests
+        except Exception as error:
+            failures.append(error)
+            raise  # gRPC cancels the call, but reports only the cancellation.
+
+    try:
+        with translate_errors(), defer_interrupts():
+            flush_loop()
+            response, _ = call_without_deadline(cast(Any, method), record_failure(), metadata, None)
+            return cast(Out, response)
+    except PeersterError:
+        if not failures:
+            raise
+    raise failures[0]
 
 
 class Stream(Iterator[Out], Generic[Out]):
@@ -211,6 +225,7 @@ class Stream(Iterator[Out], Generic[Out]):
         arrival: Wakeup | None = None,
     ) -> Stream[Out]:
         """Starts the call. ``timeout`` applies to each response. See ``StreamReader`` for ``arrival``."""
+        timeout = None if timeout is None else timeout_seconds(timeout)
         if (handler := current_handler.get()) and (tunneled := handler.tunnel(method, request, metadata, None)):
             return cls(tunneled, timeout)
         with translate_errors(), defer_interrupts():

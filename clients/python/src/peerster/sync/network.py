@@ -30,7 +30,7 @@ from peerster._fork import is_inherited
 from peerster._program import Process
 from peerster._queries import Query, build_explain_request
 from peerster._requests import NodeRef, Nodes, Seconds
-from peerster._responses import convert
+from peerster._responses import check_sent, convert
 from peerster.sync._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages
 from peerster.sync._grpc import Channel, Lock, call_if_sync, open_channel, run_blocking
 from peerster.sync._interrupts import uninterrupted
@@ -89,7 +89,7 @@ class Network:
     _default_timeout: Seconds | None = None
 
     def __init__(self, *, _address: str, _credentials: Credentials, _channel: Channel | None = None) -> None:
-        self.address = _address
+        self.address = to.text("address", _address)
         self.name = ""
         self.seed = 0
         self.process: Process | None = None
@@ -241,6 +241,7 @@ class Network:
             board = Network.open("127.0.0.1:10100", "board", topology="ring", nodes=20, engine="local")
         """
         request = build_create_request(topology, **options)
+        name = to.text("name", name)
         network = cls(_address=address, _credentials=choose_credentials(None, channel, tls, token), _channel=channel)
         if all(value is None for value in (topology, *options.values())):
             return network._attach(name)
@@ -281,7 +282,7 @@ class Network:
         """Returns a node by name. If the node does not exist, its methods fail with reason UNKNOWN_NODE."""
         if not isinstance(name, str):
             raise TypeError(f'invalid node name {name!r}: use network["n1"], or network.nodes[0] to index by position')
-        if name not in self._clients:
+        if to.text("node name", name) not in self._clients:
             node = copy.copy(self._node_template)
             node._name, node._network_name = name, self.name
             node._metadata = build_metadata(self._credentials.token, name, self.name)
@@ -348,7 +349,9 @@ class Network:
         Raises:
             PeersterError: NAME_IN_USE if a current or removed node has the name.
         """
-        node = pb.NewNode(name=name, neighbors=to.names(neighbors), settings=settings or {}, strategy=strategy or "")
+        node = to.build(
+            pb.NewNode, name=name, neighbors=to.names(neighbors), settings=settings or {}, strategy=strategy or ""
+        )
         response = self._call(self.rpc.AddNodes, pb.AddNodesRequest(network=self.name, nodes=[node]))
         self._update_cache(response.nodes)
         return self[response.nodes[0].name]
@@ -445,7 +448,7 @@ class Network:
         """
         if not faults:
             raise ValueError("no fault is given: pass at least one, for example faults.loss(0.2)")
-        request = pb.AddFaultsRequest(network=self.name, faults=faults)
+        request = to.build(pb.AddFaultsRequest, network=self.name, faults=faults)
         response = self._call(self.rpc.AddFaults, request)
         _warn_about(response.notes)
         return list(response.ids)
@@ -496,8 +499,8 @@ class Network:
                 of a partition. Defaults to all nodes.
 
         Raises:
-            PeersterError: INVALID_REQUEST if a kind is unknown or the duration is not positive.
-            ValueError: ``kinds`` or ``nodes`` is empty.
+            PeersterError: INVALID_REQUEST if a kind is unknown or the duration is 0.
+            ValueError: ``kinds`` or ``nodes`` is empty, or the duration is negative.
 
         Example:
             network.inject_random_faults(10, kinds=["partition", "crash"], nodes="n1..n3")
@@ -507,7 +510,7 @@ class Network:
         if kinds is not None and not allowed:
             raise ValueError('kinds is empty: pass at least one kind such as "partition", or omit it to allow all')
         selection = None if nodes is None else to.nodes(nodes)
-        faults = pb.RandomFaults(duration=to.duration(duration), kinds=allowed, nodes=selection)
+        faults = to.build(pb.RandomFaults, duration=to.duration(duration), kinds=allowed, nodes=selection)
         self._call(self.rpc.RunTimeline, pb.RunTimelineRequest(network=self.name, random_faults=faults))
 
     def heal(self, *ids: str) -> list[str]:
@@ -519,7 +522,9 @@ class Network:
         Raises:
             PeersterError: UNKNOWN_FAULT if no fault with a given ID was ever added.
         """
-        return list((self._call(self.rpc.HealFaults, pb.HealFaultsRequest(network=self.name, ids=ids))).ids)
+        return list(
+            (self._call(self.rpc.HealFaults, to.build(pb.HealFaultsRequest, network=self.name, ids=ids))).ids
+        )
 
     def advance(self, duration: Seconds) -> float:
         """Runs the network for the given amount of time. An emulated network runs as fast as possible.
@@ -586,10 +591,10 @@ class Network:
                 applications of an event loop, as described for ``advance``.
             ValueError: ``count`` is less than 1.
         """
-        if count < 1:
+        condition = to.build(pb.EventCondition, filter=to.event_filter(kinds, nodes, origin, trace_kinds), count=count)
+        if condition.count < 1:
             raise ValueError(f"invalid count {count}: must be at least 1")
         self._check_wait("run_until")
-        condition = pb.EventCondition(filter=to.event_filter(kinds, nodes, origin, trace_kinds), count=count)
         request = pb.RunUntilRequest(network=self.name, event=condition, timeout=to.timeout(timeout))
         if not (self._call(self.rpc.RunUntil, request, timeout=None)).condition_met:
             events = "no matching event" if count == 1 else f"fewer than {count} matching events"
@@ -605,7 +610,7 @@ class Network:
         Raises:
             PeersterError: UNSUPPORTED if the network runs in real time.
         """
-        self._call(self.rpc.SetSpeed, pb.SetSpeedRequest(network=self.name, speed=speed))
+        self._call(self.rpc.SetSpeed, to.build(pb.SetSpeedRequest, network=self.name, speed=speed))
 
     def watch(
         self,
@@ -677,8 +682,7 @@ class Network:
             network.await_converged()
             frame = pandas.DataFrame(network.arrivals(sent))
         """
-        if not isinstance(sent, models.SentMessage | models.Message):
-            raise TypeError(f"invalid message {sent!r}: pass the result of send, or a message that a node returned")
+        check_sent(sent)
         if sent.id == 0:
             raise ValueError("arrivals requires a rumor: private and simple messages have no ID")
         request = pb.GetRumorRequest(network=self.name, origin=sent.origin, epoch=sent.epoch, id=sent.id)
@@ -709,7 +713,9 @@ class Network:
             PeersterError: INVALID_STATE if the network was created without ``max_output_lines`` and its nodes are not
                 processes.
         """
-        request = pb.ListOutputLinesRequest(network=self.name, node=to.name(node), limit=limit, notable=notable)
+        request = to.build(
+            pb.ListOutputLinesRequest, network=self.name, node=to.name(node), limit=limit, notable=notable
+        )
         return list((self._call(self.rpc.ListOutputLines, request)).lines)
 
     def report(self) -> models.Report:
@@ -722,7 +728,9 @@ class Network:
         Args:
             *failures: Descriptions of failures that the caller found. They count as failed assertions.
         """
-        response = self._call(self.rpc.GetReport, pb.GetReportRequest(network=self.name, failures=failures))
+        response = self._call(
+            self.rpc.GetReport, to.build(pb.GetReportRequest, network=self.name, failures=failures)
+        )
         return convert(models.RunResult, response.result)
 
     def _check_wait(self, method: str) -> None:

@@ -33,7 +33,7 @@ from peerster._fork import is_inherited, track
 from peerster._hosts import LOCAL_HOST, are_different_machines, host_of
 from peerster._program import Process, find_program, pin_node_flags, private_node_paths
 from peerster._requests import NodeRef, Seconds
-from peerster._responses import convert
+from peerster._responses import check_sent, convert
 from peerster._resume import ResumeState, page_entries
 from peerster.sync._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages, upload
 from peerster.sync._grpc import (
@@ -116,7 +116,7 @@ class Node:
             PeersterError: INVALID_CREDENTIALS if the certificates or the token file cannot be used.
             ValueError: Both ``tls`` and ``channel`` are set.
         """
-        self.address = address
+        self.address = to.text("address", address)
         self.process = process
         ready = {} if process is None else process.ready_message
         self._name = node or ready.get("name", "")
@@ -191,7 +191,7 @@ class Node:
             with Node.start("alice", data="alice-data") as alice:
                 alice.send("hello")
         """
-        flags = to.collection("flags", flags)
+        flags = [_argument("flag", flag) for flag in to.collection("flags", flags)]
         addresses = [_reachable_address(peer) for peer in ([peers] if isinstance(peers, (str, Node)) else peers)]
         seeds = [_reachable_address(seed) for seed in ([join] if isinstance(join, (str, Node)) else join)]
         options = {
@@ -208,8 +208,8 @@ class Node:
         }
         command = [*find_program(program_path), "node", "--ui-port=0", "--gossip-addr=127.0.0.1:0"]
         command += ["--ready", "--ignore-env"]
-        command += [f"--{flag}={value}" for flag, value in options.items() if value is not None]
-        command += [f"--tag={key}={value}" for key, value in (tags or {}).items()]
+        command += [f"--{flag}={_argument(flag, str(value))}" for flag, value in options.items() if value is not None]
+        command += [_tag_flag(key, value) for key, value in (tags or {}).items()]
         process = start_program([*command, *flags], private_paths=private_node_paths(flags))
         return cls(process.ready_message["uiAddress"], process=process)
 
@@ -310,7 +310,7 @@ class Node:
             The origin and ID of the message.
 
         Raises:
-            ValueError: ``destination`` is empty.
+            ValueError: ``destination`` is empty, or ``text`` contains a lone surrogate.
             PeersterError: INVALID_TEXT or TEXT_TOO_LONG for an invalid payload; NO_ROUTE if no route is found in time;
                 TOO_FEW_PEERS if ``min_replicas`` cannot be met; REPLICAS_UNAVAILABLE if a node in a cluster had too few
                 neighbors until the timeout, which is safe to retry; TIMED_OUT if replication takes too long, in which
@@ -321,16 +321,21 @@ class Node:
                 node's peers or its disk did not catch up in time, in which case nothing was published and you can
                 retry after ``metadata["retryAfterSeconds"]``.
         """
-        request = pb.SendMessageRequest(topic=topic, request_id=request_id, best_effort=best_effort)
+        request = to.build(
+            pb.SendMessageRequest,
+            topic=topic,
+            request_id=request_id,
+            best_effort=best_effort,
+            min_replicas=min_replicas,
+        )
         if destination is not None:
             request.destination = to.name(destination)
             if not request.destination:
                 raise ValueError("the destination is empty: name a node, or omit destination to publish to all nodes")
-        if isinstance(text, str):
-            request.text = text
+        if isinstance(payload := to.payload("text", text), str):
+            request.text = payload
         else:
-            request.data = to.binary_payload(text)
-        request.min_replicas = min_replicas
+            request.data = payload
         request.timeout.CopyFrom(to.timeout(timeout))
         response = self._call(self.rpc.SendMessage, request, _send_call_timeout(request))
         return convert(models.SentMessage, response)
@@ -362,17 +367,17 @@ class Node:
                 invalid, ``metadata["index"]`` is its index.
             TypeError: If ``texts`` is a single payload, or mixes strings and bytes.
         """
-        if isinstance(texts, (str, bytes, bytearray, memoryview)):
+        if isinstance(texts, (str, bytes, bytearray, memoryview)) or not isinstance(texts, Iterable):
             raise TypeError("texts must be a collection of strings or of bytes; use send for a single message")
-        request = pb.BatchSendMessagesRequest(topic=topic, request_id=request_id)
-        for payload in texts:
-            if isinstance(payload, str):
+        request = to.build(pb.BatchSendMessagesRequest, topic=topic, request_id=request_id, min_replicas=min_replicas)
+        payloads: Iterable[str | bytes] = texts
+        for index, text in enumerate(payloads):
+            if isinstance(payload := to.payload(f"texts[{index}]", text), str):
                 request.texts.append(payload)
             else:
-                request.data.append(to.binary_payload(payload))
+                request.data.append(payload)
         if request.texts and request.data:
             raise TypeError("a batch cannot mix strings and bytes; send them in separate batches")
-        request.min_replicas = min_replicas
         request.timeout.CopyFrom(to.timeout(timeout))
         response = self._call(self.rpc.BatchSendMessages, request, _send_call_timeout(request))
         return convert(models.SentBatch, response)
@@ -463,6 +468,7 @@ class Node:
             PeersterError: TIMED_OUT if the rumor does not arrive in time; INVALID_REQUEST for a private or simple
                 message; INVALID_STATE as in ``await_rumors``.
         """
+        check_sent(sent)
         entry = pb.VersionVectorEntry(origin=sent.origin, epoch=sent.epoch, last_id=sent.id)
         request = pb.AwaitRumorsRequest(version_vector=[entry], timeout=to.timeout(timeout))
         self._call(self.rpc.AwaitRumors, request, timeout=None)
@@ -629,7 +635,7 @@ class Node:
         Example:
             node.update_tags({"role": "worker"}, remove="draining")
         """
-        request = pb.UpdateTagsRequest(tags=tags, remove_keys=[remove] if isinstance(remove, str) else remove)
+        request = to.build(pb.UpdateTagsRequest, tags=tags, remove_keys=[remove] if isinstance(remove, str) else remove)
         return dict((self._call(self.rpc.UpdateTags, request)).tags)
 
     def force_leave(self, name: str) -> None:
@@ -644,7 +650,7 @@ class Node:
             PeersterError: INVALID_STATE if the member is alive or the node runs without membership; UNKNOWN_NODE if
                 the node has no member with that name; INVALID_REQUEST if the name is malformed.
         """
-        self._call(self.rpc.ForceLeave, pb.ForceLeaveRequest(name=name))
+        self._call(self.rpc.ForceLeave, to.build(pb.ForceLeaveRequest, name=name))
 
     def routes(self) -> list[models.Route]:
         """Returns the routing table. The node learns routes from incoming packets and from route discovery."""
@@ -659,7 +665,7 @@ class Node:
             name: Name under which to share the file. Defaults to the base name of the path.
 
         Raises:
-            OSError: The local file cannot be read.
+            OSError: The local file cannot be read. If that happens during the upload, the node shares nothing.
             ValueError: ``content`` is bytes and ``name`` is empty.
             PeersterError: INVALID_FILE if the file is empty or larger than 1 GiB.
         """
@@ -677,7 +683,7 @@ class Node:
         Raises:
             PeersterError: The file does not exist or cannot be read.
         """
-        request = pb.ShareFileRequest(path=str(path))
+        request = to.build(pb.ShareFileRequest, path=str(path))
         return convert(models.File, (upload(self.rpc.ShareFile, iter([request]), self._metadata)).file)
 
     def files(self) -> list[models.File]:
@@ -694,7 +700,9 @@ class Node:
         Raises:
             PeersterError: The node does not have the file, or chunks are missing.
         """
-        return FileContents(Stream.open(self.rpc.ReadFile, pb.ReadFileRequest(metahash=metahash), self._metadata))
+        return FileContents(
+            Stream.open(self.rpc.ReadFile, to.build(pb.ReadFileRequest, metahash=metahash), self._metadata)
+        )
 
     def search(self, *keywords: str, budget: int = 0) -> Search:
         """Starts a search for files on other nodes.
@@ -710,7 +718,9 @@ class Node:
         Raises:
             PeersterError: No keyword is given, too many searches are active, or the node is in simple mode.
         """
-        return Search._open(self.rpc, self._metadata, pb.SearchFilesRequest(keywords=keywords, budget=budget))
+        return Search._open(
+            self.rpc, self._metadata, to.build(pb.SearchFilesRequest, keywords=keywords, budget=budget)
+        )
 
     def download(self, metahash: str, name: str, *, sources: to.Nodes = ()) -> Download:
         """Starts downloading a file into the node's downloads directory.
@@ -726,7 +736,7 @@ class Node:
         Raises:
             PeersterError: NO_SOURCE if no node is known to have the file.
         """
-        request = pb.DownloadFileRequest(metahash=metahash, name=name, sources=to.names(sources))
+        request = to.build(pb.DownloadFileRequest, metahash=metahash, name=name, sources=to.names(sources))
         return Download._open(self.rpc, self._metadata, request)
 
     def cancel_download(self, metahash: str) -> None:
@@ -738,7 +748,7 @@ class Node:
         Raises:
             PeersterError: The node has no such download.
         """
-        self._call(self.rpc.CancelDownload, pb.CancelDownloadRequest(metahash=metahash))
+        self._call(self.rpc.CancelDownload, to.build(pb.CancelDownloadRequest, metahash=metahash))
 
     def delete_file(self, metahash: str, *, name: str = "") -> None:
         """Deletes a file from the node, cancels its download, and frees the chunks that no other file uses.
@@ -752,7 +762,7 @@ class Node:
         Raises:
             PeersterError: The node has no such file.
         """
-        self._call(self.rpc.DeleteFile, pb.DeleteFileRequest(metahash=metahash, name=name))
+        self._call(self.rpc.DeleteFile, to.build(pb.DeleteFileRequest, metahash=metahash, name=name))
 
     @uninterrupted
     def kill(self) -> None:
@@ -852,13 +862,31 @@ class Node:
         return call(method, request, self._metadata, timeout)
 
 
+def _argument(option: str, value: str) -> str:
+    if "\0" in to.text(option, value):
+        raise ValueError(f"invalid {option} {value!r}: a command line cannot contain a NUL character")
+    return value
+
+
+def _tag_flag(key: str, value: str) -> str:
+    if "=" in str(key):  # The flag would move the rest of the key into the value.
+        raise ValueError(f'invalid tag key {key!r}: must not contain "="')
+    return "--tag=" + _argument("tag", f"{key}={value}")
+
+
 def _send_call_timeout(request: pb.SendMessageRequest | pb.BatchSendMessagesRequest) -> float | None:
     """Returns the real-time limit of a send. A wait for replicas has none, because it can run in virtual time."""
     return None if request.min_replicas > 1 else request.timeout.ToSeconds() + CALL_TIMEOUT_SECONDS
 
 
 def _peer_address(peer: Node | str) -> str:
-    return peer if isinstance(peer, str) else peer._gossip_address or (peer.info()).gossip_address
+    if isinstance(peer, Node):
+        return peer._gossip_address or (peer.info()).gossip_address
+    if not isinstance(peer, str):
+        raise TypeError(
+            f'invalid peer {peer!r}: must be a Node from the same package, or an address such as "host:5000"'
+        )
+    return to.text("peer", peer)
 
 
 def _reachable_address(peer: Node | str, source: str = "localhost:0") -> str:
