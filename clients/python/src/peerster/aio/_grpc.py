@@ -21,8 +21,9 @@ if TYPE_CHECKING:
 
 from peerster._channel_options import OPTIONS, TLS_OPTIONS
 from peerster._credentials import Credentials
+from peerster._deadline import Deadline
 from peerster.aio._interrupts import require_running_clock
-from peerster.errors import client_closed
+from peerster.errors import client_closed, timed_out
 from peerster.v1.node_pb2_grpc import NodeServiceStub
 from peerster.v1alpha.network_pb2_grpc import NetworkServiceStub
 
@@ -79,11 +80,11 @@ async def resolve(result: Result[Out]) -> Out:
 
 
 async def _wait_for_result(call: Awaitable[Out], timeout: float | None = None) -> Out:
-    """Waits for the result of a call. Cancels it and raises TimeoutError after ``timeout`` seconds."""
+    """Waits for the result of a call. Cancels it and raises TIMED_OUT after ``timeout`` seconds."""
     pending = asyncio.ensure_future(call)
     try:
         if not (await asyncio.wait({pending}, timeout=timeout))[0]:
-            raise TimeoutError
+            raise timed_out(Deadline(timeout))
     finally:
         pending.cancel()
     # gRPC cancels the pending task when the channel closes. The caller's task was not canceled, so raise an error.
@@ -123,7 +124,7 @@ class ResponseStream(Protocol[Out_co]):
 
 
 async def iterate_responses(call: ResponseStream[Out], first_timeout: float | None = None) -> AsyncIterator[Out]:
-    """Cancels the call and raises TimeoutError if the first response takes more than ``first_timeout`` seconds."""
+    """Cancels the call and raises TIMED_OUT if the first response takes more than ``first_timeout`` seconds."""
     # Use read() instead of iteration: closing a channel cancels only tasks that wait in a method of the call.
     response = await _wait_for_result(call.read(), first_timeout)
     while response is not grpc.aio.EOF:

@@ -3,23 +3,32 @@
 from __future__ import annotations
 
 import uuid
-from typing import TYPE_CHECKING, Any, NamedTuple
+from threading import Thread
+from typing import Any, NamedTuple
 
 import grpc
 
 from peerster._deadline import Deadline
 from peerster._resume import MAX_BACKOFF_SECONDS, Backoff
-from peerster.aio._channel import CALL_TIMEOUT_SECONDS, WATCH_METADATA_KEY
-from peerster.aio._grpc import iterate_responses
+from peerster.aio._channel import CALL_TIMEOUT_SECONDS, WATCH_METADATA_KEY, Metadata
+from peerster.aio._grpc import NodeStub, iterate_responses
 from peerster.aio._reader import StreamReader
-from peerster.errors import PeersterError, timed_out, translate_errors
+from peerster.errors import PeersterError, translate_errors
 from peerster.v1.node_pb2 import WatchMembersRequest, WatchRumorsRequest
-
-if TYPE_CHECKING:
-    from peerster.aio.node import Node
 
 RESUBSCRIBE_TIMEOUT_SECONDS = 10.0
 """Timeout for one attempt to resubscribe. gRPC can leave a call pending forever if the server exits at that moment."""
+
+
+class Client(NamedTuple):
+    """The parts of a ``Node`` that its watches use. Closing the node closes ``subscriptions``."""
+
+    name: str
+    rpc: NodeStub
+    metadata: Metadata
+    subscriptions: set[Subscription]
+    thread: Thread
+    default_timeout: float | None
 
 
 class Update(NamedTuple):
@@ -37,11 +46,11 @@ class Subscription(StreamReader[Update]):
     messages and log resets a watch sees.
     """
 
-    def __init__(self, node: Node, request: WatchRumorsRequest | WatchMembersRequest, owner: object) -> None:
+    def __init__(self, client: Client, request: WatchRumorsRequest | WatchMembersRequest, owner: object) -> None:
         self.is_subscribed = self.is_virtual = self._has_subscribed = False
-        self._node, self._request = node, request
+        self._client, self._request = client, request
         self._backoff, self._replaced_id = Backoff(), ""
-        super().__init__(None, owner, on_end=lambda: node._subscriptions.discard(self))
+        super().__init__(None, owner, on_end=lambda: client.subscriptions.discard(self))
 
     def replace(self, stream_id: str) -> None:
         """Allows one attempt to replace a stream that has failed in virtual time."""
@@ -49,7 +58,7 @@ class Subscription(StreamReader[Update]):
         self._proceed.set()
 
     async def _receive(self) -> None:
-        self._node._subscriptions.add(self)
+        self._client.subscriptions.add(self)
         while not self.is_closed:
             stream_id, trial, reason = uuid.uuid4().hex, Deadline(MAX_BACKOFF_SECONDS), ""
             try:
@@ -69,23 +78,20 @@ class Subscription(StreamReader[Update]):
                 await self._proceed.wait(delay.remaining() or None)
 
     async def _receive_stream(self, stream_id: str) -> None:
-        request, rpc = self._request, self._node.rpc
-        method: Any = rpc.WatchRumors if isinstance(request, WatchRumorsRequest) else rpc.WatchMembers
+        request, client = self._request, self._client
+        method: Any = client.rpc.WatchRumors if isinstance(request, WatchRumorsRequest) else client.rpc.WatchMembers
         timeout = RESUBSCRIBE_TIMEOUT_SECONDS if self._has_subscribed else CALL_TIMEOUT_SECONDS
-        try:
-            with translate_errors():
-                call = self._call = method(request, metadata=(*self._node._metadata, (WATCH_METADATA_KEY, stream_id)))
-                if self.is_closed:  # Another thread has closed the watch and missed this call.
-                    call.cancel()
-                async for response in iterate_responses(call, first_timeout=timeout):
-                    if not self.is_subscribed:
-                        self.is_virtual = getattr(response, "subscribed", response).virtual_time
-                        self.is_subscribed = self._has_subscribed = True
-                    if isinstance(request, WatchRumorsRequest):
-                        request.resume_token = response.resume_token
-                    if response.WhichOneof("event") in ("batch", "change"):
-                        self._backoff.reset()
-                    await self._store(Update(stream_id, response), response.ByteSize())
-        except TimeoutError:
-            raise timed_out(Deadline(timeout)) from None
+        with translate_errors():
+            call = self._call = method(request, metadata=(*client.metadata, (WATCH_METADATA_KEY, stream_id)))
+            if self.is_closed:  # Another thread has closed the watch and missed this call.
+                call.cancel()
+            async for response in iterate_responses(call, first_timeout=timeout):
+                if not self.is_subscribed:
+                    self.is_virtual = getattr(response, "subscribed", response).virtual_time
+                    self.is_subscribed = self._has_subscribed = True
+                if isinstance(request, WatchRumorsRequest):
+                    request.resume_token = response.resume_token
+                if response.WhichOneof("event") in ("batch", "change"):
+                    self._backoff.reset()
+                await self._store(Update(stream_id, response), response.ByteSize())
         raise PeersterError(grpc.StatusCode.UNAVAILABLE, "the server has ended the stream")

@@ -48,7 +48,7 @@ from peerster.aio._grpc import (
 )
 from peerster.aio._interrupts import uninterrupted
 from peerster.aio._start import start_program
-from peerster.aio._subscription import Subscription
+from peerster.aio._subscription import Client, Subscription
 from peerster.aio.download import Download, FileContents
 from peerster.aio.events import EventStream
 from peerster.aio.search import Search
@@ -86,7 +86,7 @@ class Node:
         rpc: The generated NodeService stub. Its calls need their own metadata for a token or a node of a network.
     """
 
-    _default_timeout: Seconds | None = None
+    _default_timeout: float | None = None
 
     def __init__(
         self,
@@ -452,7 +452,7 @@ class Node:
                 assert (await anext(watch)).text == "hello"
         """
         state = ResumeState(resume_token, from_beginning, to.message_filter(origin, kind, conversation, topic))
-        return await Watch(self, timeout, advance_time, state)._open(state.request)
+        return await Watch(self._watch_client(), timeout, advance_time, state)._open(state.request)
 
     async def await_message(self, sent: models.SentMessage | models.Message, timeout: Seconds = 10.0) -> None:
         """Waits until the node has a rumor. An emulated network runs in virtual time during the wait.
@@ -594,7 +594,7 @@ class Node:
                 await other.shutdown()
                 change = await anext(watch)
         """
-        return await MemberWatch(self, timeout, advance_time)._open(pb.WatchMembersRequest())
+        return await MemberWatch(self._watch_client(), timeout, advance_time)._open(pb.WatchMembersRequest())
 
     async def join(self, *seeds: Node | str, timeout: Seconds | None = None) -> list[str]:
         """Joins the node to a cluster through any of its members, and waits until one of them has responded.
@@ -821,6 +821,10 @@ class Node:
                 failure for broadcasts, send with ``min_replicas=2``, which waits for an acknowledgment.
         """
         await self._call(self.rpc.Shutdown, pb.ShutdownRequest(), timeout=None)  # drainTimeout limits the wait.
+
+    def _watch_client(self) -> Client:
+        name = self._name or self.address
+        return Client(name, self.rpc, self._metadata, self._subscriptions, self._owner, self._default_timeout)
 
     async def _disconnect(self) -> None:
         """Closes the channel, and ends the watches, which would not notice that during a backoff or with a full buffer."""

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 from peerster._credentials import Credentials
 from peerster._channel_options import OPTIONS, TLS_OPTIONS
 from peerster._deadline import Deadline
+from peerster.errors import timed_out
 from peerster.sync._interrupts import Wakeup
 from peerster.v1alpha.network_pb2_grpc import NetworkServiceStub
 from peerster.v1.node_pb2_grpc import NodeServiceStub
@@ -132,7 +133,7 @@ class ResponseStream(Protocol[Out_co]):
 
 
 def iterate_responses(call: ResponseStream[Out], first_timeout: float | None = None) -> Iterator[Out]:
-    """Cancels the call and raises TimeoutError if the first response takes more than ``first_timeout`` seconds."""
+    """Cancels the call and raises TIMED_OUT if the first response takes more than ``first_timeout`` seconds."""
     responses = iter(call)
     if first_timeout is not None:
         deadline, timer = Deadline(first_timeout), threading.Timer(first_timeout, call.cancel)
@@ -142,7 +143,7 @@ def iterate_responses(call: ResponseStream[Out], first_timeout: float | None = N
             first = list(islice(responses, 1))
         except grpc.RpcError:
             if deadline.remaining() == 0:
-                raise TimeoutError from None
+                raise timed_out(deadline) from None
             raise
         finally:
             timer.cancel()

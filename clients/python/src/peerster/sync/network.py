@@ -86,7 +86,7 @@ class Network:
             token.
     """
 
-    _default_timeout: Seconds | None = None
+    _default_timeout: float | None = None
 
     def __init__(self, *, _address: str, _credentials: Credentials, _channel: Channel | None = None) -> None:
         self.address = to.text("address", _address)

@@ -49,7 +49,7 @@ from peerster.sync._grpc import (
 )
 from peerster.sync._interrupts import uninterrupted
 from peerster.sync._start import start_program
-from peerster.sync._subscription import Subscription
+from peerster.sync._subscription import Client, Subscription
 from peerster.sync.download import Download, FileContents
 from peerster.sync.events import EventStream
 from peerster.sync.search import Search
@@ -87,7 +87,7 @@ class Node:
         rpc: The generated NodeService stub. Its calls need their own metadata for a token or a node of a network.
     """
 
-    _default_timeout: Seconds | None = None
+    _default_timeout: float | None = None
 
     def __init__(
         self,
@@ -453,7 +453,7 @@ class Node:
                 assert (next(watch)).text == "hello"
         """
         state = ResumeState(resume_token, from_beginning, to.message_filter(origin, kind, conversation, topic))
-        return Watch(self, timeout, advance_time, state)._open(state.request)
+        return Watch(self._watch_client(), timeout, advance_time, state)._open(state.request)
 
     def await_message(self, sent: models.SentMessage | models.Message, timeout: Seconds = 10.0) -> None:
         """Waits until the node has a rumor. An emulated network runs in virtual time during the wait.
@@ -595,7 +595,7 @@ class Node:
                 other.shutdown()
                 change = next(watch)
         """
-        return MemberWatch(self, timeout, advance_time)._open(pb.WatchMembersRequest())
+        return MemberWatch(self._watch_client(), timeout, advance_time)._open(pb.WatchMembersRequest())
 
     def join(self, *seeds: Node | str, timeout: Seconds | None = None) -> list[str]:
         """Joins the node to a cluster through any of its members, and waits until one of them has responded.
@@ -822,6 +822,10 @@ class Node:
                 failure for broadcasts, send with ``min_replicas=2``, which waits for an acknowledgment.
         """
         self._call(self.rpc.Shutdown, pb.ShutdownRequest(), timeout=None)  # drainTimeout limits the wait.
+
+    def _watch_client(self) -> Client:
+        name = self._name or self.address
+        return Client(name, self.rpc, self._metadata, self._subscriptions, self._owner, self._default_timeout)
 
     def _disconnect(self) -> None:
         """Closes the channel, and ends the watches, which would not notice that during a backoff or with a full buffer."""

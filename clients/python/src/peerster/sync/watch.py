@@ -15,7 +15,7 @@ import copy
 from abc import abstractmethod
 from collections import deque
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 from peerster._deadline import Deadline
 from peerster._requests import Seconds, duration, timeout_seconds
@@ -24,13 +24,10 @@ from peerster._resume import ResumeState
 from peerster.sync._channel import WATCH_METADATA_KEY, call, current_flush, flush_loop, poll_watch, take_first
 from peerster.sync._grpc import BACKGROUND_HINT, FOREGROUND_HINT, is_foreground
 from peerster.sync._interrupts import defer_interrupts
-from peerster.sync._subscription import Subscription, Update
+from peerster.sync._subscription import Client, Subscription, Update
 from peerster.errors import PeersterError, timed_out, timeout_error
 from peerster.models import MemberChange, MemberSnapshot, Message
 from peerster.v1 import node_pb2 as pb
-
-if TYPE_CHECKING:
-    from peerster.sync.node import Node
 
 DEFAULT_VIRTUAL_TIMEOUT_SECONDS = 60.0
 """Virtual time for which an emulated network runs during a foreground wait without a timeout."""
@@ -60,8 +57,8 @@ class _Loop(Iterator[_Item]):
 class _BaseWatch(Iterator[_Item]):
     """The reads of a watch. Its state follows the updates that it has taken, so the receiver never changes it."""
 
-    def __init__(self, node: Node, timeout: Seconds | None, advance_time: bool | None) -> None:
-        self._node, self._advance_time = node, advance_time
+    def __init__(self, client: Client, timeout: Seconds | None, advance_time: bool | None) -> None:
+        self._client, self._advance_time = client, advance_time
         self._timeout = None if timeout is None else timeout_seconds(timeout)
         self._items: deque[_Item] = deque()
         self._latest = Update("")
@@ -70,7 +67,7 @@ class _BaseWatch(Iterator[_Item]):
         """Starts the receiver, and waits until the subscription is active."""
         with defer_interrupts():
             flush_loop()
-            self._subscription = Subscription(self._node, copy.copy(request), owner=self)
+            self._subscription = Subscription(self._client, copy.copy(request), owner=self)
             try:
                 self._take(self._subscription.next(None))
             except BaseException:
@@ -79,9 +76,9 @@ class _BaseWatch(Iterator[_Item]):
         return self
 
     def __repr__(self) -> str:
-        state = "subscribed" if self._subscription.is_subscribed else "reconnecting"
-        target = self._node._name or self._node.address
-        return f"<{type(self).__name__} node={target!r} {'closed' if self._subscription.is_closed else state}>"
+        subscription = self._subscription
+        state = "closed" if subscription.is_closed else "subscribed" if subscription.is_subscribed else "reconnecting"
+        return f"<{type(self).__name__} node={self._client.name!r} {state}>"
 
     def __enter__(self: _Self) -> _Self:
         return self
@@ -100,20 +97,20 @@ class _BaseWatch(Iterator[_Item]):
         self._subscription.close()
 
     def _read(self, is_loop: bool) -> _Item:
-        subscription, node = self._subscription, self._node
-        foreground = is_foreground(is_loop, node._owner) if self._advance_time is None else self._advance_time
-        deadline = Deadline(node._default_timeout if foreground and self._timeout is None else self._timeout)
+        subscription, client = self._subscription, self._client
+        foreground = is_foreground(is_loop, client.thread) if self._advance_time is None else self._advance_time
+        deadline = Deadline(client.default_timeout if foreground and self._timeout is None else self._timeout)
         stall_deadline = Deadline(STALL_TIMEOUT_SECONDS if not foreground and self._advance_time is None else None)
-        has_lost_connection = False
+        may_reconnect = True  # Only once, so that the read ends even if every new connection breaks.
         while not self._items or subscription.is_closed:
             with defer_interrupts():
                 is_update_due = False  # If the server has promised an update, real time does not limit the wait.
                 if foreground and self._needs_poll():
                     if not self._latest.is_connection_lost:
                         is_update_due = self._advance(deadline.seconds)
-                    elif not has_lost_connection:  # Reconnect first, because a poll cannot detect what no stream gets.
-                        is_update_due, has_lost_connection = self._query() is not None, True
-                if self._latest.response is None:
+                    elif may_reconnect:  # Without a stream, running the network would lose best-effort messages.
+                        is_update_due, may_reconnect = self._query() is not None, False
+                if self._latest.response is None:  # The stream has failed.
                     subscription.replace(self._latest.stream_id)
                 try:
                     self._take(subscription.next(None if is_update_due else deadline.remaining()))
@@ -162,7 +159,7 @@ class _BaseWatch(Iterator[_Item]):
         if self._subscription.is_virtual:
             hint = f"a background reader does not advance virtual time; to advance it, {FOREGROUND_HINT}"
             return "" if foreground else hint
-        can_miss_private_messages = isinstance(self, Watch) and self._node._network_name is not None
+        can_miss_private_messages = isinstance(self, Watch) and "peerster-node" in dict(self._client.metadata)
         return (can_miss_private_messages and deadline.seconds and self._query()) or ""
 
     @abstractmethod
@@ -188,8 +185,8 @@ class Watch(_BaseWatch[Message]):
     Call ``close``, or use the watch as a context manager, to cancel the subscription.
     """
 
-    def __init__(self, node: Node, timeout: Seconds | None, advance_time: bool | None, resume: ResumeState) -> None:
-        super().__init__(node, timeout, advance_time)
+    def __init__(self, client: Client, timeout: Seconds | None, advance_time: bool | None, resume: ResumeState) -> None:
+        super().__init__(client, timeout, advance_time)
         self._resume = resume
         resume.request.progress_interval.CopyFrom(duration(STALL_TIMEOUT_SECONDS / HEARTBEATS_PER_STALL_TIMEOUT))
         self._best_effort_count = 0  # Number of best-effort messages that have been taken from the latest stream.
@@ -207,8 +204,8 @@ class Watch(_BaseWatch[Message]):
         request = pb.ListMessagesRequest(
             page_token=start.resume_token, page_size=1, filter=start.filter, wait_timeout=duration(wait)
         )
-        metadata = (*self._node._metadata, (WATCH_METADATA_KEY, f"{self._latest.stream_id}:{self._best_effort_count}"))
-        page, is_ready = poll_watch(self._node.rpc.ListMessages, request, metadata, timeout)
+        client, position = self._client, (WATCH_METADATA_KEY, f"{self._latest.stream_id}:{self._best_effort_count}")
+        page, is_ready = poll_watch(client.rpc.ListMessages, request, (*client.metadata, position), timeout)
         return bool(is_ready or page.messages or page.next_page_token), page.explanation
 
 
@@ -234,8 +231,8 @@ class MemberWatch(_BaseWatch[MemberSnapshot | MemberChange]):
 
     def _poll(self, wait: float, timeout: float | None) -> tuple[bool, str]:
         request = pb.ListMembersRequest(page_size=1, revision=self._revision, wait_timeout=duration(wait))
-        metadata = (*self._node._metadata, (WATCH_METADATA_KEY, self._latest.stream_id))
-        return (call(self._node.rpc.ListMembers, request, metadata, timeout)).revision != self._revision, ""
+        metadata = (*self._client.metadata, (WATCH_METADATA_KEY, self._latest.stream_id))
+        return (call(self._client.rpc.ListMembers, request, metadata, timeout)).revision != self._revision, ""
 
 
 def _check_stall(progress: pb.WatchProgress) -> None:
