@@ -82,8 +82,8 @@ class StreamReader(Generic[Out]):
         with defer_interrupts():
             self._close_error, self.is_closed = error, True
             self._finalizer.detach()
-            if self._call is not None:
-                self._call.cancel()
+            if (call := self._call) is not None:
+                call.cancel()
             self._proceed.set()
             self._arrival.set()
 
@@ -114,5 +114,6 @@ class StreamReader(Generic[Out]):
         finally:
             self._finalizer.detach()
             self._on_end()
-            self._error, self._has_ended = error, True
+            # A call keeps the connection of a closed asyncio channel open, even if only a traceback refers to it.
+            self._call, self._error, self._has_ended = None, None if self.is_closed else error, True
             self._arrival.set()
