@@ -52,17 +52,6 @@ export function toFaultKindMessage(fault: Fault): Message['kind'] {
   return { $case: fault.kind, value: whole } as Message['kind'];
 }
 
-/** Names of the protobuf fault fields that have the type Duration. */
-export const FAULT_DURATION_FIELDS: readonly string[] = FAULT_NAMES.flatMap((kind) => {
-  const { fields = {}, distributions = { [kind]: { fields } } } = faultDefinition({ kind });
-  return Object.entries(distributions).flatMap(([name, each]) => durationsOf(name, each.fields));
-});
-
-function durationsOf(path: string, fields: FaultFields): readonly string[] {
-  const numbers = Object.entries(fields);
-  return numbers.flatMap(([name, { unit }]) => (unit === 'ms' ? [numbers.length === 1 ? path : name] : []));
-}
-
 /**
  * Parses the `kind` oneof of a fault message. Throws INVALID_REQUEST if the kind or a required parameter is missing.
  */

@@ -6,6 +6,7 @@ import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
 import type { Interceptor } from '@connectrpc/connect';
 import { signal } from '@preact/signals';
 import { SquareTerminal } from 'lucide-preact';
+import { Duration } from '../../gen/google/protobuf/duration.js';
 import { storedSignal } from '../ui/browser.js';
 import { CopyButton, Details } from '../ui/controls.js';
 
@@ -112,8 +113,7 @@ type Fields = Readonly<Record<string, unknown>>;
  * would add about 5% to the bundle.
  */
 function toJson(desc: DescMessage, message: Fields): unknown {
-  if (desc.typeName === 'google.protobuf.Duration')
-    return `${Number(message['seconds']) + Number(message['nanos']) / 1e9}s`;
+  if (desc.typeName === 'google.protobuf.Duration') return Duration.toJSON(message as unknown as Duration);
   const entries = desc.fields.map((field) => {
     const chosen =
       field.oneof && (message[field.oneof.localName] as { readonly case?: string; readonly value?: unknown });

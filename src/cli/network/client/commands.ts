@@ -14,11 +14,7 @@ import { enumToString, stringToEnum } from '../../../api/messages/enums.js';
 import type { Duration } from '../../../gen/google/protobuf/duration.js';
 import { MemberChangeReason, MemberState, type VersionVectorEntry } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
-import {
-  FAULT_DURATION_FIELDS,
-  toFaultKindMessage,
-  toLinkSelectionMessage,
-} from '../../../testbed/engines/fault-messages.js';
+import { toFaultKindMessage, toLinkSelectionMessage } from '../../../testbed/engines/fault-messages.js';
 import { formatNames } from '../../../testbed/scenario/node-patterns.js';
 import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
 import { parseFault, parseSelector } from '../../../testbed/scenario/yaml/parts/timeline.js';
@@ -29,7 +25,7 @@ import { formatCount, formatNumber, formatPercent } from '../../../text/format.j
 import { OriginFormatter, originOf } from '../../../text/origin.js';
 import { type CredentialFlags, parseDurationMs, readCredentials } from '../../commander-command.js';
 import { ErrorWithHint, type Io, UsageError } from '../../io.js';
-import { printList } from '../../output/format-values.js';
+import { formatJsonMessage, printList } from '../../output/format-values.js';
 import { formatTable } from '../../output/table.js';
 import type { ClusterFlags } from '../options.js';
 import { parseScenario, readAttachedNodes, readNetworkText } from '../read-network-file.js';
@@ -75,7 +71,7 @@ export async function callServer(
   try {
     server = connectToServer(flags.address, await readCredentials(flags));
     const response = await handler({ networks: server.networks, network: flags.network ?? '', flags, io }, words);
-    if (response !== undefined) io.out(flags.json ? formatJsonLine(response[0]) : `${response[1]}\n`);
+    if (response !== undefined) io.out(`${flags.json ? JSON.stringify(response[0]) : response[1]}\n`);
   } catch (error) {
     throw error instanceof PeersterError ? new Error(describeFailure(error, flags)) : error;
   } finally {
@@ -95,36 +91,6 @@ function describeFailure(error: PeersterError, { address }: NetworkClientFlags):
 
 function formatMs(time: Duration | undefined): string {
   return time === undefined ? '-' : `${formatNumber(fromDuration(time))} ms`;
-}
-
-/** Names of the API fields whose values are durations. */
-const DURATION_FIELDS = new Set([
-  'time',
-  'begin',
-  'end',
-  'duration',
-  'delay',
-  'nextAntiEntropy',
-  ...FAULT_DURATION_FIELDS,
-]);
-
-/**
- * Formats the result of a generated `toJSON` method as one line, writing durations in proto3 JSON style, such as
- * `1.5s`.
- */
-function formatJsonLine(message: unknown): string {
-  return `${JSON.stringify(message, (key, value: unknown) => (DURATION_FIELDS.has(key) ? formatJsonDuration(value) : value))}\n`;
-}
-
-function formatJsonDuration(value: unknown): unknown {
-  if (
-    typeof value !== 'object' ||
-    value === null ||
-    Object.keys(value).some((key) => key !== 'seconds' && key !== 'nanos')
-  )
-    return value;
-  const { seconds = '0', nanos = 0 } = value as { seconds?: string; nanos?: number };
-  return `${Number(seconds) + nanos / 1e9}s`;
 }
 
 interface CreateFlags extends ClusterFlags {
@@ -254,7 +220,7 @@ export async function runUntil(
   const condition = readCondition(words, flags.at);
   const limit = toDuration(parseDurationMs(flags.timeout, '--timeout'));
   const response = await networks.runUntil({ network, condition, timeout: limit }, { signal: io.stopSignal() });
-  if (flags.json) io.out(formatJsonLine(api.RunUntilResponse.toJSON(response)));
+  if (flags.json) io.out(formatJsonMessage(api.RunUntilResponse, response));
   else if (response.conditionMet) io.out(`condition met at network time ${formatMs(response.time)}\n`);
   if (response.conditionMet) return;
   const { converged, description, missingRangeCount } = await networks.explain({ network });
@@ -371,7 +337,7 @@ const PAGE_SIZE = 10_000;
 /** Prints all networks on the server. */
 export async function list({ networks, flags, io }: HandlerContext): Promise<void> {
   const all = await readAll((page) => networks.listNetworks(page), 'networks');
-  if (flags.json) return io.out(all.map((each) => formatJsonLine(api.Network.toJSON(each))).join(''));
+  if (flags.json) return io.out(all.map((each) => formatJsonMessage(api.Network, each)).join(''));
   const rows = all.map((each) => [
     each.name,
     enumToString(api.NetworkEngine, each.engine),
@@ -416,7 +382,7 @@ export async function get({
 async function listNodes({ networks, network, flags, io }: HandlerContext): Promise<undefined> {
   const all: api.NetworkNode[] = [];
   for await (const response of pagesOf((page) => networks.listNodes({ network, pageSize: PAGE_SIZE, ...page }))) {
-    if (flags.json) io.out(formatJsonLine(api.ListNodesResponse.toJSON(response)));
+    if (flags.json) io.out(formatJsonMessage(api.ListNodesResponse, response));
     else all.push(...response.nodes);
   }
   if (flags.json) return;
@@ -535,9 +501,9 @@ function readKind(name: string): api.NetworkEventKind {
 }
 
 function formatJson({ event: item }: api.WatchNetworkResponse): string[] {
-  if (item?.$case === 'batch') return item.value.events.map((event) => formatJsonLine(api.NetworkEvent.toJSON(event)));
-  if (item?.$case === 'aggregate') return [formatJsonLine(api.NetworkAggregate.toJSON(item.value))];
-  return item?.$case === 'missedEventCount' ? [formatJsonLine({ missedEventCount: String(item.value) })] : [];
+  if (item?.$case === 'batch') return item.value.events.map((event) => formatJsonMessage(api.NetworkEvent, event));
+  if (item?.$case === 'aggregate') return [formatJsonMessage(api.NetworkAggregate, item.value)];
+  return item?.$case === 'missedEventCount' ? [`${JSON.stringify({ missedEventCount: String(item.value) })}\n`] : [];
 }
 
 function formatText({ event: item }: api.WatchNetworkResponse, origins: OriginFormatter): string[] {

@@ -149,21 +149,21 @@ export const Duration: MessageFns<Duration> = {
   },
 
   fromJSON(object: any): Duration {
-    return {
-      seconds: isSet(object.seconds) ? BigInt(object.seconds) : 0n,
-      nanos: isSet(object.nanos) ? globalThis.Number(object.nanos) : 0,
-    };
+    const match = typeof object === "string" ? /^(-?)(\d+)(?:\.(\d{1,9}))?s$/.exec(object) : null;
+    const [, sign = "", seconds, fraction = ""] = match ?? [];
+    if (seconds === undefined || BigInt(seconds) > 315_576_000_000n) {
+      const value = typeof object === "string" ? JSON.stringify(object) : "of type " + typeof object;
+      throw new globalThis.Error("invalid duration " + value + ': must be a string such as "1.5s", up to 10,000 years');
+    }
+    return { seconds: BigInt(sign + seconds), nanos: globalThis.Number(BigInt(sign + fraction.padEnd(9, "0"))) };
   },
 
   toJSON(message: Duration): unknown {
-    const obj: any = {};
-    if (message.seconds !== 0n) {
-      obj.seconds = message.seconds.toString();
-    }
-    if (message.nanos !== 0) {
-      obj.nanos = Math.round(message.nanos);
-    }
-    return obj;
+    const nanos = message.seconds * 1_000_000_000n + BigInt(Math.round(message.nanos));
+    const digits = (nanos < 0n ? -nanos : nanos).toString().padStart(10, "0");
+    // The canonical form has 0, 3, 6 or 9 fractional digits.
+    const fraction = digits.slice(-9).replace(/(000)+$/, "");
+    return (nanos < 0n ? "-" : "") + digits.slice(0, -9) + (fraction && "." + fraction) + "s";
   },
 
   create(base?: DeepPartial<Duration>): Duration {
@@ -185,10 +185,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
-
-function isSet(value: any): boolean {
-  return value !== null && value !== undefined;
-}
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
