@@ -57,6 +57,23 @@ test('each run gets a new seed, and the printed command replays only the failed 
   expect(replay).toContain("{ engine: 'local', seed: 11 }");
 });
 
+test.for(['forks', 'threads'])('the printed command selects the same configuration and test with %s', async (pool) => {
+  const { cwd, run } = createProject();
+  const config = { resolve: { preserveSymlinks: true }, test: { include: ['*.check.mjs'], pool } };
+  writeFileSync(join(cwd, 'checks.config.mjs'), `export default ${JSON.stringify(config)};`);
+  const suite = `
+    import { test } from 'peerster/vitest';
+    test('passes', () => {});
+    test("it's $(odd) [run 2]", { timeout: 60_000 }, async ({ startNetwork }) => {
+      await startNetwork();
+      process.chdir('..'); // This also fails in a thread.
+      throw new Error('broken');
+    });`;
+  writeFileSync(join(cwd, 'odd.check.mjs'), suite);
+  const output = await run('npx vitest run -c checks.config.mjs');
+  expect(await run(`${/to replay this run: (.*)/.exec(output)?.[1]}`)).toContain('1 failed | 1 skipped (2)');
+});
+
 test('a failed test writes its trace, and a replay that differs prints a notice and passes', async () => {
   const { run } = createProject();
   const output = await run('TEXT=a FAIL=1 npx vitest run replay');

@@ -3,7 +3,11 @@
 // Each run is a separate test whose name ends in ` [run N]`. Vitest has no hook for multiplying tests, so a proxy of
 // `test` registers the runs. Like Vitest, the proxy finds the fixtures that a function uses in its source text.
 
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { relative } from 'node:path';
+import { parseArgs } from 'node:util';
+import { isMainThread } from 'node:worker_threads';
 import type { TestContext } from 'vitest';
 import type { TestSettings } from './test-settings.js';
 
@@ -11,6 +15,8 @@ type Task = TestContext['task'];
 type Callable = (...args: unknown[]) => unknown;
 
 const RUN_SUFFIX = / \[run (\d+)\]$/;
+/** The directory in which the user runs Vitest, before any test can change it. */
+const START_DIRECTORY = process.cwd();
 /** Properties of `test` that register tests. */
 const MODIFIERS = new Set<unknown>(['concurrent', 'sequential', 'only', 'fails']);
 /** Methods of `test` whose result registers tests. */
@@ -75,7 +81,7 @@ export function formatReplayCommand(
   const variables = hasOneSeed
     ? { PEERSTER_TEST_SEED: [...seeds][0], PEERSTER_TEST_RUNS: 1 }
     : { PEERSTER_TEST_SEED: fixedSeed, PEERSTER_DEFAULT_SEED: baseSeed, PEERSTER_TEST_RUNS: runs };
-  const names = [hasOneSeed ? task.name.replace(RUN_SUFFIX, '') : task.name];
+  const names = [hasOneSeed && runs > 1 ? task.name.replace(RUN_SUFFIX, '') : task.name];
   for (let { suite } = task; suite !== undefined; suite = suite.suite) names.unshift(suite.name);
   const pattern = `^${names.join(' ').replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')}$`;
   const { PEERSTER_PROGRAM: program, PEERSTER_FAULTS: faults } = process.env;
@@ -86,7 +92,15 @@ export function formatReplayCommand(
     ...variables,
     ...(digests.some(Boolean) && { PEERSTER_TEST_DIGEST: digests.join() }),
   };
-  return formatCommand(environment, ['npx', 'vitest', 'run', ...selectFile(task.file), '-t', pattern]);
+  return formatCommand(environment, [
+    'npx',
+    'vitest',
+    'run',
+    ...selectConfig(),
+    ...selectFile(task.file),
+    '-t',
+    pattern,
+  ]);
 }
 
 /** Appends a replay command to the server's `shrinkCommand`. In PowerShell, the replay consists of several statements. */
@@ -105,10 +119,30 @@ export function formatCommand(environment: object, words: readonly string[]): st
   return [...variables.map(([name, value]) => `$env:${name}=${quote(String(value))}`), command, ...resets].join('; ');
 }
 
+/**
+ * Returns the `--config` option with which Vitest was started, if any. A worker does not receive the option, so it comes
+ * from the command line of the main process.
+ */
+function selectConfig(): readonly string[] {
+  const pid = isMainThread ? process.ppid : process.pid;
+  try {
+    const args =
+      process.platform === 'linux'
+        ? readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0')
+        : execFileSync('ps', ['-ww', '-o', 'args=', '-p', String(pid)], { encoding: 'utf8', stdio: 'pipe' }).split(
+            /\s/,
+          );
+    const { config } = parseArgs({ args, options: { config: { type: 'string', short: 'c' } }, strict: false }).values;
+    return typeof config === 'string' ? ['--config', config] : [];
+  } catch {
+    return []; // Windows has no `ps`.
+  }
+}
+
 /** Returns the arguments that select a test file. The file's `name` is its path relative to the project's root. */
 function selectFile({ filepath, name, projectName }: Task['file']): readonly string[] {
   if (projectName) return ['--project', projectName, name];
-  const root = relative('.', filepath.slice(0, -name.length));
+  const root = relative(START_DIRECTORY, filepath.slice(0, -name.length));
   return root === '' ? [name] : ['--root', root, name];
 }
 
