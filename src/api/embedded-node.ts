@@ -3,7 +3,7 @@
 
 import { formatObject, INSPECT } from '../../clients/typescript/src/inspect.js';
 import type { NodeOrAddress } from '../../clients/typescript/src/node.js';
-import { rejectUnknownOptions } from '../../clients/typescript/src/options.js';
+import { rejectUnknownOptions, requirePayload, requireTimeout } from '../../clients/typescript/src/options.js';
 import { fromVersionVector, toVersionVector, type VersionVector } from '../../clients/typescript/src/values.js';
 import type { BUILT_IN_STRATEGIES } from '../core/dissemination/built-in-strategies.js';
 import type { StrategyFactory } from '../core/dissemination/strategy.js';
@@ -264,6 +264,7 @@ export class EmbeddedNode implements AsyncDisposable {
   send(payload: string | Uint8Array, options: EmbeddedSendOptions = {}): Promise<Message> {
     return withPublicErrors(async () => {
       rejectUnknownOptions(options, ['destination', 'bestEffort', ...ATTRIBUTE_NAMES]);
+      requirePayload('payload', payload);
       const content = createContent(payload, pickAttributes(options));
       const { destination } = options;
       if (options.bestEffort) {
@@ -364,7 +365,7 @@ export class EmbeddedNode implements AsyncDisposable {
     { timeout = Number.POSITIVE_INFINITY, signal }: EmbeddedWaitOptions = {},
   ): Promise<void> {
     const entries = fromVersionVector(vector instanceof Map ? Object.fromEntries(vector) : (vector as VersionVector));
-    return withPublicErrors(() => awaitVersionVector(this.udp, this.notifier, entries, { timeout, signal }));
+    return this.awaitEntries(entries, timeout, signal);
   }
 
   /**
@@ -377,9 +378,7 @@ export class EmbeddedNode implements AsyncDisposable {
     { origin, epoch, id }: Pick<Message, 'origin' | 'id'> & Partial<Pick<Message, 'epoch'>>,
     { timeout = Number.POSITIVE_INFINITY, signal }: EmbeddedWaitOptions = {},
   ): Promise<void> {
-    return withPublicErrors(() =>
-      awaitVersionVector(this.udp, this.notifier, [{ origin, epoch, lastId: id }], { timeout, signal }),
-    );
+    return this.awaitEntries([{ origin, epoch, lastId: id }], timeout, signal);
   }
 
   /** Returns the node's peers. Configured peers come first, in the order in which they were added. */
@@ -529,6 +528,16 @@ export class EmbeddedNode implements AsyncDisposable {
 
   [INSPECT](): string {
     return this.toString();
+  }
+
+  private awaitEntries(
+    entries: ReturnType<typeof fromVersionVector>,
+    timeout: number,
+    signal?: AbortSignal,
+  ): Promise<void> {
+    return withPublicErrors(async () =>
+      awaitVersionVector(this.udp, this.notifier, entries, { timeout: requireTimeout('timeout', timeout), signal }),
+    );
   }
 
   private async savePeers(): Promise<void> {

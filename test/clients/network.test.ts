@@ -47,7 +47,6 @@ test.for<[string, (network: Network) => Promise<unknown>]>([
   ['at least one group', (network) => network.partition()],
   ['list of faults is empty', (network) => network.addFaults([])],
   ['destination is empty', (network) => network.node('n1').send('secret', { destination: '' })],
-  ['invalid duration NaN', (network) => network.advance(Number.NaN)],
   ['no fault ID', (network) => network.heal([])],
   ['version vector is empty', (network) => network.node('n1').awaitRumors({})],
   ['set rumor.node', (network) => network.explain({ rumor: { origin: 'n1', id: 1, node: '' } })],

@@ -44,6 +44,8 @@ const COPY_ADVICE = "copy ca.pem, client.pem and client-key.pem from the server'
  * @throws {PeersterError} `INVALID_CREDENTIALS` if a file is missing or invalid.
  */
 export function toGrpcCredentials({ tls = '', token = '' }: Credentials): GrpcCredentials {
+  // gRPC's own error would quote the token.
+  if (/[^ -~]/.test(token)) throw invalidCredentials('invalid token: must consist of printable ASCII characters');
   const metadata: GrpcCredentials['metadata'] = token === '' ? {} : { authorization: `Bearer ${token}` };
   if (tls === '') return { channel: ChannelCredentials.createInsecure(), options: {}, metadata };
   return {
@@ -87,7 +89,10 @@ function loadCertificates(directory: string, hasToken: boolean): ChannelCredenti
     void new X509Certificate(ca); // gRPC accepts an invalid CA certificate and then rejects every server.
     return ChannelCredentials.createSsl(ca, key, certificate);
   } catch (error) {
-    throw invalidCredentials(`invalid certificates in ${directory}: ${(error as Error).message}; ${COPY_ADVICE} again`);
+    throw invalidCredentials(
+      `invalid certificates in ${directory}: ${(error as Error).message}; ${COPY_ADVICE} again`,
+      error,
+    );
   }
 }
 
@@ -96,10 +101,13 @@ function readCredentialFile(path: string, advice: string): Buffer {
     return readFileSync(path);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    throw invalidCredentials(`${code === 'ENOENT' ? `${path} does not exist` : message}; ${advice}`);
+    throw invalidCredentials(
+      `${code === 'ENOENT' ? `${path} does not exist` : `cannot read ${path}: ${message}`}; ${advice}`,
+      error,
+    );
   }
 }
 
-function invalidCredentials(message: string): PeersterError {
-  return new PeersterError(Status.INVALID_ARGUMENT, 'INVALID_CREDENTIALS', message);
+function invalidCredentials(message: string, cause?: unknown): PeersterError {
+  return new PeersterError(Status.INVALID_ARGUMENT, 'INVALID_CREDENTIALS', message, {}, cause);
 }

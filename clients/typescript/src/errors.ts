@@ -112,8 +112,10 @@ export class PeersterError extends Error {
     message: string,
     /** Details that depend on the reason, for example `missing` for `TIMED_OUT`. */
     readonly metadata: Readonly<Record<string, string>> = {},
+    /** The underlying error, if any, for example from the file system. Available as `cause`. */
+    cause?: unknown,
   ) {
-    super(message);
+    super(message, cause === undefined ? {} : { cause });
   }
 
   /** Whether the server stopped or the connection broke, so that a later call may succeed. */
@@ -143,8 +145,8 @@ export function invalidStateError(message: string): PeersterError {
 }
 
 /** Returns the error for an argument that the client rejects without calling the server. */
-export function invalidRequestError(message: string): PeersterError {
-  return new PeersterError(Status.INVALID_ARGUMENT, 'INVALID_REQUEST', message);
+export function invalidRequestError(message: string, cause?: unknown): PeersterError {
+  return new PeersterError(Status.INVALID_ARGUMENT, 'INVALID_REQUEST', message, {}, cause);
 }
 
 /** Returns the error for a peer on another machine that gossips on a loopback address. */
@@ -198,7 +200,7 @@ export function explainTimeout(error: unknown, path: string, signal: AbortSignal
   if (!hasTimedOut || error instanceof PeersterError) return error;
   const method = path.slice(path.lastIndexOf('/') + 1);
   const advice = READ_ONLY_METHOD.test(method) ? '' : `; the call may still take effect, ${retryAdvice(method)}`;
-  return new PeersterError(Status.DEADLINE_EXCEEDED, '', `${method} timed out${advice}`);
+  return new PeersterError(Status.DEADLINE_EXCEEDED, '', `${method} timed out${advice}`, {}, signal.reason);
 }
 
 function retryAdvice(method: string): string {

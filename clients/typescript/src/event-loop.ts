@@ -21,7 +21,7 @@ import { createConsole, toBestEffortSend, toTraceText, UnsentChanges } from './h
 import type { MemberUpdate } from './member-watch.js';
 import { Network } from './network.js';
 import type { Node } from './node.js';
-import type { CallOptions, WaitOptions } from './options.js';
+import { type CallOptions, requireDuration, requireTimeout, type WaitOptions } from './options.js';
 import { type NodeSelector, requireNodes } from './selection.js';
 
 const DEFAULT_TIMEOUT_MS = 60_000;
@@ -146,7 +146,7 @@ export class EventLoop implements AsyncDisposable {
       throw invalidRequestError(
         `${target.name} is a node of a network: pass the network, and select the node in start`,
       );
-    if (checkDuration('clockSkew', options.clockSkew ?? 0) > 0 && this.network === undefined)
+    if (requireDuration('clockSkew', options.clockSkew ?? 0) > 0 && this.network === undefined)
       throw invalidRequestError('clockSkew requires a network, because the offsets are drawn from its seed');
     this.source = target instanceof Network ? new NetworkSource(target.rpc) : new NodeSource(target);
   }
@@ -194,7 +194,7 @@ export class EventLoop implements AsyncDisposable {
    * @throws {PeersterError} `HANDLER_FAILED` for a livelock, or if a handler throws an error, which is the `cause`.
    */
   async runFor(ms = Number.POSITIVE_INFINITY, { signal }: CallOptions = {}): Promise<void> {
-    await this.run(ms, undefined, signal);
+    await this.run(requireTimeout('duration', ms), undefined, signal);
   }
 
   /**
@@ -209,9 +209,9 @@ export class EventLoop implements AsyncDisposable {
    */
   async runUntil(condition: () => boolean | Promise<boolean>, options: WaitOptions = {}): Promise<void> {
     const { timeout = DEFAULT_TIMEOUT_MS } = options;
-    if (await this.run(timeout, condition, options.signal)) return;
+    if (await this.run(requireTimeout('timeout', timeout), condition, options.signal)) return;
     const limit = `${timeout / 1_000} s of ${this.virtualStart === undefined ? 'real' : 'virtual'} time`;
-    let message = `the condition was still false after ${limit}${this.seedNote}`;
+    let message = `the condition was still false after ${limit}`;
     for (const each of [...this.invocations.values()].slice(0, 3))
       message += `; ${each.description} is waiting for a call`;
     const explanation = await this.network?.explain();
@@ -233,7 +233,6 @@ export class EventLoop implements AsyncDisposable {
 
   /** Returns true as soon as the condition holds, or false after `ms` milliseconds. */
   private async run(ms: number, condition: Handler | undefined, signal: AbortSignal | undefined): Promise<boolean> {
-    if (ms !== Number.POSITIVE_INFINITY) checkDuration('duration', ms);
     if (this.state !== 'idle')
       throw invalidStateError('the event loop is already running: in a handler, use callLater instead of waiting');
     this.state = 'running';
@@ -419,18 +418,18 @@ export class EventLoop implements AsyncDisposable {
 
   /** Throws HANDLER_FAILED, unless the application has crashed together with its node. */
   private async fail(id: number, handler: string, cause: unknown): Promise<void> {
-    const message = `${handler} failed at ${(this.now / 1_000).toFixed(3)} s${this.seedNote}: ${String(cause)}`;
+    const message = `${handler} failed at ${(this.now / 1_000).toFixed(3)} s: ${String(cause)}`;
     const response = cause instanceof PeersterError ? await this.exchange(REFRESH) : undefined;
     if (response?.batch?.events.some(({ taskId, payload }) => taskId === id && payload?.$case === 'stopped')) return;
     if (this.network !== undefined)
       this.unsent.addOutput(id, { $case: 'error', value: toTraceText(String(cause).replace(/\n.*/s, '')) });
-    throw Object.assign(new PeersterError(Status.ABORTED, 'HANDLER_FAILED', message), { cause });
+    throw new PeersterError(Status.ABORTED, 'HANDLER_FAILED', message, {}, cause);
   }
 
   private schedule(kind: 'delay' | 'interval', ms: number, callback: Handler, task?: Task): Timer {
     if (kind === 'interval' && ms === 0) throw invalidRequestError('invalid interval 0: must be positive');
     const id = ++this.lastTimerId;
-    const dueTime = toDuration(this.now + checkDuration(kind, ms));
+    const dueTime = toDuration(this.now + requireDuration(kind, ms));
     const interval = kind === 'interval' ? toDuration(ms) : undefined;
     const timer = { id, taskId: task?.id ?? 0, dueTime, interval, handler: describe('timer', callback, task) };
     if (task === undefined || this.tasks.has(task.id)) {
@@ -523,10 +522,6 @@ export class EventLoop implements AsyncDisposable {
     this.clock.wasRead = true;
     return this.virtualStart === undefined ? Date.now() : this.virtualStart + this.now;
   }
-
-  private get seedNote(): string {
-    return this.network === undefined ? '' : ` (seed ${this.network.seed})`;
-  }
 }
 
 /** Returns the role of the handlers that receive an event, and their argument. */
@@ -545,11 +540,6 @@ function matchesTopic({ topic }: Subscription, { $case, value }: Payload): boole
 /** Names a handler for error messages. */
 function describe(role: string, { name }: Handler<[never]>, task: Task | undefined): string {
   return `the ${role}${name && ` ${name}`} of ${task?.name ?? 'the event loop'}`;
-}
-
-function checkDuration(label: string, ms: number): number {
-  if (Number.isFinite(ms) && ms >= 0) return ms;
-  throw invalidRequestError(`invalid ${label} ${ms}: must be a finite, non-negative number of milliseconds`);
 }
 
 /** Returns a generator of numbers in [0, 1) that hashes the key and a counter. */

@@ -3,7 +3,7 @@
 import { type DeepPartial, Fault } from '../../../src/gen/peerster/v1alpha/network.js';
 import { toDuration } from './durations.js';
 import { invalidRequestError } from './errors.js';
-import { rejectUnknownOptions } from './options.js';
+import { rejectUnknownOptions, requireTimeout, toFiniteDuration, toUint64 } from './options.js';
 import { type NodeArguments, type NodeSelector, requireNodes, splitArguments } from './selection.js';
 
 /** Options for faults that affect links. */
@@ -20,7 +20,7 @@ export interface PartitionOptions {
 
 /** Returns a copy of `fault` that heals automatically after `ms` milliseconds of network time. */
 export function withDuration(ms: number, fault: Fault): Fault {
-  return { ...fault, duration: toDuration(ms) };
+  return { ...fault, duration: toDuration(requireTimeout('duration', ms)) };
 }
 
 /** Returns a fault that drops all packets between groups. Nodes that are in no group form one additional group. */
@@ -67,8 +67,11 @@ export function burstLoss(
 export function delay(ms: number, { maxDelay, ...options }: LinkFaultOptions & { maxDelay?: number } = {}): Fault {
   const distribution =
     maxDelay === undefined
-      ? ({ $case: 'constant', value: toDuration(ms) } as const)
-      : ({ $case: 'uniform', value: { min: toDuration(ms), max: toDuration(maxDelay) } } as const);
+      ? ({ $case: 'constant', value: toFiniteDuration('delay', ms) } as const)
+      : ({
+          $case: 'uniform',
+          value: { min: toFiniteDuration('delay', ms), max: toFiniteDuration('maxDelay', maxDelay) },
+        } as const);
   return linkFault({ $case: 'delay', value: { distribution } }, options);
 }
 
@@ -92,8 +95,8 @@ export function bandwidth(
   { queueBytes, ...options }: LinkFaultOptions & { queueBytes?: number } = {},
 ): Fault {
   const value = {
-    bytesPerSecond: BigInt(bytesPerSecond),
-    queueBytes: queueBytes === undefined ? undefined : BigInt(queueBytes),
+    bytesPerSecond: toUint64('bytesPerSecond', bytesPerSecond),
+    queueBytes: queueBytes === undefined ? undefined : toUint64('queueBytes', queueBytes),
   };
   return linkFault({ $case: 'bandwidth', value }, options);
 }
@@ -103,12 +106,12 @@ export function bandwidth(
  * bytes of IP and UDP headers.
  */
 export function mtu(bytes: number, options: LinkFaultOptions = {}): Fault {
-  return linkFault({ $case: 'mtu', value: BigInt(bytes) }, options);
+  return linkFault({ $case: 'mtu', value: toUint64('bytes', bytes) }, options);
 }
 
 /** Returns a fault that delays each packet that the given nodes send or receive by `ms` milliseconds. */
 export function slow(nodes: NodeSelector, ms: number): Fault {
-  return linkFault({ $case: 'slow', value: { delay: toDuration(ms) } }, { at: nodes });
+  return linkFault({ $case: 'slow', value: { delay: toFiniteDuration('delay', ms) } }, { at: nodes });
 }
 
 function linkFault(kind: DeepPartial<Fault>['kind'], options: LinkFaultOptions): Fault {

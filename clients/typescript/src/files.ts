@@ -1,5 +1,6 @@
 // The streaming calls behind file sharing: uploads, downloads and searches.
 
+import { isUint8Array } from 'node:util/types';
 import { Status } from 'nice-grpc-common';
 import {
   type DownloadFileResponse,
@@ -12,7 +13,7 @@ import {
   type ShareFileRequest,
 } from '../../../src/gen/peerster/v1/node.js';
 import { PeersterError } from './errors.js';
-import type { CallOptions } from './options.js';
+import { type CallOptions, requireWellFormed } from './options.js';
 
 /** The bytes of a file, either whole or in pieces of any size. */
 export type FileContent = Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
@@ -22,6 +23,7 @@ const MAX_REQUEST_BYTES = 262_144;
 
 /** Shares a file from the node's shared directory. */
 export async function sharePath(rpc: NodeServiceClient, path: string, options: CallOptions): Promise<NodeFile> {
+  requireWellFormed(path, 'path');
   return fileOf(await rpc.shareFile(singleRequest({ $case: 'path', value: path }), options));
 }
 
@@ -32,6 +34,7 @@ export async function shareContent(
   content: FileContent,
   signal?: AbortSignal,
 ): Promise<NodeFile> {
+  requireWellFormed(name, 'name');
   const readFailure = new AbortController();
   const canceled = signal === undefined ? readFailure.signal : AbortSignal.any([signal, readFailure.signal]);
   try {
@@ -53,17 +56,44 @@ async function* uploadRequests(
 ): AsyncGenerator<ShareFileRequest> {
   yield* singleRequest({ $case: 'name', value: name });
   try {
-    for await (const bytes of content instanceof Uint8Array ? [content] : content)
+    for await (const bytes of isPieces(content) ? content : [content]) {
+      if (!isUint8Array(bytes))
+        throw new TypeError(
+          `content must be a Uint8Array or an iterable of them, but got ${Object.prototype.toString.call(bytes)}`,
+        );
       for (let offset = 0; offset < bytes.length; offset += MAX_REQUEST_BYTES)
         yield* singleRequest({ $case: 'data', value: bytes.subarray(offset, offset + MAX_REQUEST_BYTES) });
+    }
   } catch (error) {
     readFailure.abort(error);
     throw error;
   }
 }
 
+function isPieces(content: FileContent): content is Iterable<Uint8Array> | AsyncIterable<Uint8Array> {
+  const object = Object(content) as object;
+  return (
+    object === content && !ArrayBuffer.isView(object) && (Symbol.iterator in object || Symbol.asyncIterator in object)
+  );
+}
+
 async function* singleRequest(content: ShareFileRequest['content']): AsyncGenerator<ShareFileRequest> {
   yield { content };
+}
+
+/** Makes each later iteration repeat the failure of a stream, which would otherwise seem to have ended normally. */
+function withLastingFailure<Response>(responses: AsyncIterable<Response>): AsyncIterable<Response> {
+  let failure: { readonly error: unknown } | undefined;
+  return {
+    async *[Symbol.asyncIterator]() {
+      try {
+        yield* responses;
+      } catch (error) {
+        failure ??= { error };
+      }
+      if (failure !== undefined) throw failure.error;
+    },
+  };
 }
 
 /**
@@ -73,8 +103,11 @@ async function* singleRequest(content: ShareFileRequest['content']): AsyncGenera
  */
 export class Download implements AsyncIterable<DownloadProgress> {
   private result: NodeFile | undefined;
+  private readonly responses: AsyncIterable<DownloadFileResponse>;
 
-  constructor(private readonly responses: AsyncIterable<DownloadFileResponse>) {}
+  constructor(responses: AsyncIterable<DownloadFileResponse>) {
+    this.responses = withLastingFailure(responses);
+  }
 
   /** Yields progress reports until the download is complete. */
   async *[Symbol.asyncIterator](): AsyncGenerator<DownloadProgress, void> {
@@ -107,8 +140,11 @@ export class Search implements AsyncIterable<SearchMatch> {
   id = 0;
   /** The reason why the search ended and the number of full matches. Undefined until the iteration has finished. */
   ended: SearchEnded | undefined;
+  private readonly responses: AsyncIterable<SearchFilesResponse>;
 
-  constructor(private readonly responses: AsyncIterable<SearchFilesResponse>) {}
+  constructor(responses: AsyncIterable<SearchFilesResponse>) {
+    this.responses = withLastingFailure(responses);
+  }
 
   /** Yields matches until the search ends. */
   async *[Symbol.asyncIterator](): AsyncGenerator<SearchMatch, void> {

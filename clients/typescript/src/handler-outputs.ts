@@ -6,6 +6,7 @@ import { Writable } from 'node:stream';
 import type { SendMessageRequest } from '../../../src/gen/peerster/v1/node.js';
 import type * as api from '../../../src/gen/peerster/v1alpha/network.js';
 import { fromDuration } from './durations.js';
+import { LONE_SURROGATE } from './options.js';
 
 const MAX_PAYLOAD_BYTES = 8_192;
 /** Keeps a line below the size of the largest message. The trace shortens a long line further. */
@@ -49,7 +50,7 @@ export function toBestEffortSend(request: SendMessageRequest): api.BestEffortSen
   if (!bestEffort || topic || requestId || minReplicas || fromDuration(timeout) < 0) return undefined;
   const isText = typeof text === 'string' && text !== '';
   const size = isText ? Buffer.byteLength(text) : (data?.length ?? 0);
-  if (size === 0 || size > MAX_PAYLOAD_BYTES || (text && data?.length)) return undefined;
+  if (size === 0 || size > MAX_PAYLOAD_BYTES || (text && data?.length) || LONE_SURROGATE.test(text)) return undefined;
   // The handler may reuse its buffer.
   const payload = isText
     ? { $case: 'text' as const, value: text }

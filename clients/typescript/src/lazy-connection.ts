@@ -12,6 +12,7 @@ import type { ServerConnection } from './connect.js';
 import type { Credentials } from './credentials.js';
 import { CLIENT_CLOSED, explainTimeout, PeersterError, requireRealNextTick } from './errors.js';
 import { handlerContext, type Invocation, reportState, runningLoops } from './handler-calls.js';
+import { requireWellFormed } from './options.js';
 import { WATCH_METADATA_KEY, WATCH_READY_TRAILER_KEY } from './watch-metadata.js';
 
 const SEND_MESSAGE_PATH = `/${NodeServiceDefinition.fullName}/SendMessage`;
@@ -45,9 +46,10 @@ export function createLazyConnection(address: string, connect: () => Promise<Ser
     networks,
     closed: calls.closing.signal,
     node: (target) =>
-      createLazyClient(NodeServiceDefinition, { calls, findHandler, findLoops, node: target.node }, async () =>
-        (await open()).node(target),
-      ),
+      createLazyClient(NodeServiceDefinition, { calls, findHandler, findLoops, node: target.node }, async () => {
+        requireWellFormed(target.node, 'node name');
+        return (await open()).node(target);
+      }),
     close: async () => {
       calls.close();
       // Ignore a failure to connect. The calls that needed the connection have already reported it.
@@ -90,6 +92,7 @@ function createLazyClient<Client extends object>(
     const path = `/${fullName}/${name}`;
     const endsByItself = !requestStream && (!responseStream || name === 'DownloadFile' || name === 'SearchFiles');
     async function* stream(request: unknown, options: CallOptions = {}): AsyncGenerator {
+      requireWellFormed(requestStream ? undefined : request);
       const handler = endsByItself ? findHandler() : undefined;
       if (handler === undefined) return yield* callDirectly(request, options);
       options.signal?.throwIfAborted();
@@ -163,7 +166,8 @@ class ActiveCalls {
     try {
       return yield* start({ ...options, onTrailer, signal: call.signal });
     } catch (error) {
-      throw this.closing.signal.aborted ? closedError() : error;
+      if (this.closing.signal.aborted) throw closedError();
+      throw signal?.aborted && !(error instanceof PeersterError) ? signal.reason : error;
     } finally {
       this.controllers.delete(call);
       call.abort(); // Removes the listener from the caller's signal, which may be long-lived.

@@ -8,9 +8,15 @@ import {
   type ExternalProgram,
   NetworkEngine,
 } from '../../../src/gen/peerster/v1alpha/network.js';
-import { toDuration } from './durations.js';
 import { invalidRequestError } from './errors.js';
-import { rejectUnknownOptions, requireArray, requireTags } from './options.js';
+import {
+  rejectUnknownOptions,
+  requireArray,
+  requireInteger,
+  requireTags,
+  toFiniteDuration,
+  toUint64,
+} from './options.js';
 
 /** Name of an engine. `emulated` runs in virtual time; the other engines use real sockets. */
 export type EngineName = 'emulated' | 'local' | 'processes' | 'attached';
@@ -29,6 +35,7 @@ const ENGINES: Readonly<Record<EngineName, NetworkEngine>> = {
 };
 
 const DEFAULT_NODE_COUNT = 5;
+const UTF8 = new TextDecoder('utf-8', { fatal: true });
 
 const TOPOLOGY_ADVICE = "pass a name such as 'ring', or an array of links such as [['a', 'b'], ['b', 'c']]";
 
@@ -143,6 +150,7 @@ export function toCreateRequest(options: NetworkOptions): DeepPartial<CreateNetw
     external,
     ...rest
   } = options;
+  requireInteger('maxOutputLines', options.maxOutputLines ?? 0);
   return {
     ...rest,
     shape: toShape(options),
@@ -152,7 +160,7 @@ export function toCreateRequest(options: NetworkOptions): DeepPartial<CreateNetw
     tags: requireTags(options.tags),
     defaultJitter: true,
     ...(engine !== undefined && { engine: ENGINES[parseEngine(engine, 'engine')] }),
-    ...(seed !== undefined && { seed: BigInt(seed) }),
+    ...(seed !== undefined && { seed: toUint64('seed', seed) }),
     ...((delay ?? loss) !== undefined && { links: toLinkSettings(delay, loss) }),
     ...(external !== undefined && { program: toProgram(external) }),
   };
@@ -175,14 +183,17 @@ function toShape(options: NetworkOptions): DeepPartial<CreateNetworkRequest>['sh
     const replaced = REPLACED_BY_FILE.filter((key) => options[key] !== undefined).join(', ');
     if (replaced !== '')
       throw invalidRequestError(`the file option cannot be combined with ${replaced}; use the network file instead`);
-    return { $case: 'networkFile', value: readFileSync(file, 'utf8') };
+    return { $case: 'networkFile', value: readOptionFile('file', file, (bytes) => UTF8.decode(bytes)) };
   }
   if (nodes !== undefined && !Number.isInteger(nodes))
     throw invalidRequestError(
       `invalid nodes ${JSON.stringify(nodes)}: must be an integer; to name the nodes, pass links as the topology`,
     );
   if (typeof topology === 'string')
-    return { $case: 'topology', value: { name: topology, nodes: nodes ?? DEFAULT_NODE_COUNT } };
+    return {
+      $case: 'topology',
+      value: { name: topology, nodes: requireInteger('nodes', nodes ?? DEFAULT_NODE_COUNT) },
+    };
   if (nodes !== undefined) throw invalidRequestError('a list of links defines its own nodes; omit the nodes option');
   if (!Array.isArray(topology)) throw invalidRequestError(`invalid topology: ${TOPOLOGY_ADVICE}`);
   return { $case: 'edges', value: { links: topology.map(toLink) } };
@@ -201,17 +212,29 @@ function toLink(link: unknown): { a: string; b: string } {
 function readFiles({ file = '', files = [] }: NetworkOptions): Record<string, Uint8Array> {
   if (file === '' && files.length > 0) throw invalidRequestError('the files option requires the file option');
   return Object.fromEntries(
-    requireArray('files', files).map((path) => [path, readFileSync(resolve(dirname(file), path))]),
+    requireArray('files', files).map((path) => [
+      path,
+      readOptionFile('files', resolve(dirname(file), path), (bytes) => bytes),
+    ]),
   );
+}
+
+/** Reads and decodes a file. Throws `INVALID_REQUEST` with the path, which some errors of the file system omit. */
+function readOptionFile<Content>(option: string, path: string, decode: (bytes: Uint8Array) => Content): Content {
+  try {
+    return decode(readFileSync(path));
+  } catch (error) {
+    throw invalidRequestError(`cannot read ${path} for the ${option} option: ${(error as Error).message}`, error);
+  }
 }
 
 function toLinkSettings(delay: NetworkOptions['delay'], loss = 0): DeepPartial<CreateNetworkRequest>['links'] {
   if (delay === undefined) return { loss };
   if (!Array.isArray(delay))
-    return { loss, delay: { distribution: { $case: 'constant', value: toDuration(delay as number) } } };
+    return { loss, delay: { distribution: { $case: 'constant', value: toFiniteDuration('delay', delay as number) } } };
   if (delay.length !== 2)
     throw invalidRequestError(`invalid delay [${delay.join(', ')}]: must be a number or a range such as [10, 50]`);
-  const value = { min: toDuration(delay[0]), max: toDuration(delay[1]) };
+  const value = { min: toFiniteDuration('delay', delay[0]), max: toFiniteDuration('delay', delay[1]) };
   return { loss, delay: { distribution: { $case: 'uniform', value } } };
 }
 

@@ -19,7 +19,7 @@ import {
 } from '../../../src/gen/peerster/v1alpha/network.js';
 import type { ServerConnection } from './connect.js';
 import type { Credentials } from './credentials.js';
-import { fromDuration, toDuration } from './durations.js';
+import { fromDuration } from './durations.js';
 import { invalidRequestError, invalidStateError, PeersterError } from './errors.js';
 import { type PartitionOptions, partition } from './faults.js';
 import { handlerContext } from './handler-calls.js';
@@ -33,6 +33,9 @@ import {
   type RestartOptions,
   rejectUnknownOptions,
   requireArray,
+  requireInteger,
+  toFiniteDuration,
+  toTimeout,
   type WaitOptions,
 } from './options.js';
 import { RunResult } from './run-result.js';
@@ -409,12 +412,10 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   async injectRandomFaults(ms: number, options: RandomFaultOptions = {}): Promise<void> {
     rejectUnknownOptions(options, ['kinds', 'nodes', 'signal']);
     const { kinds, nodes, ...callOptions } = options;
-    if (!Number.isFinite(ms))
-      throw invalidRequestError(`invalid duration ${ms}: pass a number of milliseconds, for example 10_000`);
     if (kinds?.length === 0)
       throw invalidRequestError("the list of kinds is empty; pass a kind such as 'partition', or omit it to allow all");
     const randomFaults = {
-      duration: toDuration(ms),
+      duration: toFiniteDuration('duration', ms),
       kinds: [kinds ?? []].flat(),
       nodes: nodes === undefined ? undefined : requireNodes(nodes),
     };
@@ -442,10 +443,9 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    *   skip. Use `EventLoop.runFor` instead. The loop's handlers can still call this method.
    */
   async advance(ms: number, options: CallOptions = {}): Promise<number> {
-    if (!Number.isFinite(ms))
-      throw invalidRequestError(`invalid duration ${ms}: pass a number of milliseconds, for example advance(1_000)`);
+    const duration = toFiniteDuration('duration', ms);
     this.checkWait('advance');
-    return fromDuration((await this.rpc.advance({ network: this.name, duration: toDuration(ms) }, options)).time);
+    return fromDuration((await this.rpc.advance({ network: this.name, duration }, options)).time);
   }
 
   /**
@@ -471,7 +471,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    */
   async awaitConverged({ timeout = DEFAULT_TIMEOUT_MS, ...options }: WaitOptions = {}): Promise<VersionVector> {
     this.checkWait('awaitConverged');
-    const request = { network: this.name, timeout: toDuration(timeout) };
+    const request = { network: this.name, timeout: toTimeout(timeout) };
     return toVersionVector((await this.rpc.awaitConverged(request, options)).versionVector);
   }
 
@@ -489,10 +489,10 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   ): Promise<void> {
     if (typeof filter !== 'object')
       throw invalidRequestError('runUntil requires an event filter; to wait for a function, use EventLoop.runUntil');
-    if (count < 1) throw invalidRequestError(`invalid count ${count}: must be at least 1`);
+    if (requireInteger('count', count) < 1) throw invalidRequestError(`invalid count ${count}: must be at least 1`);
     this.checkWait('runUntil');
     const condition = { $case: 'event', value: { filter, count } } as const;
-    const request = { network: this.name, condition, timeout: toDuration(timeout) };
+    const request = { network: this.name, condition, timeout: toTimeout(timeout) };
     if ((await this.rpc.runUntil(request, options)).conditionMet) return;
     const events = count === 1 ? 'no matching event' : `fewer than ${count} matching events`;
     throw new PeersterError(Status.DEADLINE_EXCEEDED, 'TIMED_OUT', `${events} occurred within ${timeout} ms`);
@@ -508,6 +508,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
     rejectUnknownOptions(query, ['rumor', 'privateMessage', 'download']);
     if (query.rumor !== undefined && !query.rumor.node)
       throw invalidRequestError('explaining a rumor requires the node that is missing it; set rumor.node');
+    requireInteger('rumor.id', query.rumor?.id ?? 0, 2 ** 32 - 1);
     return this.rpc.explain({ network: this.name, ...query }, options);
   }
 
@@ -524,6 +525,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
     limit = 0,
     { notable = false, ...options }: CallOptions & { notable?: boolean } = {},
   ): Promise<readonly string[]> {
+    requireInteger('limit', limit);
     return (await this.rpc.listOutputLines({ network: this.name, node: nameOf(node), limit, notable }, options)).lines;
   }
 

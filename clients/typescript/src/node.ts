@@ -18,7 +18,6 @@ import type {
 } from '../../../src/gen/peerster/v1/node.js';
 import type { Connection, ConnectOptions, NodeTarget, ServerConnection } from './connect.js';
 import { createNotices } from './deduplicator.js';
-import { toDuration } from './durations.js';
 import { invalidRequestError, invalidStateError, loopbackPeerError } from './errors.js';
 import { Download, type FileContent, Search, shareContent, sharePath } from './files.js';
 import { areDifferentMachines, isLoopbackTarget } from './hosts.js';
@@ -31,7 +30,11 @@ import {
   type RestartOptions,
   rejectUnknownOptions,
   requireArray,
+  requireInteger,
+  requirePayload,
   requireTags,
+  toTimeout,
+  toUint64,
   type WaitOptions,
 } from './options.js';
 import { type CommonWatchOptions, type StartingWatch, toStartingWatch } from './subscription.js';
@@ -79,13 +82,15 @@ interface NodeConnection extends Omit<Connection, 'close'> {
 
 const SEND_BATCH_OPTIONS = ['topic', 'requestId', 'minReplicas', 'timeout', 'signal'];
 const DEFAULT_TIMEOUT_MS = 10_000;
+const MAX_RUMOR_ID = 2 ** 32 - 1;
 const MAX_PAGE_SIZE = 1_000;
 /** The largest page of ListMembers. A single page is a consistent view of the cluster. */
 const MAX_MEMBER_PAGE_SIZE = 10_000;
 
 /** Returns the request fields that control how long a send waits. */
 function toWaitFields(minReplicas: number, timeout = DEFAULT_TIMEOUT_MS) {
-  return timeout === Number.POSITIVE_INFINITY ? { minReplicas } : { minReplicas, timeout: toDuration(timeout) };
+  requireInteger('minReplicas', minReplicas);
+  return timeout === Number.POSITIVE_INFINITY ? { minReplicas } : { minReplicas, timeout: toTimeout(timeout) };
 }
 
 /**
@@ -209,7 +214,7 @@ export class Node implements AsyncDisposable {
   /**
    * Publishes a rumor to all nodes, or sends a private message if `destination` is set.
    *
-   * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8. Bytes, which the course mode does not support, arrive
+   * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8, so it must have no lone surrogate. Bytes, which the course mode does not support, arrive
    *   in `data`. A private message cannot have a topic.
    * @returns The message's origin and ID. Pass the result to {@link Node.awaitMessage} on another node.
    * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `NO_ROUTE` or `REQUEST_ID_REUSED`. With `minReplicas`,
@@ -231,7 +236,8 @@ export class Node implements AsyncDisposable {
       timeout,
       ...options
     } = sendOptions;
-    const content = payload instanceof Uint8Array ? { data: payload } : { text: payload };
+    requirePayload('payload', payload);
+    const content = typeof payload === 'string' ? { text: payload } : { data: payload };
     return this.rpc.sendMessage(
       { ...content, topic, destination, bestEffort, requestId, ...toWaitFields(minReplicas, timeout) },
       options,
@@ -252,7 +258,7 @@ export class Node implements AsyncDisposable {
    * await bob.awaitMessage({ origin, epoch, id: lastId });
    * ```
    */
-  sendBatch(
+  async sendBatch(
     payloads: readonly string[] | readonly Uint8Array[],
     sendOptions: SendBatchOptions = {},
   ): Promise<BatchSendMessagesResponse> {
@@ -262,8 +268,9 @@ export class Node implements AsyncDisposable {
     if (!Array.isArray(payloads))
       throw new TypeError('payloads must be an array of strings or of Uint8Arrays; use send for a single message');
     const all: readonly (string | Uint8Array)[] = payloads;
-    const data = all.filter((payload) => payload instanceof Uint8Array);
-    const texts = all.filter((payload): payload is string => !(payload instanceof Uint8Array));
+    for (const [index, payload] of all.entries()) requirePayload(`payloads[${index}]`, payload);
+    const data = all.filter((payload) => typeof payload !== 'string');
+    const texts = all.filter((payload) => typeof payload === 'string');
     return this.rpc.batchSendMessages(
       { texts, data, topic, requestId, ...toWaitFields(minReplicas, timeout) },
       options,
@@ -445,7 +452,7 @@ export class Node implements AsyncDisposable {
     const addresses = await Promise.all(
       [seeds].flat().map((seed) => Node.reachableAddressOf(seed, this.address, options)),
     );
-    const request = { addresses, timeout: timeout === undefined ? undefined : toDuration(timeout) };
+    const request = { addresses, timeout: timeout === undefined ? undefined : toTimeout(timeout) };
     return (await this.rpc.join(request, options)).reachedAddresses;
   }
 
@@ -512,7 +519,8 @@ export class Node implements AsyncDisposable {
     const keys = Object.keys(vector);
     if (keys.length === 0)
       throw invalidRequestError('the version vector is empty; name the rumors to wait for, for example { alice: 3 }');
-    const request = { versionVector: fromVersionVector(vector), timeout: toDuration(timeout) };
+    for (const [key, lastId] of Object.entries(vector)) requireInteger(`ID of ${key}`, lastId, MAX_RUMOR_ID);
+    const request = { versionVector: fromVersionVector(vector), timeout: toTimeout(timeout) };
     const { versionVector } = await this.rpc.awaitRumors(request, options);
     return Object.fromEntries(keys.map((key, index) => [key, versionVector[index]?.lastId ?? 0]));
   }
@@ -530,7 +538,10 @@ export class Node implements AsyncDisposable {
     { timeout = DEFAULT_TIMEOUT_MS, ...options }: WaitOptions = {},
   ): Promise<void> {
     await this.rpc.awaitRumors(
-      { versionVector: [{ origin, epoch, lastId: id }], timeout: toDuration(timeout) },
+      {
+        versionVector: [{ origin, epoch, lastId: requireInteger('id', id, MAX_RUMOR_ID) }],
+        timeout: toTimeout(timeout),
+      },
       options,
     );
   }
@@ -544,9 +555,8 @@ export class Node implements AsyncDisposable {
    * @throws {PeersterError} `INVALID_REQUEST`, `TOO_MANY_SEARCHES`, or `INVALID_STATE` in simple mode.
    */
   search(keywords: readonly string[], { budget = 0, ...options }: CallOptions & { budget?: number } = {}): Search {
-    return new Search(
-      this.rpc.searchFiles({ keywords: requireArray('keywords', keywords), budget: BigInt(budget) }, options),
-    );
+    const request = { keywords: requireArray('keywords', keywords), budget: toUint64('budget', budget) };
+    return new Search(this.rpc.searchFiles(request, options));
   }
 
   /**
@@ -648,7 +658,8 @@ export class Node implements AsyncDisposable {
    * Restarts the node, killing it first if it is running. Like a real process, the node keeps its persistent storage
    * but loses its in-memory state, unless `keepMemory` is set.
    *
-   * A process from `startNode` keeps its addresses. A node of a network on real sockets may get a new port, in which
+   * Concurrent calls of `kill`, `restart` and `close` take turns. A process from `startNode` keeps its program, its
+   * environment, its directories and its addresses. A node of a network on real sockets may get a new port, in which
    * case `gossipAddress` is updated.
    *
    * @throws {PeersterError} `UNSUPPORTED` for a standalone node that this client did not start, or if the node does not

@@ -11,6 +11,7 @@ import { asTransientError, PeersterError } from './errors.js';
 import { runningLoops } from './handler-calls.js';
 import { requireTimeout } from './options.js';
 import { Receiver, type StreamSource } from './receiver.js';
+import { Turns } from './turns.js';
 
 /** Time after a loop has failed at which its stream is closed, unless another read has started. */
 const IDLE_LOOP_TIMEOUT_MS = 1_000;
@@ -77,7 +78,7 @@ export class Subscription<Item> implements Watch<Item> {
   /** Resolves when the first attempt to subscribe has ended. */
   private readonly started: Promise<void>;
   /** Concurrent reads take turns, so that they receive the items in order. */
-  private lastRead: Promise<unknown> = Promise.resolve();
+  private readonly reads = new Turns();
 
   constructor(
     private readonly connection: Connection,
@@ -123,10 +124,13 @@ export class Subscription<Item> implements Watch<Item> {
   private async read(isLoop: boolean): Promise<IteratorResult<Item, void>> {
     await this.started; // Only the first response reveals which clock the timeout refers to.
     const startedAt = performance.now();
-    const result = this.lastRead.then(() => this.awaitItem(this.options.advanceTime ?? !isLoop, startedAt));
-    // A loop that fails does not call `return`, so its stream would stay open and keep the process alive.
-    this.lastRead = result.catch(() => isLoop && this.receiver.releaseAfter(IDLE_LOOP_TIMEOUT_MS));
-    return result;
+    return this.reads.take(() =>
+      this.awaitItem(this.options.advanceTime ?? !isLoop, startedAt).catch((error: unknown) => {
+        // A loop that fails does not call `return`, so its stream would stay open and keep the process alive.
+        if (isLoop) this.receiver.releaseAfter(IDLE_LOOP_TIMEOUT_MS);
+        throw error;
+      }),
+    );
   }
 
   private async awaitItem(isForeground: boolean, startedAt: number): Promise<IteratorResult<Item, void>> {

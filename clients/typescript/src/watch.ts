@@ -16,6 +16,7 @@ import { createNotices, Deduplicator } from './deduplicator.js';
 import { fromDuration, toDuration } from './durations.js';
 import { invalidRequestError, PeersterError } from './errors.js';
 import { withMessageInspect } from './inspect.js';
+import { requireWellFormed } from './options.js';
 import { type CommonWatchOptions, FOREGROUND_HINT, Subscription, type WatchSource } from './subscription.js';
 import { EXPLAIN_TIMEOUT_MS, STALL_TIMEOUT_MS } from './timeouts.js';
 import { WATCH_METADATA_KEY, WATCH_READY_TRAILER_KEY } from './watch-metadata.js';
@@ -47,6 +48,7 @@ export function watchMessages(
 ): Subscription<NodeMessage> {
   if (!['now', 'beginning', undefined].includes(options.from))
     throw invalidRequestError(`invalid from "${options.from}": must be "now" or "beginning"`);
+  requireWellFormed(options.filter, 'filter');
   return new Subscription(connection, new MessageSource(connection.node, options, isInNetwork), options);
 }
 

@@ -198,7 +198,7 @@ describe('EventLoop', () => {
     await loop.start((app) => app.callLater(25, () => Promise.reject(cause)), 'n2');
     await expect(loop.runFor(100)).rejects.toMatchObject({
       reason: 'HANDLER_FAILED',
-      message: 'the timer of n2 failed at 0.025 s (seed 7): Error: broken',
+      message: 'the timer of n2 failed at 0.025 s: Error: broken',
       cause,
     });
   });
@@ -209,7 +209,7 @@ describe('EventLoop', () => {
     await network.node('n1').send('hello');
     await expect(loop.runUntil(() => false, { timeout: 500 })).rejects.toMatchObject({
       reason: 'TIMED_OUT',
-      message: expect.stringMatching(/after 0\.5 s of virtual time \(seed 7\): n2 is missing/),
+      message: expect.stringMatching(/after 0\.5 s of virtual time: n2 is missing/),
     });
   });
 

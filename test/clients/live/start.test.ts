@@ -1,8 +1,11 @@
-import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { existsSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { expect, test } from 'vitest';
-import { Node } from '../../../clients/typescript/src/index.js';
+import { dirname, join, relative } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
+import { expect, test, vi } from 'vitest';
+import { Node, type PeersterError } from '../../../clients/typescript/src/index.js';
 import { startNetwork, startNode } from '../../../clients/typescript/src/testing/index.js';
 import { ProgramInterface } from '../../../src/gen/peerster/v1alpha/network.js';
 import { createClusterKeyFile } from '../../../src/node/cluster-key-file.js';
@@ -45,11 +48,23 @@ test('startNode passes the seeds, the cluster key, the tags and the membership s
   await expect(startNode({ join: [alice], membership: false })).rejects.toThrow('--membership=false');
 });
 
-test('a started node restarts on the same ports if the flags give port 0 as a separate argument', async () => {
-  await using node = await startNode({ flags: ['--ui-port', '0', '-gossipAddr', '127.0.0.1:0'] });
-  const { uiAddress, gossipAddress } = await node.info();
+test.for([
+  '--ui-port 0 -gossipAddr 127.0.0.1:0',
+  '-UIPort=00 --gossip-addr=0.0.0.0:00 --gui-port=0 --metrics=0',
+  '--gossip-addr=localhost:0 --advertise=127.0.0.1:9 --cluster=test',
+])('a restart starts the same node with %s, whatever the test has changed', async (words, { onTestFinished }) => {
+  const flags = words.split(' ');
+  await using node = await startNode({ flags, data: relative('.', join(directory, 'data')) });
+  const describe = async () => ({ ...(await node.program.ready()), pid: 0, incarnation: '' });
+  const before = await describe();
+  await node.send('stored');
+  flags.push('--no-such-flag');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv('PEERSTER_PROGRAM', join(directory, 'missing'));
+  vi.stubEnv('PEERSTER_LOG_LEVEL', 'invalid');
   await node.restart();
-  expect(await node.info()).toMatchObject({ uiAddress, gossipAddress });
+  expect(await describe()).toEqual(before);
+  expect((await node.messages().next()).value).toMatchObject({ text: 'stored' });
 });
 
 test('startNetwork protects a server that allows programs with a token that only its user can read', async () => {
@@ -98,3 +113,82 @@ test('a new client does not inherit the reconnect backoff of another client', as
   await using second = Node.connect(address);
   expect(await second.info()).toMatchObject({ name: 'alice' });
 });
+
+/** Returns whether a process exists. */
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
+
+test('concurrent calls of kill, restart and close take turns, and leave no process', async () => {
+  const node = await startNode();
+  const pids: number[] = [];
+  const restart = async () => {
+    await node.restart();
+    pids.push(node.program.pid as number);
+  };
+  const calls = [restart(), restart(), node.kill(), node.kill(), restart(), node.close(), restart(), node.kill()];
+  const outcomes = calls.map((call) => call.then(() => 'done').catch(({ reason }: PeersterError) => reason));
+  await node.close();
+  expect(pids.filter(isRunning)).toEqual([]);
+  expect((await Promise.all(outcomes)).join()).toBe(
+    'done,done,done,INVALID_STATE,done,done,CLIENT_CLOSED,CLIENT_CLOSED',
+  );
+});
+
+test('an aborted restart rejects at once, and close stops the process that it starts', async () => {
+  const node = await startNode();
+  const { pid } = node.program;
+  const cause = new Error('never mind');
+  await expect(node.kill({ signal: AbortSignal.abort(cause) })).rejects.toBe(cause);
+  expect(node.program.pid).toBe(pid);
+  const controller = new AbortController();
+  const restart = node.restart({ signal: controller.signal });
+  await setImmediate();
+  controller.abort(cause);
+  await expect(restart).rejects.toBe(cause);
+  await node.close();
+  expect(node.program.pid).toBeUndefined();
+  await using client = Node.connect(node.address);
+  await expect(client.info()).rejects.toThrow('ECONNREFUSED');
+});
+
+test('a node can be restarted after a restart has failed', async () => {
+  const clusterKey = join(directory, 'cluster.key');
+  createClusterKeyFile(clusterKey);
+  await using node = await startNode({ clusterKey });
+  renameSync(clusterKey, `${clusterKey}.moved`);
+  await expect(node.restart()).rejects.toThrow(clusterKey);
+  renameSync(`${clusterKey}.moved`, clusterKey);
+  await node.restart();
+  expect(await node.info()).toMatchObject({ encrypted: true });
+});
+
+test("a started node ignores the options in the user's environment", async ({ onTestFinished }) => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv('PEERSTER_PEERS', '127.0.0.1:9');
+  await using node = await startNode();
+  expect(await node.peers()).toEqual([]);
+});
+
+test.for(['close', 'delete'] as const)(
+  'concurrent restarts of a node on the processes engine leave one process, and %s leaves none',
+  async (end) => {
+    const name = `node-${randomUUID()}`;
+    const countProcesses = () =>
+      execFileSync('ps', ['-A', '-ww', '-o', 'args=']).toString().split(`--name=${name}`).length - 1;
+    await using network = await startNetwork({ engine: 'processes', topology: [[name, 'other']] });
+    const node = network.node(name);
+    await Promise.all([node.restart(), node.kill(), node.restart(), node.restart()]);
+    expect(countProcesses()).toBe(1);
+    const restarts = [node.restart(), node.restart(), node.restart()];
+    const settled = Promise.allSettled(restarts);
+    await restarts[0];
+    await network[end]();
+    expect(countProcesses()).toBe(0);
+    await settled;
+  },
+);

@@ -2,16 +2,20 @@
 //
 // The child exits when its standard input closes, so it cannot outlive this process. Once the child is ready, its
 // handles are unreferenced, so it does not keep this process alive either.
+//
+// Stops, kills and restarts take turns, so there is at most one child. A restart uses the executable, the environment
+// and the working directory of the first start.
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { accessSync, constants, existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join, resolve, sep } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Status } from 'nice-grpc-common';
 import { CLIENT_CLOSED, PeersterError, requireRealNextTick } from '../errors.js';
+import { Turns } from '../turns.js';
 
 const MAX_OUTPUT_LINES = 200;
 const READY_TIMEOUT_MS = 20_000;
@@ -39,6 +43,8 @@ interface Run {
   readonly child: ChildProcess;
   readonly readyLine: Promise<string>;
   readonly exited: Promise<undefined>;
+  /** The reason why the process could not be created, if any. */
+  spawnError?: Error;
 }
 
 /**
@@ -57,8 +63,10 @@ export class Program implements AsyncDisposable {
   readonly output: string[] = [];
   /** @internal Total number of output lines, including the lines that `output` no longer contains. */
   lineCount = 0;
+  private readonly command = findCommand();
   private readonly cwd: string;
   private readonly env: NodeJS.ProcessEnv;
+  private readonly turns = new Turns();
   private run: Run;
   private isStopped = false;
 
@@ -66,10 +74,11 @@ export class Program implements AsyncDisposable {
    * Starts the program.
    *
    * @param argv - Command-line arguments. Include the command's ready flag if you call {@link Program.ready}.
+   * @throws {PeersterError} `NOT_STARTED` if the program or its working directory does not exist.
    */
   constructor(argv: readonly string[], { directory = makeDirectory(), cwd = directory }: ProgramOptions = {}) {
     this.directory = directory;
-    this.cwd = cwd;
+    this.cwd = resolve(cwd);
     // Without a terminal, a node prints nothing by default. Failure reports quote its output.
     this.env = { PEERSTER_OUTPUT: 'text', ...process.env, PEERSTER_EXIT_ON_STDIN_CLOSE: '1' };
     this.run = this.spawn(argv);
@@ -88,35 +97,34 @@ export class Program implements AsyncDisposable {
    *   the program's output.
    */
   async ready(): Promise<ReadyLine> {
-    const line = await Promise.race([this.run.readyLine, this.run.exited, delay(READY_TIMEOUT_MS)]);
+    const { run } = this;
+    const line = await Promise.race([run.readyLine, run.exited, delay(READY_TIMEOUT_MS)]);
     if (line !== undefined) {
       this.setReferenced(false);
       return JSON.parse(line) as ReadyLine;
     }
-    await this.kill();
-    const message = `peerster failed to start; output:\n${this.output.join('\n')}`;
-    throw new PeersterError(Status.UNAVAILABLE, 'NOT_STARTED', message);
+    await this.killProcess();
+    throw notStartedError(`output:\n${this.output.join('\n')}`, run.spawnError);
   }
 
   /**
    * Closes standard input, which stops the program. Unlike SIGTERM, this does not make a node hand over its messages.
    * Sends SIGKILL after 5 seconds. Waits for the process to exit and removes its temporary directory.
    */
-  async stop(): Promise<void> {
-    this.isStopped = true;
-    this.setReferenced(true);
-    this.run.child.stdin?.destroy();
-    await Promise.race([this.run.exited, delay(STOP_TIMEOUT_MS)]);
-    await this.kill();
-    removeDirectory(this.directory);
+  stop(): Promise<void> {
+    return this.turns.take(async () => {
+      this.isStopped = true;
+      this.setReferenced(true);
+      this.run.child.stdin?.destroy();
+      await Promise.race([this.run.exited, delay(STOP_TIMEOUT_MS)]);
+      await this.killProcess();
+      removeDirectory(this.directory);
+    });
   }
 
   /** Sends SIGKILL and waits for the process to exit. Keeps the directory for {@link Program.restart}. */
-  async kill(): Promise<void> {
-    this.setReferenced(true);
-    this.run.child.kill('SIGKILL');
-    requireRealNextTick();
-    await this.run.exited;
+  kill(): Promise<void> {
+    return this.turns.take(() => this.killProcess());
   }
 
   /**
@@ -125,11 +133,13 @@ export class Program implements AsyncDisposable {
    * @param argv - Command-line arguments of the new process.
    * @throws {PeersterError} `NOT_STARTED`, or `CLIENT_CLOSED` if the program has been stopped.
    */
-  async restart(argv: readonly string[]): Promise<ReadyLine> {
-    await this.kill();
-    if (this.isStopped) throw new PeersterError(Status.CANCELLED, CLIENT_CLOSED, 'cannot restart a stopped program');
-    this.run = this.spawn(argv);
-    return this.ready();
+  restart(argv: readonly string[]): Promise<ReadyLine> {
+    return this.turns.take(async () => {
+      if (this.isStopped) throw new PeersterError(Status.CANCELLED, CLIENT_CLOSED, 'cannot restart a stopped program');
+      await this.killProcess();
+      this.run = this.spawn(argv);
+      return this.ready();
+    });
   }
 
   /** Calls {@link Program.stop} at the end of an `await using` block. */
@@ -137,27 +147,34 @@ export class Program implements AsyncDisposable {
     await this.stop();
   }
 
+  private async killProcess(): Promise<void> {
+    this.setReferenced(true);
+    this.run.child.kill('SIGKILL');
+    requireRealNextTick();
+    await this.run.exited;
+  }
+
   private spawn(argv: readonly string[]): Run {
     requireRealNextTick();
-    const program = findProgram();
-    // PEERSTER_PROGRAM can also name an executable, such as the command that pip installs.
-    const isScript = /\.[cm]?js$/.test(realpathSync(program));
+    requireDirectory(this.cwd); // Otherwise, the error would claim that the executable is missing.
+    const [command, ...prefix] = this.command;
     // Start the child in its own process group so that Ctrl-C does not reach it. The test runner can then shut it down
     // cleanly.
-    const child = spawn(isScript ? process.execPath : program, isScript ? [program, ...argv] : argv, {
+    const child = spawn(command, [...prefix, ...argv], {
       env: this.env,
       cwd: this.cwd,
       stdio: ['pipe', 'pipe', 'pipe'],
       detached: true,
       windowsHide: true,
     });
-    child.once('error', ({ message }) => this.recordLine(message)); // The spawn failed. A `close` event follows.
     const exited = new Promise<undefined>((resolve) => child.once('close', () => resolve(undefined)));
     const readyLine = new Promise<string>((resolve) => {
       const onLine = (line: string) => (line.startsWith('{"ready":true') ? resolve(line) : this.recordLine(line));
       for (const stream of [child.stdout, child.stderr]) if (stream) createInterface(stream).on('line', onLine);
     });
-    return { child, readyLine, exited };
+    const run: Run = { child, readyLine, exited };
+    child.once('error', (error) => this.recordLine((run.spawnError = error).message)); // A `close` event follows.
+    return run;
   }
 
   /** Sets whether the child keeps this process's event loop alive. */
@@ -177,7 +194,14 @@ export class Program implements AsyncDisposable {
   }
 }
 
-/** Returns the path in `$PEERSTER_PROGRAM`, or the path of this package's program. Throws if the file is missing. */
+/** Returns the executable and the leading arguments that run the program. */
+function findCommand(): readonly [string, ...string[]] {
+  const program = findProgram();
+  // PEERSTER_PROGRAM can also name an executable, such as the command that pip installs.
+  return /\.[cm]?js$/.test(realpathSync(program)) ? [process.execPath, program] : [program];
+}
+
+/** Returns the path in `$PEERSTER_PROGRAM`, or the path of this package's program. Throws `NOT_STARTED` if it is missing. */
 export function findProgram(): string {
   const override = process.env['PEERSTER_PROGRAM'];
   const paths = override
@@ -188,9 +212,21 @@ export function findProgram(): string {
     const hint = override
       ? 'set PEERSTER_PROGRAM to the path of the peerster program, or unset it to use the program in this package'
       : 'run `npm run build` in the clone, or install the tarball from `npm pack /path/to/peerster`';
-    throw new Error(`${paths[0]} does not exist: ${hint}`);
+    throw notStartedError(`${paths[0]} does not exist: ${hint}`);
   }
   return found;
+}
+
+function requireDirectory(path: string): void {
+  try {
+    accessSync(`${path}${sep}`, constants.X_OK);
+  } catch (cause) {
+    throw notStartedError(`cannot use the directory ${path}: ${(cause as Error).message}`, cause);
+  }
+}
+
+function notStartedError(details: string, cause?: unknown): PeersterError {
+  return new PeersterError(Status.UNAVAILABLE, 'NOT_STARTED', `peerster failed to start; ${details}`, {}, cause);
 }
 
 /** Creates a temporary directory. If it still exists when this process exits, it is removed then. */

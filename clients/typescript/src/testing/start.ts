@@ -5,20 +5,23 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeServiceClient } from '../../../../src/gen/peerster/v1/node.js';
 import type { ServerConnection } from '../connect.js';
 import type { Credentials } from '../credentials.js';
-import { asTransientError, invalidStateError, unsupportedError } from '../errors.js';
+import { asTransientError, explainTimeout, invalidStateError, unsupportedError } from '../errors.js';
 import { connectLazily } from '../lazy-connection.js';
 import type { NodeLifecycle } from '../lifecycle.js';
 import { Network } from '../network.js';
 import { isCustomStrategy, type NetworkOptions, type StrategyNameOrPath, toCreateRequest } from '../network-options.js';
 import { Node, type NodeOrAddress } from '../node.js';
-import { type CallOptions, requireArray, requireTags } from '../options.js';
+import { type CallOptions, type RestartOptions, requireArray, requireTags, requireWellFormed } from '../options.js';
 import { RESPONSE_TIMEOUT_MS } from '../timeouts.js';
+import { Turns } from '../turns.js';
 import { makeDirectory, Program, type ReadyLine } from './program.js';
 
 const RECONNECT_INTERVAL_MS = 20;
 
 /** Matches the flags that give a node's callers access to a directory. */
 const DIRECTORY_FLAG = /^--?(shared|downloads)(=|$)/;
+/** Matches a gossip address flag in arguments that are on separate lines, and captures the host. */
+const GOSSIP_ADDRESS_FLAG = /^--?(?:gossip-addr|gossipAddr)[=\n](.*):/gm;
 
 /** Options for {@link startNode}. */
 export interface StartNodeOptions {
@@ -87,6 +90,8 @@ export type Started<Client> = Client & {
  * nodes, {@link startNetwork} with `engine: 'local'` is cheaper. It runs nodes with real sockets in one process, and
  * simulates crashes.
  *
+ * The node reads no option from the environment, except `PEERSTER_OUTPUT` and `PEERSTER_LOG_LEVEL`.
+ *
  * @throws {PeersterError} `NOT_STARTED` if the node does not start. The message includes the node's output.
  * @example
  * ```ts
@@ -96,12 +101,12 @@ export type Started<Client> = Client & {
  * ```
  */
 export async function startNode(options: StartNodeOptions = {}): Promise<Started<Node>> {
-  const { name, peers = [], strategy, cluster, clusterKey, membership, data, tls } = options;
+  const { name, peers = [], join: seeds = [], strategy, cluster, clusterKey, membership, data, tls } = options;
   const [tags, flags] = [requireTags(options.tags), requireArray('flags', options.flags ?? [])];
-  const peerAddresses = await Promise.all(peers.map((peer) => Node.reachableAddressOf(peer, 'localhost:0')));
-  const seedAddresses = await Promise.all(
-    (options.join ?? []).map((seed) => Node.reachableAddressOf(seed, 'localhost:0')),
-  );
+  requireWellFormed({ name, strategy, cluster, clusterKey, data, tls, tags, flags });
+  const toAddress = (peer: NodeOrAddress) => Node.reachableAddressOf(peer, 'localhost:0');
+  const peerAddresses = await Promise.all(requireArray('peers', peers).map(toAddress));
+  const seedAddresses = await Promise.all(requireArray('join', seeds).map(toAddress));
   const directory = makeDirectory();
   const values = {
     'ui-port': '0',
@@ -129,53 +134,89 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
   const ready = await readyOrStop(program);
   const server = connectAndOwn(ready['uiAddress'] as string, await credentialsFor(ready), () => program.stop());
   const rpc = server.node({});
+  const lifecycle = new ProcessLifecycle(program, pinIdentity(argv, ready), server, rpc);
   const node = new Node(
-    { address: server.address, node: rpc, closed: server.closed, close: () => server.close() },
+    { address: server.address, node: rpc, closed: server.closed, close: () => lifecycle.close() },
     { name: ready['name'], gossipAddress: ready['gossipAddress'] },
-    processLifecycle(program, pinIdentity(argv, ready), rpc),
+    lifecycle,
   );
   return Object.assign(node, { program });
 }
 
-/** Returns arguments that restart a node with the name and the ports that it reported in its ready line. */
+/** Returns arguments that restart a node with the name and the ports in its ready line. Later flags override earlier ones. */
 function pinIdentity(argv: readonly string[], ready: ReadyLine): readonly string[] {
+  const { name, uiAddress, gossipAddress, boundAddress = gossipAddress, webUrl, metricsUrl } = ready;
   const portOf = (address = '') => address.slice(address.lastIndexOf(':') + 1);
-  const pinned = argv.map((word, i) => {
-    const flag = word.startsWith('-') ? word : `${argv[i - 1]}=${word}`; // A value can be a separate argument.
-    if (/^--?(ui-port|UIPort)=0$/.test(flag)) return word.slice(0, -1) + portOf(ready['uiAddress']);
-    if (/^--?(gossip-addr|gossipAddr)=.*:0$/.test(flag)) return word.slice(0, -1) + portOf(ready['gossipAddress']);
-    return word;
-  });
-  return [...pinned, `--name=${ready['name']}`];
+  // The ready line replaces a wildcard host with the address of an interface, so the host comes from the flags.
+  const gossipHost = [...argv.join('\n').matchAll(GOSSIP_ADDRESS_FLAG)].at(-1)?.[1];
+  return [
+    ...argv,
+    `--name=${name}`,
+    `--ui-port=${portOf(uiAddress)}`,
+    `--gossip-addr=${gossipHost}:${portOf(boundAddress)}`,
+    ...(webUrl === undefined ? [] : [`--gui-port=${portOf(webUrl)}`]),
+    ...(metricsUrl === undefined ? [] : [`--metrics=${metricsUrl.split('/')[2]}`]),
+  ];
 }
 
-function processLifecycle(program: Program, argv: readonly string[], rpc: NodeServiceClient): NodeLifecycle {
-  return {
-    kill: async () => {
-      if (program.pid === undefined)
+/** Kills, restarts and closes a started node. The calls take turns, and a restart's turn includes the reconnection. */
+class ProcessLifecycle implements NodeLifecycle {
+  private readonly turns = new Turns();
+
+  constructor(
+    private readonly program: Program,
+    private readonly argv: readonly string[],
+    private readonly server: ServerConnection,
+    private readonly rpc: NodeServiceClient,
+  ) {}
+
+  kill(options: CallOptions): Promise<void> {
+    return this.inTurn('kill', options, async () => {
+      if (this.program.pid === undefined)
         throw invalidStateError(
           'cannot kill a node whose process has already exited; call restart() to start it again',
         );
-      await program.kill();
-    },
-    restart: async ({ keepMemory = false, ...options }) => {
+      await this.program.kill();
+    });
+  }
+
+  restart({ keepMemory = false, ...options }: RestartOptions): Promise<string | undefined> {
+    return this.inTurn('restart', options, async () => {
       if (keepMemory)
         throw unsupportedError(
           'a process loses its in-memory state when it restarts; start the node with the data option to persist the state',
         );
-      const ready = await program.restart(argv);
-      await awaitReconnected(rpc, options);
+      const ready = await this.program.restart(this.argv);
+      await awaitReconnected(this.rpc);
       return ready['gossipAddress'];
-    },
-  };
+    });
+  }
+
+  close(): Promise<void> {
+    return this.turns.take(async () => this.server.close());
+  }
+
+  /** Aborting the signal rejects the call at once. An operation that has already begun still completes its turn. */
+  private inTurn<Result>(name: string, { signal }: CallOptions, operation: () => Promise<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const abort = (): void => reject(explainTimeout(signal?.reason, name, signal) as Error);
+      if (signal?.aborted) return abort();
+      signal?.addEventListener('abort', abort);
+      const result = this.turns.take(() => {
+        for (const each of [signal, this.server.closed]) each?.throwIfAborted();
+        return operation();
+      });
+      result.finally(() => signal?.removeEventListener('abort', abort)).then(resolve, reject);
+    });
+  }
 }
 
 /** Waits until the channel has reconnected. gRPC fails calls immediately while it backs off after a lost connection. */
-async function awaitReconnected(rpc: NodeServiceClient, options: CallOptions): Promise<void> {
+async function awaitReconnected(rpc: NodeServiceClient): Promise<void> {
   const deadline = Date.now() + RESPONSE_TIMEOUT_MS;
   for (;;) {
     try {
-      await rpc.getNode({}, options);
+      await rpc.getNode({});
       return;
     } catch (error) {
       if (asTransientError(error) === undefined || Date.now() > deadline) throw error;
