@@ -112,8 +112,8 @@ export class LoopSession {
   }
 
   private reportLivelock(description: string): Reply {
-    const where = `${(this.time.now / 1_000).toFixed(3)} s (seed ${this.hosted.engine.seed})`;
-    return { outcome: { $case: 'livelock', value: `livelock at ${where}: ${description}` } };
+    const value = `livelock at ${(this.time.now / 1_000).toFixed(3)} s: ${description}`;
+    return { outcome: { $case: 'livelock', value } };
   }
 
   /**
