@@ -197,17 +197,26 @@ class ProcessLifecycle implements NodeLifecycle {
   }
 
   /** Aborting the signal rejects the call at once. An operation that has already begun still completes its turn. */
-  private inTurn<Result>(name: string, { signal }: CallOptions, operation: () => Promise<Result>): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      const abort = (): void => reject(explainTimeout(signal?.reason, name, signal) as Error);
-      if (signal?.aborted) return abort();
-      signal?.addEventListener('abort', abort);
-      const result = this.turns.take(() => {
-        for (const each of [signal, this.server.closed]) each?.throwIfAborted();
-        return operation();
-      });
-      result.finally(() => signal?.removeEventListener('abort', abort)).then(resolve, reject);
+  private async inTurn<Result>(
+    name: string,
+    { signal }: CallOptions,
+    operation: () => Promise<Result>,
+  ): Promise<Result> {
+    const result = this.turns.take(() => {
+      for (const each of [signal, this.server.closed]) each?.throwIfAborted();
+      return operation();
     });
+    await new Promise<void>((resolve) => {
+      const finish = (): void => {
+        signal?.removeEventListener('abort', finish);
+        resolve();
+      };
+      signal?.addEventListener('abort', finish);
+      result.then(finish, finish);
+      if (signal?.aborted) finish();
+    });
+    if (signal?.aborted) throw explainTimeout(signal.reason, name, signal);
+    return result;
   }
 }
 
