@@ -8,6 +8,7 @@ import { EventLoop } from '../../clients/typescript/src/event-loop.js';
 import { createLazyConnection } from '../../clients/typescript/src/lazy-connection.js';
 import { Network } from '../../clients/typescript/src/network.js';
 import { type NetworkOptions, toCreateRequest } from '../../clients/typescript/src/network-options.js';
+import { Node } from '../../clients/typescript/src/node.js';
 import type { Watch } from '../../clients/typescript/src/subscription.js';
 import { Random } from '../../src/core/protocol/random.js';
 import type { NodeMessage, NodeServiceClient } from '../../src/gen/peerster/v1/node.js';
@@ -15,6 +16,8 @@ import { FailureReportFormat } from '../../src/gen/peerster/v1alpha/network.js';
 import { connectToRegistry } from '../../src/testbed/server/in-process-connection.js';
 import { NetworkRegistry } from '../../src/testbed/server/network-registry.js';
 import { replayHint, seeds } from '../support/seeds.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
+import { startTestServer } from '../testbed/server/test-server.js';
 
 /** Receives a stream as fast as gRPC would, but delivers each response after the test has gone on to its next read. */
 async function* lag<Response>(responses: AsyncIterable<Response>): AsyncGenerator<Response> {
@@ -57,6 +60,20 @@ test('reading 100 messages that have already arrived makes no poll', async () =>
   await setImmediate();
   for (let count = 0; count < 100; count++) await watch.next();
   expect(polls.count).toBe(0);
+});
+
+test('a foreground wait counts real time only while the server is unreachable', { tags: ['slow'] }, async () => {
+  const { address } = await startTestServer();
+  await using network = await Network.open(address, '', { nodes: 2 });
+  const proxy = new TcpProxy(address);
+  onTestFinished(() => proxy.close());
+  await using node = Node.connect(await proxy.start(), { node: 'n2' });
+  const watch = await node.watch({ timeout: 10 });
+  await network.node('n1').send('hello');
+  proxy.disconnectAll(); // The client notices this only after it has begun to poll.
+  expect((await watch.next()).value).toMatchObject({ text: 'hello' });
+  proxy.close();
+  await expect(watch.next()).rejects.toThrow('within 10 ms: the network server is unreachable');
 });
 
 test('an event loop checks a condition again after the condition has read a buffered message', async () => {

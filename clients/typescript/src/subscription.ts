@@ -11,6 +11,7 @@ import { asTransientError, PeersterError } from './errors.js';
 import { runningLoops } from './handler-calls.js';
 import { requireTimeout } from './options.js';
 import { Receiver, type StreamSource } from './receiver.js';
+import { MIN_BACKOFF_MS } from './timeouts.js';
 import { Turns } from './turns.js';
 
 /** Time after a loop has failed at which its stream is closed, unless another read has started. */
@@ -158,7 +159,8 @@ export class Subscription<Item> implements Watch<Item> {
   /** Advances virtual time until the receiver has a new event, or the node is back. Throws `TIMED_OUT`. */
   private async runNetwork(): Promise<void> {
     const { receiver, source } = this;
-    if (receiver.state !== 'subscribed') {
+    const mustSubscribe = receiver.state !== 'subscribed';
+    if (mustSubscribe) {
       // No backoff is needed, because a poll follows each attempt and lasts until the node is back.
       receiver.resubscribe('now');
       await this.awaitEventAfter(receiver.eventCount);
@@ -169,9 +171,13 @@ export class Subscription<Item> implements Watch<Item> {
     // The poll has no limit in real time, because the simulation may take arbitrarily long.
     const poll = await source.poll(streamId, timeout, this.signal).catch((error: unknown) => {
       if (!this.signal.aborted && asTransientError(error) === undefined) throw error;
-      receiver.isUnreachable = true;
     });
-    if (poll === undefined) return;
+    if (poll === undefined) {
+      // If an older stream ends too, only their connection may be lost, and the next attempt can succeed at once.
+      if (!mustSubscribe) await this.awaitEventAfter(eventCount, MIN_BACKOFF_MS);
+      receiver.isUnreachable = mustSubscribe || receiver.state === 'subscribed';
+      return;
+    }
     if (!poll.isReady)
       throw this.timeoutError(`${timeout} ms of virtual time`, poll.explanation, `\n${BACKGROUND_HINT}`);
     if (receiver.state === 'subscribed') await this.awaitEventAfter(eventCount);
