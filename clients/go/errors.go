@@ -1,4 +1,7 @@
 // This file defines the client's Error type and its conversion to and from gRPC status errors.
+//
+// Messages omit the values that differ between runs, such as seeds, ports and generated names. A property-based testing
+// tool stops shrinking if the same input causes different messages.
 
 package peerster
 

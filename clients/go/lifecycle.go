@@ -49,12 +49,12 @@ func (n *Node) Kill(ctx context.Context) error {
 	case n.process != nil:
 		return n.process.inTurn(ctx, func() error {
 			if !n.process.current.Load().Kill() {
-				return invalidState("cannot kill %v: its process has already exited; call Restart first", n)
+				return invalidState("cannot kill %s: its process has already exited; call Restart first", n.Name())
 			}
 			return nil
 		})
 	}
-	return unsupported("cannot kill %v: only nodes in a network or started by StartNode can be killed; use Shutdown instead", n)
+	return unsupported("cannot kill a node from Connect: only nodes in a network or started by StartNode can be killed; use Shutdown instead")
 }
 
 // Restart starts the node again, after killing it if it is still running. Like a real process, the node loses its
@@ -74,9 +74,9 @@ func (n *Node) Restart(ctx context.Context, options ...RestartOption) error {
 	case n.network != nil:
 		return n.network.restart(ctx, memory, []string{n.Name()})
 	case n.process == nil:
-		return unsupported("cannot restart %v: only nodes in a network or started by StartNode can be restarted", n)
+		return unsupported("cannot restart a node from Connect: only nodes in a network or started by StartNode can be restarted")
 	case memory == npb.NodeMemory_NODE_MEMORY_KEPT:
-		return unsupported("cannot restart %v with KeepMemory: a process loses its in-memory state when it is killed; start the node with --data=DIR instead", n)
+		return unsupported("cannot restart %s with KeepMemory: a process loses its in-memory state when it is killed; start the node with --data=DIR instead", n.Name())
 	}
 	if err := checkRealTime(); err != nil {
 		return err

@@ -39,7 +39,6 @@ const never = time.Duration(math.MaxInt64)
 type EventLoop struct {
 	source    eventSource
 	network   *Network  // nil for a standalone node
-	seedNote  string    // suffix for error messages
 	startTime time.Time // date at which virtual time starts, or zero in real time
 
 	factories []func(context.Context, uint32, *npb.ApplicationStarted) error
@@ -89,10 +88,9 @@ func NewEventLoop[T *Network | *Node](ctx context.Context, target T, options ...
 	switch target := any(target).(type) {
 	case *Network:
 		l.source, l.network, open.Network = &networkSource{network: target}, target, target.name
-		l.seedNote = fmt.Sprintf(" (seed %d)", target.seed)
 	case *Node:
 		if target.network != nil {
-			return nil, invalidRequest("%v is part of a network: pass the network to NewEventLoop and the node's name to StartApplication", target)
+			return nil, invalidRequest("%s is part of a network: pass the network to NewEventLoop and the node's name to StartApplication", target.Name())
 		} else if open.ClockSkew.AsDuration() != 0 {
 			return nil, invalidRequest("WithClockSkew requires a network, because the offsets are drawn from its seed")
 		}
@@ -174,7 +172,7 @@ func (l *EventLoop) RunUntil(ctx context.Context, timeout time.Duration, conditi
 	if l.startTime.IsZero() {
 		clock = "real"
 	}
-	message := fmt.Sprintf("the condition was still false after %g s of %s time%s%s", timeout.Seconds(), clock, l.seedNote, l.describeSuspended(3))
+	message := fmt.Sprintf("the condition was still false after %g s of %s time%s", timeout.Seconds(), clock, l.describeSuspended(3))
 	if l.network != nil {
 		if explanation, err := l.network.Explain(ctx); err == nil && !explanation.Converged {
 			message += ": " + explanation.Description

@@ -14,7 +14,6 @@ import (
 	"net/url"
 	"reflect"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -168,7 +167,7 @@ func (l *EventLoop) await(ctx context.Context, h *invocation, calls <-chan *npb.
 			h.cancel()
 			canceled, timeout = nil, time.After(handlerGracePeriod)
 		case <-timeout:
-			message := h.description + " is blocking the event loop" + l.seedNote
+			message := h.description + " is blocking the event loop"
 			if waiting := l.describeSuspended(len(l.suspended)); waiting != "" {
 				message += waiting + ": do not hold a lock across a call"
 			}
@@ -212,7 +211,7 @@ func (l *EventLoop) failure(ctx context.Context, description string, cause error
 	if ctx.Err() != nil && (errors.Is(cause, ctx.Err()) || errors.Is(cause, context.Canceled)) {
 		return contextError(ctx)
 	}
-	message := fmt.Sprintf("%s failed at %.3f s%s: %v", description, l.timeAfter(0).Seconds(), l.seedNote, cause)
+	message := fmt.Sprintf("%s failed at %.3f s: %v", description, l.timeAfter(0).Seconds(), cause)
 	return &Error{Code: codes.Aborted, Reason: ReasonHandlerFailed, Message: message, cause: cause}
 }
 
@@ -239,12 +238,23 @@ func catchPanic(run func() error) (err error) {
 		switch value := recover().(type) {
 		case nil:
 		case error:
-			err = fmt.Errorf("panic: %w\n\n%s", value, debug.Stack())
+			err = fmt.Errorf("panic: %w\n\n%s", value, formatStack())
 		default:
-			err = fmt.Errorf("panic: %v\n\n%s", value, debug.Stack())
+			err = fmt.Errorf("panic: %v\n\n%s", value, formatStack())
 		}
 	}()
 	return run()
+}
+
+// formatStack returns the stack trace of the panic that catchPanic has recovered. Unlike debug.Stack, it omits goroutine
+// IDs and addresses, which differ between runs.
+func formatStack() (text string) {
+	var callers [100]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(4, callers[:])]) // Skips the frames of the recovery.
+	for frame, hasMore := frames.Next(); hasMore; frame, hasMore = frames.Next() {
+		text += fmt.Sprintf("%s\n\t%s:%d\n", frame.Function, frame.File, frame.Line)
+	}
+	return text
 }
 
 // tunnel is a call over the stream of an event loop.

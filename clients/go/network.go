@@ -201,7 +201,7 @@ func (n *Network) findNode(ctx context.Context, name string) (*npb.NetworkNode, 
 			return node, err
 		}
 	}
-	message := fmt.Sprintf("node %q not found in %v", name, n)
+	message := fmt.Sprintf("node %q not found in the network", name)
 	return nil, &Error{Code: codes.NotFound, Reason: ReasonUnknownNode, Message: message}
 }
 

@@ -309,7 +309,9 @@ func (s *subscription[T]) explainTimeout(state *watchState[T]) error {
 	var detail string
 	switch {
 	case state.failure != nil:
-		detail = "; the watch is disconnected: " + state.failure.Message
+		err := timedOut("no %s received within %v, and the watch is disconnected", s.item, s.timeout)
+		err.cause = state.failure
+		return err
 	case state.isVirtual:
 		detail = ". " + foregroundHint
 	case s.canExplain && s.timeout > 0:
