@@ -18,6 +18,7 @@ updates:
       - /bench/comparison
       - /scripts/docs/clients/gomarkdoc
       - /studies/seed-search/raftkv
+      - /test/fixtures/go-rapid
     schedule: { interval: monthly }
     groups:
       gomod: { patterns: ["*"] }

@@ -8,7 +8,8 @@ NODE_STEPS := $(OTHER_NODE_MAJORS:%=test-node-%)
 TEST_STEPS := dev-build check-format check-types check-proto check-generated test-core test-smoke test-python-smoke
 ALL_STEPS := $(TEST_STEPS) check-tsc check-references check-spelling check-unused check-python-style \
 	check-python-types check-go-style check-go-platforms test-in-process test-slow test-python test-python-slow \
-	test-go test-go-gossipnode test-go-grader test-go-counter test-e2e test-tutorials test-web $(NODE_STEPS) check-site
+	test-go test-go-gossipnode test-go-grader test-go-counter test-go-rapid test-e2e test-tutorials test-web \
+	$(NODE_STEPS) check-site
 EXTENDED_STEPS := $(ALL_STEPS) test-web-delayed check-regenerated check-npm-package release
 .PHONY: $(EXTENDED_STEPS)
 
@@ -68,7 +69,7 @@ check-python-types: venv
 check-go-style:
 	! gofmt -l bench clients examples studies test 2>&1 | sed 's/^/gofmt: /' | grep .
 	for module in clients/go clients/go/gossipnode examples/counter/go examples/grader examples/node test/fixtures/go-node \
-		studies/seed-search/raftkv; \
+		test/fixtures/go-rapid studies/seed-search/raftkv; \
 		do go vet -C $$module ./... || exit; done
 
 check-go-platforms:
@@ -146,7 +147,7 @@ $(GOTESTSUM):
 go-test = cd $(1) && $(TEST_ENV) "$(CURDIR)/$(GOTESTSUM)" --format-hide-empty-pkg --hide-summary=skipped \
 	--junitfile="$(CURDIR)/$(REPORTS)/$@.xml" -- -count=1 -vet=off $(if $(EXTENDED),-race,-short $(2)) ./...
 
-test-go test-go-gossipnode test-go-grader test-go-counter: dev-build $(GOTESTSUM)
+test-go test-go-gossipnode test-go-grader test-go-counter test-go-rapid: dev-build $(GOTESTSUM)
 test-go:
 	$(call go-test,clients/go,-race)
 test-go-gossipnode:
@@ -155,3 +156,5 @@ test-go-grader:
 	$(call go-test,examples/grader)
 test-go-counter:
 	$(call go-test,examples/counter/go)
+test-go-rapid:
+	$(call go-test,test/fixtures/go-rapid)

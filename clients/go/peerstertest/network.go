@@ -4,6 +4,7 @@ package peerstertest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,7 +13,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"testing"
 	"time"
 
 	"github.com/peerster/peerster/clients/go"
@@ -44,21 +44,16 @@ func Topology(name string, nodes int) peerster.NetworkOption {
 // with "go test -v", StartNetwork also logs the seed as soon as the network has started.
 //
 //	network := peerstertest.StartNetwork(t, peerster.WithTopology("line", 3), peerster.WithLoss(0.1))
-func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Network {
+func StartNetwork(t TB, options ...peerster.NetworkOption) *peerster.Network {
 	t.Helper()
 	run := currentRun(t)
 	var configured *config.Network
-	var takeDigest, reportOnce func()
+	var finish func()
 	var lastRun atomic.Pointer[error]
 	testDefaults := config.Option(func(c *config.Network) error {
 		configured = c
 		c.MayShareServer = true
-		c.BeforeClose = func() {
-			takeDigest()
-			if isFailing(t) { // A deferred Close runs before the cleanup.
-				reportOnce()
-			}
-		}
+		c.BeforeClose = func() { finish() } // A deferred Close runs before the cleanup.
 		c.AfterRun = func(err error) { lastRun.Store(&err) }
 		c.Warn = func(note string) { t.Logf("peerster: %s", note) }
 		return run.complete(c.Request)
@@ -69,12 +64,18 @@ func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Net
 	if err != nil {
 		t.Fatal(err)
 	}
-	run.addNetwork(t, network, configured.Request)
-	takeDigest = sync.OnceFunc(run.reserveDigest(network))
-	reportOnce = sync.OnceFunc(func() { report(t, network, configured.ServerOutput, describeRun(lastRun.Load())) })
-	t.Cleanup(func() {
+	position := run.addNetwork(t, network, configured.Request)
+	takeDigest := run.reserveDigest(network)
+	finish = sync.OnceFunc(func() {
+		takeDigest()
 		if isFailing(t) {
-			reportOnce()
+			t.Logf("%s", lazyText(func() string { return run.report(network, position, describeRun(lastRun.Load())) }))
+		}
+	})
+	t.Cleanup(func() {
+		finish()
+		if output := configured.ServerOutput(); output != "" && isFailing(t) {
+			t.Logf("last output of the server:\n%s", output)
 		}
 		if err := network.Close(); err != nil {
 			t.Logf("cannot close %v: %v", network, err)
@@ -107,27 +108,48 @@ func describeRun(result *error) string {
 	return strings.ToValidUTF8(fmt.Sprintf("the event loop returned: %.4000v", *result), "?")
 }
 
-// report logs diagnostics for a failed test.
-func report(t testing.TB, network *peerster.Network, serverOutput func() string, testError string) {
+// lazyText is computed only if it is printed. rapid discards the logs of the examples that fail while it shrinks.
+type lazyText func() string
+
+func (text lazyText) String() string { return text() }
+
+// report writes the trace of a failed test's network, and returns the timeline and the paths of the files.
+func (r *run) report(network *peerster.Network, position int, testError string) string {
 	ctx, cancel := context.WithTimeout(context.Background(), reportTimeout)
 	defer cancel()
-	if response, err := network.RPC.GetFailureReport(ctx, &pb.GetFailureReportRequest{Network: network.Name()}); err == nil {
-		t.Logf("%s\n%s", response.Text, writeTrace(ctx, t.Name(), testError, network))
+	response, err := network.RPC.GetFailureReport(ctx, &pb.GetFailureReportRequest{Network: network.Name()})
+	if err != nil {
+		return fmt.Sprint("peerster: cannot get the timeline: ", err)
 	}
-	if output := serverOutput(); output != "" {
-		t.Logf("last output of the server:\n%s", output)
+	directory, err := r.makeTraceDirectory(position)
+	if err != nil {
+		return fmt.Sprint(response.Text, "\ncannot write the trace: ", err)
 	}
+	return response.Text + "\n" + writeTrace(ctx, directory, r.testName, testError, network)
+}
+
+// exampleDirectories maps a test's name and a network's position to the directory with the trace of an example.
+var exampleDirectories sync.Map
+
+// makeTraceDirectory returns an empty directory that outlives the test. rapid logs its minimal example twice, once for
+// its fail file, so the trace of an example replaces the trace of the previous example.
+func (r *run) makeTraceDirectory(position int) (string, error) {
+	key := fmt.Sprint(r.testName, " ", position)
+	if previous, ok := exampleDirectories.Load(key); ok && r.isExample {
+		directory := previous.(string)
+		return directory, errors.Join(os.RemoveAll(directory), os.Mkdir(directory, 0o700))
+	}
+	directory, err := os.MkdirTemp("", "peerster-trace-")
+	if err == nil && r.isExample {
+		exampleDirectories.Store(key, directory)
+	}
+	return directory, err
 }
 
 var unsafeInFileName = regexp.MustCompile(`\W`)
 
-// writeTrace returns a line for each file, with its path or the reason why it is missing. The directory from t.TempDir
-// would not outlive the test.
-func writeTrace(ctx context.Context, testName, testError string, network *peerster.Network) string {
-	directory, err := os.MkdirTemp("", "peerster-trace-")
-	if err != nil {
-		return fmt.Sprint("cannot write the trace: ", err)
-	}
+// writeTrace returns a line for each file, with its path or the reason why it is missing.
+func writeTrace(ctx context.Context, directory, testName, testError string, network *peerster.Network) string {
 	name := fmt.Sprintf("%.60s-seed-%d", unsafeInFileName.ReplaceAllString(testName, "_"), network.Seed())
 	write := func(label, extension string, format pb.FailureReportFormat) string {
 		path := filepath.Join(directory, name+extension)
@@ -147,11 +169,11 @@ func writeTrace(ctx context.Context, testName, testError string, network *peerst
 // Eventually polls condition every 10 ms until it returns true, and calls t.Fatal if the timeout expires first. The
 // timeout is real time, and polling does not advance an emulated network. To wait for messages, use
 // [peerster.Node.AwaitMessage] or [peerster.Network.AwaitConverged] instead.
-func Eventually(t testing.TB, timeout time.Duration, condition func() bool) {
+func Eventually(t TB, timeout time.Duration, condition func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(timeout); !condition(); time.Sleep(pollInterval) {
 		if time.Now().After(deadline) {
-			t.Fatalf("condition not met within %v", timeout)
+			t.Fatal(fmt.Sprint("condition not met within ", timeout))
 		}
 	}
 }

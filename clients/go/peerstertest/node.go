@@ -19,6 +19,8 @@
 //
 // The command that replays a failed test also sets --peerster.digest (or PEERSTER_TEST_DIGEST). If the replay differs from
 // the original run, the package prints a notice, which never fails the test.
+//
+// The package also works with other test frameworks, such as rapid and Ginkgo. See [TB].
 package peerstertest
 
 import (
@@ -26,10 +28,22 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"testing"
 
 	"github.com/peerster/peerster/clients/go"
 )
+
+// TB is the part of [testing.TB] that this package uses. It is also implemented by *rapid.T and by Ginkgo's GinkgoT().
+//
+// A failure logs a replay command only if "go test -run" can select it. Otherwise, it logs the seed. In a property-based
+// test, draw the seed and pass it to [peerster.WithSeed], or else all examples share one random seed.
+type TB interface {
+	Cleanup(func())
+	Failed() bool
+	Fatal(args ...any)
+	Helper()
+	Logf(format string, args ...any)
+	Name() string
+}
 
 // maxReportedLines limits how much node output is logged when a test fails.
 const maxReportedLines = 20
@@ -42,7 +56,7 @@ const maxReportedLines = 20
 // real sockets in one process that the tests share, and simulates crashes.
 //
 //	alice := peerstertest.StartNode(t, "alice", "--anti-entropy=10")
-func StartNode(t testing.TB, name string, flags ...string) *peerster.Node {
+func StartNode(t TB, name string, flags ...string) *peerster.Node {
 	t.Helper()
 	node, err := peerster.StartNode(context.Background(), name, flags...)
 	if err != nil {

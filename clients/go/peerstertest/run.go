@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -42,40 +43,53 @@ var (
 	})
 )
 
-// run is one repetition of one test.
+// run is one repetition of one test, or one example of a property-based test.
 type run struct {
-	testName   string
+	runKey
 	repetition uint64 // starts at 0
 
 	mutex          sync.Mutex // guards the fields below
 	engine         string     // from the flag or the environment
 	seed           uint64     // for networks that have no seed of their own
 	networkSeeds   []string   // distinct seeds of the networks
-	hasSeed        bool       // true once seed is chosen
-	mayUseFileSeed bool       // true if a network file can override seed
-	digests        []string   // in the order of creation; empty for a network that is not emulated
-	expected       []string   // digests of the run that this run replays
-	notice         string     // reason why the replay is not known to match
-	shrinkPrefix   string     // start of the command that shrinks the test; empty without random faults
+	networkCount   int
+	hasSeed        bool     // true once seed is chosen
+	isSeedUsed     bool     // true if the test has started a network without WithSeed
+	mayUseFileSeed bool     // true if a network file can override seed
+	digests        []string // in the order of creation; empty for a network that is not emulated
+	expected       []string // digests of the run that this run replays
+	notice         string   // reason why the replay is not known to match
+	shrinkPrefix   string   // start of the command that shrinks the test; empty without random faults
 }
 
-// runs tracks tests by name. The repetitions of a test never overlap, even if the test is parallel.
+// runKey identifies a test. The examples of a property-based test have the name of the enclosing test.
+type runKey struct {
+	testName string
+	// isExample is true if the test is not a testing.TB. Examples are not repetitions, because shrinking requires that
+	// the same input always leads to the same run.
+	isExample bool
+}
+
+// runs tracks tests. The repetitions of a test never overlap, even if the test is parallel.
 var runs = struct {
 	sync.Mutex
-	active map[string]*run
-	counts map[string]uint64
-}{active: map[string]*run{}, counts: map[string]uint64{}}
+	active map[runKey]*run
+	counts map[runKey]uint64
+}{active: map[runKey]*run{}, counts: map[runKey]uint64{}}
 
-func currentRun(t testing.TB) *run {
+func currentRun(t TB) *run {
 	runs.Lock()
 	defer runs.Unlock()
-	name := t.Name()
-	if r := runs.active[name]; r != nil {
+	_, isTest := t.(testing.TB)
+	key := runKey{testName: t.Name(), isExample: !isTest}
+	if r := runs.active[key]; r != nil {
 		return r
 	}
-	r := &run{testName: name, repetition: runs.counts[name]}
-	runs.active[name] = r
-	runs.counts[name]++
+	r := &run{runKey: key, repetition: runs.counts[key]}
+	runs.active[key] = r
+	if isTest {
+		runs.counts[key]++
+	}
 	t.Cleanup(func() {
 		r.printReplayNotice()
 		if isFailing(t) {
@@ -83,17 +97,24 @@ func currentRun(t testing.TB) *run {
 		}
 		runs.Lock()
 		defer runs.Unlock()
-		delete(runs.active, name)
+		delete(runs.active, key)
 	})
 	return r
 }
 
 // isFailing reports whether the test has failed or the calling goroutine is panicking. The testing package marks a test
 // that panics as failed only after its cleanups have run. A cleanup cannot observe the panic with recover, so isFailing
-// searches the stack.
-func isFailing(t testing.TB) bool {
-	return t.Failed() || strings.Contains(string(debug.Stack()), "\npanic(")
+// searches the stack. rapid also panics to skip an example.
+func isFailing(t TB) bool {
+	if t.Failed() {
+		return true
+	}
+	match := panickingFunction.FindSubmatch(debug.Stack())
+	return match != nil && !strings.HasPrefix(string(match[1]), "pgregory.net/rapid.")
 }
+
+// panickingFunction matches the frame that follows the innermost call of panic in a stack trace.
+var panickingFunction = regexp.MustCompile(`\npanic\(.*\n.*\n(.*)`)
 
 // complete fills in the engine and the seed unless the test has set them.
 func (r *run) complete(request *pb.CreateNetworkRequest) error {
@@ -115,6 +136,7 @@ func (r *run) complete(request *pb.CreateNetworkRequest) error {
 		return err
 	}
 	r.seed, r.hasSeed, request.DefaultSeed = seed, true, &seed
+	r.isSeedUsed = r.isSeedUsed || request.Seed == nil
 	if isFixed && request.Seed == nil {
 		request.Seed = &seed
 	}
@@ -151,7 +173,8 @@ func parseSeed(source, text string) (uint64, error) {
 	return seed, nil
 }
 
-func (r *run) addNetwork(t testing.TB, network *peerster.Network, request *pb.CreateNetworkRequest) {
+// addNetwork records the seed of a new network, and returns the network's position in the run, starting at 1.
+func (r *run) addNetwork(t TB, network *peerster.Network, request *pb.CreateNetworkRequest) int {
 	t.Helper()
 	if r.repetition > 0 && (request.Seed != nil || network.Seed() != request.GetDefaultSeed()) {
 		warnOfFixedSeed()
@@ -165,13 +188,31 @@ func (r *run) addNetwork(t testing.TB, network *peerster.Network, request *pb.Cr
 			t.Logf("peerster: seed %s", seed)
 		}
 	}
+	r.networkCount++
+	return r.networkCount
+}
+
+// canSelect reports whether "go test -run" in packageDirectory selects exactly this run by its name. That is not the case
+// for a benchmark, for an input of the fuzzer, for a test binary that runs in another directory, or for a framework that
+// names its tests and runs them on its own goroutines. The caller must be a cleanup function of the test.
+func (r *run) canSelect() bool {
+	worker := flag.Lookup("test.fuzzworker")
+	isFuzzing := worker != nil && worker.Value.String() == "true"
+	sources, _ := fs.Glob(os.DirFS(packageDirectory), "*_test.go")
+	return !r.isExample && !isFuzzing && len(sources) > 0 && strings.Contains(string(debug.Stack()), "\ntesting.tRunner(")
 }
 
 // logReplayCommand logs a command that repeats this run from any directory, and a command that shrinks its random faults.
-func (r *run) logReplayCommand(t testing.TB) {
+// If there is no such command, it logs how to use the same seed again.
+func (r *run) logReplayCommand(t TB) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	if !r.hasSeed {
+		return
+	}
+	seeds := cmp.Or(strings.Join(r.networkSeeds, ", "), fmt.Sprint(r.seed, " by default"))
+	if !r.canSelect() {
+		t.Logf("peerster: seed %s%s", seeds, r.adviseOnSeed())
 		return
 	}
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
@@ -191,7 +232,6 @@ func (r *run) logReplayCommand(t testing.TB) {
 	if digests := strings.Join(r.digests, ","); strings.Trim(digests, ",") != "" {
 		words = append(words, "--peerster.digest="+digests)
 	}
-	seeds := cmp.Or(strings.Join(r.networkSeeds, ", "), fmt.Sprint(r.seed, " by default"))
 	isPowerShell := runtime.GOOS == "windows"
 	command := formatCommand(words, variables, isPowerShell)
 	t.Logf("seed %s; reproduce with: %s", seeds, command)
@@ -202,6 +242,17 @@ func (r *run) logReplayCommand(t testing.TB) {
 		command = quote(command, true)
 	}
 	t.Logf("shrink with: %s %s", r.shrinkPrefix, command)
+}
+
+// adviseOnSeed names the variable that gives a replay the seed of this run. The caller must hold r.mutex.
+func (r *run) adviseOnSeed() string {
+	switch {
+	case !r.isSeedUsed:
+		return ""
+	case r.mayUseFileSeed:
+		return fmt.Sprint("; to use it again, set PEERSTER_DEFAULT_SEED=", r.seed)
+	}
+	return fmt.Sprint("; to use it again, set PEERSTER_TEST_SEED=", r.seed)
 }
 
 // inheritedFlags returns the build tags, -short, and the flags that the test package defines itself.

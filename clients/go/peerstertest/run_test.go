@@ -76,7 +76,7 @@ var isChild = flag.Bool("child", false, "run the part of a test that belongs in 
 
 func TestLoggedCommandReplaysFailedRepetition(t *testing.T) {
 	if *isChild {
-		t.Run("it's (odd)", func(t *testing.T) {
+		t.Run("it's (odd) [a|b]//\x00é$", func(t *testing.T) {
 			if seed := peerstertest.StartNetwork(t).Seed(); seed == 778 {
 				t.Error("unlucky seed")
 			}
@@ -98,6 +98,56 @@ func TestLoggedCommandReplaysFailedRepetition(t *testing.T) {
 	removeTraces(string(output))
 	if strings.Count(string(output), "unlucky seed") != 1 || strings.Contains(string(output), "peerster: Test") {
 		t.Fatalf("%s did not replay the failure:\n%s", commands[0][1], output)
+	}
+}
+
+func BenchmarkFailure(b *testing.B) {
+	if *isChild {
+		peerstertest.StartNetwork(b)
+		b.Fatal("on purpose")
+	}
+}
+
+func FuzzFailure(f *testing.F) {
+	f.Fuzz(func(t *testing.T, _ byte) {
+		if *isChild {
+			peerstertest.StartNetwork(t)
+			t.Fatal("on purpose")
+		}
+	})
+}
+
+func TestFailureThatNoCommandSelectsLogsOnlyItsSeed(t *testing.T) {
+	if *isChild {
+		peerstertest.StartNetwork(t)
+		t.Fatal("on purpose")
+	}
+	t.Parallel()
+	expectAdvice := func(name, output string) {
+		if strings.Contains(output, "go test -C") || !strings.Contains(output, "; to use it again, set PEERSTER_TEST_SEED=") {
+			t.Errorf("%s logged:\n%s", name, output)
+		}
+	}
+	// Like Ginkgo, this wrapper runs the cleanups on a goroutine of its own.
+	spec, logged := &failedTest{TB: t}, make(chan string)
+	peerstertest.StartNetwork(spec)
+	go func() { logged <- spec.end() }()
+	expectAdvice("another framework", <-logged)
+
+	// The fuzzer writes to its working directory.
+	withSources := t.TempDir()
+	check(t, os.WriteFile(filepath.Join(withSources, "a_test.go"), nil, 0o600))
+	for name, args := range map[string][]string{
+		"a benchmark":         {withSources, "-test.run=^$", "-test.bench=Failure"},
+		"the fuzzer":          {withSources, "-test.run=^$", "-test.fuzz=Failure", "-test.parallel=1", "-test.fuzzminimizetime=1x", "-test.fuzzcachedir=" + t.TempDir()},
+		"a moved test binary": {t.TempDir(), "-test.run=" + t.Name()},
+	} {
+		executable, err := os.Executable()
+		check(t, err)
+		child := exec.Command(executable, append(args[1:], "-child")...)
+		child.Dir, child.Env = args[0], append(os.Environ(), "TMPDIR="+t.TempDir())
+		output, _ := child.CombinedOutput()
+		expectAdvice(name, string(output))
 	}
 }
 
