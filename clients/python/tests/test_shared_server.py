@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import signal
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -182,3 +183,31 @@ def test_hypothesis_frees_each_network_and_reports_the_minimal_example(pytester:
     result = pytester.runpytest_subprocess()
     result.assert_outcomes(failed=1)
     assert [line.split()[4] for line in result.outlines if " s  n1 sends " in line] == ["7"]
+    result.stdout.fnmatch_lines(["Hypothesis does not remember the network's seed.* --peerster-seed *"])
+    result.stdout.no_fnmatch_line("*command to reproduce*")
+
+
+@pytest.mark.slow
+def test_hypothesis_shrinks_and_remembers_a_failure_of_the_example_in_the_guide(
+    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delenv("CI", raising=False)  # In CI, Hypothesis keeps no database.
+    guide = (Path(__file__).parents[3] / "docs/guides/test-suites.md").read_text(encoding="utf-8")
+    [example] = [block for block in re.findall(r"^```python\n(.*?)^```", guide, re.M | re.S) if "@given" in block]
+    # The `with` statement closes the network before the plugin can report it.
+    failure = """
+    with network, open("examples", "a") as examples:
+        print(seed, file=examples)
+        assert seed < 3 or len(texts) < 2
+    """
+    pytester.makepyfile(example + failure)
+    for is_replay in False, True:
+        result = pytester.runpytest_subprocess()
+        result.assert_outcomes(failed=1)
+        timelines = [line for line in result.outlines if " peerster network " in line]
+        assert len(timelines) == 1 and "(seed 3)" in timelines[0]
+        assert sum(" s  n1 sends " in line for line in result.outlines) > 0
+        result.stdout.no_re_match_line(".*(HealthCheck|command to reproduce|CLIENT_CLOSED|does not remember)")
+        seeds = (pytester.path / "examples").read_text().split()
+        assert (seeds[0] == "3") is is_replay
+        (pytester.path / "examples").unlink()

@@ -3,7 +3,8 @@
 The fixtures are session-scoped factories, so tests and fixtures of every scope can use them. A node or network stops
 together with the test, fixture or Hypothesis example that started it. The report of a failed test includes a timeline
 of each network with the paths of its trace and diagram, the recent output of each standalone node, and a command that
-reproduces the run. If the test has injected random faults, another command shrinks them.
+reproduces the run. If the test has injected random faults, another command shrinks them. Hypothesis replays and
+shrinks its own examples, so its tests get neither command.
 
 pytest loads this module in every project in which the package is installed, so the client and gRPC are imported only
 when a fixture is used.
@@ -22,7 +23,7 @@ from pytest_peerster._digests import check_replay
 from pytest_peerster._failed_seeds import FailedSeeds
 from pytest_peerster._launcher import LAUNCHER, SHARED_LAUNCHER, find_launcher
 from pytest_peerster._options import OPTIONS, SHARED_SEED, add_options, read_options
-from pytest_peerster._owners import Owners
+from pytest_peerster._owners import Owner, Owners
 from pytest_peerster._runs import (
     RUN_FIXTURE,
     find_reused_seeds,
@@ -137,7 +138,7 @@ def pytest_fixture_setup(request: pytest.FixtureRequest) -> Generator[None, obje
 @pytest.hookimpl(tryfirst=True)
 def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> None:
     """Starts the server before a Hypothesis test, whose first example would otherwise exceed its deadline."""
-    if RUN_FIXTURE in pyfuncitem.fixturenames and getattr(pyfuncitem.obj, "is_hypothesis_test", False):
+    if RUN_FIXTURE in pyfuncitem.fixturenames and _is_hypothesis_test(pyfuncitem):
         pyfuncitem.config.stash[_FACTORY].warm_up()
 
 
@@ -250,16 +251,41 @@ def pytest_runtest_makereport(
     if report.failed and is_relevant:
         sections = item.config.stash[_OWNERS].describe(owners, call.excinfo.value if call.excinfo else None)
         seeds = {seed for owner in owners for seed in owner.seeds}
-        values = [digest.value for digest in digests] if is_end else []
-        replay = replay_command(item, seeds, values)
-        omitted = ", ".join(select_arguments(item.config).secret_options)
-        advice = f"\n# Add the options that were omitted because they may contain secrets: {omitted}" if omitted else ""
-        sections.append(("peerster, command to reproduce", replay + advice))
-        prefixes = (digest.shrink_prefix for owner in owners for digest in [*owner.digests, *owner.example_digests])
-        if prefix := next(filter(None, prefixes), ""):
-            sections.append(("peerster, command to shrink", shrink_command(item.config, prefix, replay)))
+        if call.when == "call" and (_is_hypothesis_test(item) or any(owner.has_examples for owner in owners)):
+            sections += _describe_default_seed(seeds)
+        else:
+            sections += _describe_commands(item, owners, seeds, [digest.value for digest in digests] if is_end else [])
         _extend_failure_text(report, sections)
     return report
+
+
+def _describe_commands(
+    item: pytest.Item, owners: list[Owner], seeds: set[int], digests: list[str]
+) -> list[tuple[str, str]]:
+    replay = replay_command(item, seeds, digests)
+    omitted = ", ".join(select_arguments(item.config).secret_options)
+    advice = f"\n# Add the options that were omitted because they may contain secrets: {omitted}" if omitted else ""
+    sections = [("peerster, command to reproduce", replay + advice)]
+    if prefix := next(filter(None, (digest.shrink_prefix for owner in owners for digest in owner.digests)), ""):
+        sections.append(("peerster, command to shrink", shrink_command(item.config, prefix, replay)))
+    return sections
+
+
+def _describe_default_seed(seeds: set[int]) -> list[tuple[str, str]]:
+    """Replaces the commands for a Hypothesis test. They would run other examples unless Hypothesis finds its database."""
+    if not seeds:
+        return []
+    return [
+        (
+            "peerster, seed",
+            f"Hypothesis does not remember the network's seed. To repeat this failure, add --peerster-seed {min(seeds)}.\n"
+            "To let Hypothesis vary and remember the seed, draw it and pass it as seed=.",
+        )
+    ]
+
+
+def _is_hypothesis_test(item: pytest.Item) -> bool:
+    return getattr(getattr(item, "obj", None), "is_hypothesis_test", False)
 
 
 def _extend_failure_text(report: pytest.TestReport, sections: list[tuple[str, str]]) -> None:

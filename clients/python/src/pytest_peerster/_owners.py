@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from pytest_peerster._digests import MAX_DIGESTS, Digest, check_replay
+from pytest_peerster._digests import MAX_DIGESTS, Digest
 
 if TYPE_CHECKING:
     from peerster import Network, Node
@@ -34,7 +34,7 @@ class Owner:
         seeds: The seeds in use that ``--peerster-seed`` would override.
         described: The resources whose diagnostics have already been saved.
         saved_sections: Diagnostics of resources that stopped before pytest created the report.
-        example_digests: The digests of the Hypothesis example that has failed.
+        has_examples: Whether Hypothesis has run examples that started resources.
     """
 
     def __init__(self, *, is_shared: bool = False, is_reported: bool = True) -> None:
@@ -45,7 +45,7 @@ class Owner:
         self.described: list[Node | Network] = []
         self.seeds: set[int] = set()
         self.saved_sections: list[tuple[str, str]] = []
-        self.example_digests: list[Digest] = []
+        self.has_examples = False
         self._has_ended = False
 
     def add(self, resource: Node | Network) -> None:
@@ -143,12 +143,11 @@ class Owners:
             return None
         example, test = Owner(is_reported=hypothesis.current_build_context().is_final), self._test
         example.seeds, example.network_seeds = test.seeds, test.network_seeds
+        test.has_examples = True
 
         def end_example() -> None:
             if example.is_reported and (error := sys.exc_info()[1]) is not None:
                 test.saved_sections += self.describe([example], error)
-                test.example_digests = example.digests
-                check_replay(example.digests, ())
             example.end()
 
         hypothesis.cleanup(end_example)
