@@ -54,7 +54,7 @@ def test_the_printed_command_replays_the_bug_and_passes_after_the_fix(project: p
 
     replay = project.runpytest_inprocess(*shlex.split(command)[1:])
     replay.assert_outcomes(failed=1)
-    replay.stdout.fnmatch_lines(["*TIMED_OUT: the condition was still false after 30 s of virtual time (seed *)"])
+    replay.stdout.fnmatch_lines(["*TIMED_OUT: the condition was still false after 30 s of virtual time"])
     assert timeline(replay) == timeline(first)
 
     project.makepyfile(counter=FIXED)

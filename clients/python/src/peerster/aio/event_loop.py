@@ -308,7 +308,7 @@ class EventLoop:
         self._full_requests: deque[pb.RunEventLoopRequest] = deque()  # Earlier outputs, which fill whole requests.
         self._stream_lock = Lock()
         self._test_threads: set[threading.Thread] = set()  # The threads that have run the loop.
-        self._network_id = self._seed_note = ""
+        self._network_id = ""
         self._node_change_count = 0
         self._virtual_start: int | None = None
         self._known_time, self._known_at = 0, 0
@@ -400,7 +400,7 @@ class EventLoop:
         return self._schedule(_nanoseconds("delay", delay), callback, None, repeats=False)
 
     def call_every(self, interval: Seconds, callback: Callable[[], object]) -> Timer:
-        """Like ``Application.call_every``, but independent of any node. Use it to check invariants."""
+        """Like ``Application.call_every``, but independent of any node. To check an invariant, use ``run_until``."""
         return self._schedule(_nanoseconds("interval", interval), callback, None, repeats=True)
 
     async def time(self) -> float:
@@ -430,6 +430,7 @@ class EventLoop:
         Args:
             condition: A function that is called at the start and after every handler, except while an application is
                 starting. If it reads the clock or the network, it is also called every 100 ms of network time.
+                Its exceptions end the run, so it can assert an invariant.
             timeout: Maximum time to run, in seconds of network time, or None for no limit.
 
         Raises:
@@ -445,7 +446,7 @@ class EventLoop:
         if await self._run(condition, limit) or limit is None:
             return
         clock = "real" if self._virtual_start is None else "virtual"
-        message = f"the condition was still false after {limit / SECOND_NS:g} s of {clock} time{self._seed_note}"
+        message = f"the condition was still false after {limit / SECOND_NS:g} s of {clock} time"
         message += "".join(f"; {each.description} is waiting for a call" for each in [*self._suspended.values()][:3])
         if isinstance(self._target, Network) and not (explanation := await self._target.explain()).converged:
             message += f": {explanation.description}"
@@ -583,7 +584,7 @@ class EventLoop:
                     failures.append((app.name, error))
         if failures:
             name, error = failures[0]
-            where = f"the application of {name} ended with an unhandled exception{self._seed_note}"
+            where = f"the application of {name} ended with an unhandled exception"
             raise _handler_failed(f"{where}: {type(error).__name__}: {error}") from error
 
     def _environment_of(self, task_id: int) -> Environment | None:
@@ -621,7 +622,7 @@ class EventLoop:
             with use_environment(self._environment_of(invocation.task_id)):
                 return await invocation.fiber.run(result)
         except Exception as error:
-            where = f"{invocation.description} failed at {self._clock() / SECOND_NS:.3f} s{self._seed_note}"
+            where = f"{invocation.description} failed at {self._clock() / SECOND_NS:.3f} s"
             if isinstance(error, PeersterError) and not self._is_closed:
                 await self._exchange(next=pb.NextEvents())
                 if pb.LoopEvent(task_id=invocation.task_id, stopped=True) in self._batch:
@@ -661,7 +662,6 @@ class EventLoop:
             options = pb.OpenLoop(network=target.name if is_network else "", clock_skew=to.duration(self._clock_skew))
             response = await source.exchange(pb.RunEventLoopRequest(open=options))
             self._source, self._network_id = source, response.state.network_id
-            self._seed_note = f" (seed {response.opened.seed})" if is_network else ""
             if response.opened.HasField("virtual_start_time"):
                 self._virtual_start = response.opened.virtual_start_time.ToNanoseconds()
             self._observe(response.state)
