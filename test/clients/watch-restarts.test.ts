@@ -96,3 +96,14 @@ test('a watch of all nodes delivers a reused ID from a node that was down when t
   expect((await watch.next()).value?.kind).toBe(MessageKind.MESSAGE_KIND_RESET);
   expect((await watch.next()).value).toMatchObject({ id: 1, text: 'new' });
 });
+
+test('a watch of all nodes delivers a best-effort message that is sent just after a restart', async () => {
+  await using network = await createEmbeddedNetwork({ nodes: 2, join: 'n1', storage: true, delay: 0 });
+  await network.awaitConverged();
+  const watch = await network.watch({ timeout: 0 });
+  await network.restart('n2');
+  await network.awaitConverged();
+  await network.node('n1').send('datagram', { destination: 'n2', bestEffort: true });
+  await network.advance(1);
+  expect((await watch.next()).value).toMatchObject({ node: 'n2', text: 'datagram' });
+});

@@ -186,6 +186,8 @@ class AllNodesWatch {
   private readonly tokens: ResumeTokens;
   private readonly seen = new Map<string, Deduplicator>();
   private readonly followed = new Set<number>();
+  /** Nodes that have changed their state since their latest stream was opened. */
+  private readonly changed = new Set<number>();
   private readonly queue: QueuedResponse[] = [];
   private readonly waiter = new Waiter();
   /** The error that terminates the watch, if any. */
@@ -217,7 +219,12 @@ class AllNodesWatch {
     // The nodes' streams do the counting. This reference preserves the count while all nodes are down.
     const counter = BestEffortCounter.open(readWatchPosition(this.call));
     for (const each of [signal, closing]) each.addEventListener('abort', wake, { once: true });
-    const stop = engine.observe({ onNodeChange: (_, node) => this.follow(node) });
+    const stop = engine.observe({
+      onNodeChange: (_, node) => {
+        this.changed.add(node);
+        this.follow(node);
+      },
+    });
     try {
       const pace = createPacer({ signal: AbortSignal.any([signal, closing]) });
       for (let node = 0; node < engine.names.length; node++) {
@@ -345,6 +352,7 @@ class AllNodesWatch {
     if (!this.followed.has(node) && engine.state(node) === 'removed') this.forget(engine.names[node] as string);
     if (this.followed.has(node) || engine.state(node) !== 'up') return;
     this.followed.add(node);
+    this.changed.delete(node);
     if (isStarting) this.starting.add(node);
     const controller = new AbortController();
     this.streamControllers.add(controller);
@@ -356,7 +364,9 @@ class AllNodesWatch {
         this.streamControllers.delete(controller);
         this.starting.delete(node);
         this.waiter.wake();
-        if (engine.state(node) === 'up' && !this.hasEnded) await setTimeout(RETRY_DELAY_MS);
+        // After a restart, a delay would let real time decide which best-effort messages the watch misses.
+        const isRetry = engine.state(node) === 'up' && !this.changed.has(node);
+        if (isRetry && !this.hasEnded) await setTimeout(RETRY_DELAY_MS);
         this.followed.delete(node);
         if (!this.hasEnded && !this.hosted.closing.aborted && this.failure === undefined) this.follow(node);
       });
