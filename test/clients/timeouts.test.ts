@@ -55,7 +55,7 @@ const DEFINITIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = 
   },
   Resubscribe: {
     [GO]: 'resubscribeTimeout',
-    [`${PYTHON}/aio/watch.py`]: 'RESUBSCRIBE_TIMEOUT_SECONDS',
+    [`${PYTHON}/aio/_subscription.py`]: 'RESUBSCRIBE_TIMEOUT_SECONDS',
     [TYPESCRIPT]: 'RESUBSCRIBE_TIMEOUT_MS',
   },
   Start: {
