@@ -3,8 +3,8 @@
 
 CHECKS := $(shell sed -n 's/^verify-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 # The checks that use PEERSTER_DEFAULT_SEED. `make verify` draws and prints a random seed only for these checks.
-SEEDED_CHECKS := extended simulation membership engines determinism fuzz crash-recovery soak exactly-once sweep-resume \
-	checker-accuracy false-positives
+SEEDED_CHECKS := extended simulation membership engines clients determinism fuzz crash-recovery soak exactly-once \
+	sweep-resume checker-accuracy false-positives
 FIGURES := $(shell sed -n 's/^figure-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 TASKS := $(CHECKS:%=verify-%) $(FIGURES:%=figure-%)
 .PHONY: $(TASKS)
@@ -96,6 +96,13 @@ verify-several-hosts: venv
 ## ARGS: [--seeds=200 | --seed=N]
 verify-engines:
 	@node scripts/verify/engines.mjs $(ARGS)
+
+## Checks the watches and the node lifecycle of every client against a model in 1,000 scenarios, or replays one.
+## Duration: 40 minutes
+## Requires: Linux, Go and Python
+## ARGS: [--seeds=1000 | --seed=N] [--client=typescript|go|python-sync|python-asyncio]...
+verify-clients:
+	@node scripts/verify/clients.mjs $(ARGS)
 
 ## Checks that 100 seeds of the swarm produce the same digests on each supported version of Node.js and in Chromium.
 ## Duration: 8 minutes

@@ -93,3 +93,20 @@ func TestWatchesFirstYieldWhatAKilledNodeHadStreamed(t *testing.T) {
 		expectTimeout(t, err, "of virtual time")
 	}
 }
+
+// openReader opens a watch and returns a function that reads the next text or tag value.
+func openReader(t *testing.T, client *peerster.Node, kind string, options ...peerster.WatchOption) func() (string, error) {
+	if kind == "members" {
+		watch := must(client.WatchMembers(testContext(t), options...))(t)
+		must(watch.Next())(t)
+		return func() (string, error) {
+			update, err := watch.Next()
+			return update.GetChange().GetMember().GetTags()["value"], err
+		}
+	}
+	watch := must(client.Watch(testContext(t), options...))(t)
+	return func() (string, error) {
+		message, err := watch.Next()
+		return message.GetText(), err
+	}
+}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -18,8 +17,6 @@ type proxy struct {
 	target   string
 	open     []net.Conn
 	delay    time.Duration
-	// dropsRequests makes the proxy forward data only from the server to the client.
-	dropsRequests atomic.Bool
 }
 
 func startProxy(t *testing.T, target string) *proxy { return startProxyAt(t, "127.0.0.1", target) }
@@ -73,24 +70,11 @@ func (p *proxy) accept() {
 			_ = client.Close()
 		} else {
 			p.open = append(p.open, client, server)
-			go pump(client, lossyConn{server, &p.dropsRequests})
+			go pump(client, server)
 			go pump(server, client)
 		}
 		p.mutex.Unlock()
 	}
-}
-
-// lossyConn discards writes while isDropping is true.
-type lossyConn struct {
-	net.Conn
-	isDropping *atomic.Bool
-}
-
-func (c lossyConn) Write(data []byte) (int, error) {
-	if c.isDropping.Load() {
-		return len(data), nil
-	}
-	return c.Conn.Write(data)
 }
 
 func pump(from, to net.Conn) {

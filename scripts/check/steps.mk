@@ -71,6 +71,7 @@ check-go-style:
 	for module in clients/go clients/go/gossipnode examples/counter/go examples/grader examples/node test/fixtures/go-node \
 		test/fixtures/go-rapid studies/seed-search/raftkv; \
 		do go vet -C $$module ./... || exit; done
+	go vet -C clients/go ../../test/clients/contract/runners/runner.go
 
 check-go-platforms:
 	sh scripts/check/cross-compile.sh $(if $(EXTENDED),./...)

@@ -66,6 +66,7 @@ describe('task arguments', () => {
   test.each([
     ['checker-accuracy', 'misspelled'],
     ['checker-accuracy', '--concurrency=0'],
+    ['clients', '--client=misspelled'],
     ['cluster', 'misspelled'],
     ['engine-agreement', '--only=misspelled'],
     ['exactly-once', '0'],

@@ -43,3 +43,18 @@ function entryOf(name: string): ProcessEntry | undefined {
     return undefined;
   }
 }
+
+/**
+ * Returns the context switch counts of a process's threads, or undefined if a thread can run. Two equal results prove
+ * that the process had nothing to do in between, however loaded the machine is.
+ */
+export function snapshotSleepingThreads(pid: number): string | undefined {
+  try {
+    const tasks = `/proc/${pid}/task`;
+    const statuses = readdirSync(tasks).map((thread) => readFileSync(`${tasks}/${thread}/status`, 'latin1'));
+    if (!statuses.every((status) => /^State:\s+S/m.test(status))) return undefined;
+    return statuses.map((status) => status.match(/_switches:\s+\d+/g)).join();
+  } catch {
+    return undefined; // A thread has just exited.
+  }
+}

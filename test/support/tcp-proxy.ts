@@ -4,7 +4,6 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 /** A TCP proxy that lets tests break open connections and redirect new ones. */
 export class TcpProxy {
   private readonly sockets = new Set<Socket>();
-  private readonly clients = new WeakSet<Socket>();
   private readonly server: Server;
 
   /** Time for which each new connection waits before it is forwarded, in milliseconds. */
@@ -28,18 +27,12 @@ export class TcpProxy {
     for (const socket of this.sockets) socket.destroy();
   }
 
-  /** Makes the open connections forward data only from the server to the client. */
-  stallRequests(): void {
-    for (const socket of this.sockets) if (this.clients.has(socket)) socket.unpipe();
-  }
-
   close(): void {
     this.server.close();
     this.disconnectAll();
   }
 
   private forward(client: Socket): void {
-    this.clients.add(client);
     const [host, port] = this.target.split(':') as [string, string];
     const server = connect(Number(port), host);
     for (const [socket, other] of [

@@ -15,7 +15,6 @@ class Proxy:
         self._listener = socket.create_server((host, 0))
         self._open: set[socket.socket] = set()
         self._blackholed: set[socket.socket] = set()
-        self._clients: set[socket.socket] = set()
         self._lock = threading.Lock()
         threading.Thread(target=self._accept, daemon=True).start()
 
@@ -41,11 +40,6 @@ class Proxy:
         with self._lock:
             self._blackholed |= self._open
 
-    def stall_requests(self) -> None:
-        """Makes the open connections forward data only from the server to the client."""
-        with self._lock:
-            self._blackholed |= self._clients
-
     def close(self) -> None:
         self._listener.close()
         self.disconnect()
@@ -64,7 +58,6 @@ class Proxy:
                 continue
             with self._lock:
                 self._open |= {client, server}
-                self._clients.add(client)
             for source, sink in ((client, server), (server, client)):
                 threading.Thread(target=self._pump, args=(source, sink), daemon=True).start()
 

@@ -1,9 +1,8 @@
 // Tests that a watch in the TypeScript client survives lost connections and node crashes.
 
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { Node } from '../../../clients/typescript/src/node.js';
 import { startNode } from '../../../clients/typescript/src/testing/index.js';
 import { MessageKind } from '../../../src/gen/peerster/v1/node.js';
@@ -71,49 +70,6 @@ test('a watch in a cluster yields each rumor once despite lost connections and n
   }
   expect(received).toBe(DISCONNECTS * BATCH_SIZE);
   expect(resets).toBe(kills);
-});
-
-/** The scenarios that all clients share. See "Watches in real time" in clients/README.md. */
-const SCENARIOS: { name: string; watch: string; steps: string[] }[] = JSON.parse(
-  readFileSync(new URL('../../fixtures/watch-scenarios.json', import.meta.url), 'utf8'),
-);
-
-/** Opens a watch and returns a function that reads the next text or tag value. */
-async function openReader(client: Node, kind: string, timeout?: number): Promise<() => Promise<string | undefined>> {
-  const watch = await (kind === 'members' ? client.watchMembers({ timeout }) : client.watch({ timeout }));
-  onTestFinished(async () => void (await watch.return()));
-  if (kind === 'members') await watch.next();
-  return async () => {
-    const { done, value } = await watch.next();
-    if (done || value.kind === 'snapshot') return undefined;
-    return value.kind === 'change' ? value.member.tags['value'] : value.text;
-  };
-}
-
-test.each(SCENARIOS)('a watch of $watch $name', async ({ watch, steps }) => {
-  const node = await start('alice', { flags: ['--cluster=test'] });
-  const proxy = new TcpProxy(node.address);
-  const client = await connectThrough(proxy);
-  const read = await openReader(client, watch, 1_000);
-  const readControl = await openReader(client, watch);
-  const actions: Record<string, (value: string) => unknown> = {
-    publish: async (value) => {
-      await (watch === 'members' ? node.updateTags({ value }) : node.send(value));
-      expect(await readControl()).toBe(value);
-    },
-    read: async (value) => expect(await read()).toBe(value),
-    'time-out': () => expect(read()).rejects.toMatchObject({ reason: 'TIMED_OUT' }),
-    'stall-requests': () => proxy.stallRequests(),
-    kill: async () => {
-      await client.info(); // The response follows everything that the node has streamed.
-      await node.kill();
-    },
-  };
-  for (const step of steps) {
-    const [action = '', value = ''] = step.split(' ');
-    expect(actions).toHaveProperty(action);
-    await actions[action]?.(value);
-  }
 });
 
 test('a watch delivers the next message after a loop over it has timed out', async () => {
