@@ -5,12 +5,9 @@
 // again after a transient error. A read takes the next buffered item or waits for one, so its timeout cannot affect the
 // stream.
 //
-// Virtual time adds two rules, which keep runs deterministic. See "Watches and virtual time" in clients/README.md.
-//
-//   - A foreground read that finds the buffer empty polls the node. The poll advances the clock exactly until the stream
-//     has another response. If that response is already on its way, the poll has no effect on the run.
-//   - The receiver subscribes again only when a read asks for it. Real time would otherwise decide which best-effort
-//     messages and log resets the watch sees.
+// In virtual time, the read drives both the clock and the receiver, so that real time does not decide what the watch
+// sees. Whenever the buffer is empty, the read acts on the receiver's status and then waits for the receiver's next
+// update. All clients share these steps. See "How a read works" in clients/README.md.
 
 package peerster
 
@@ -33,6 +30,9 @@ import (
 const (
 	// maxBufferedBytes is the size of the unread items at which the receiver pauses and flow control takes over.
 	maxBufferedBytes = 4 << 20
+
+	// pollRetryInterval is the time after which a failed poll is repeated. The failure usually ends the stream sooner.
+	pollRetryInterval = 250 * time.Millisecond
 
 	// These keys tie a poll to a stream. See the overview in network.proto.
 	watchMetadataKey     = "peerster-watch"
@@ -65,6 +65,16 @@ type streamPosition struct {
 	bestEffortCount int
 }
 
+// streamStatus is the state of the latest stream, or the way in which that stream or the attempt to open it has failed.
+type streamStatus int
+
+const (
+	subscribed   streamStatus = iota
+	refused                   // The server has reported that the node is unavailable.
+	disconnected              // The stream has failed in any other way.
+	unreachable               // Its replacement has also failed in such a way, before it was healthy.
+)
+
 // watchState is what the receiver shares with reads. A copy is a consistent snapshot.
 type watchState[T any] struct {
 	streamPosition
@@ -73,15 +83,13 @@ type watchState[T any] struct {
 	hasSubscribed bool
 	isVirtual     bool
 	progress      *pb.WatchProgress
+	status        streamStatus
 	failure       *Error        // why there is no stream, or nil while the watch is subscribed
 	changed       chan struct{} // closed at the receiver's next update
-}
 
-// canPoll reports whether the watch has to wait for virtual time, and its server responds. An unavailable node differs
-// from an unreachable server in that the error has a reason.
-func (state *watchState[T]) canPoll() bool {
-	isReachable := state.failure == nil || state.failure.Code == codes.Unavailable && state.failure.Reason != ""
-	return state.isVirtual && len(state.buffer) == 0 && isReachable
+	// A read signals one of these channels to ask for the next stream. Each failure has its own channels, so a request
+	// from an outdated snapshot has no effect.
+	retryNow, retryAfterBackoff chan struct{}
 }
 
 // subscription is the receiver of a watch together with its reads.
@@ -93,8 +101,6 @@ type subscription[T proto.Message] struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 
-	// In virtual time, a read sends on one of these channels to ask the receiver to subscribe again.
-	retryAfterBackoff, retryNow chan struct{}
 	// itemTaken wakes a receiver that waits for space in the buffer.
 	itemTaken chan struct{}
 
@@ -104,9 +110,8 @@ type subscription[T proto.Message] struct {
 
 // subscribe starts a receiver and waits for the result of its first attempt.
 func subscribe[T proto.Message](ctx context.Context, node *Node, item string, source watchSource[T], options watchOptions) (*subscription[T], error) {
-	s := &subscription[T]{watchOptions: options, source: source, item: item, set: node.watches()}
+	s := &subscription[T]{watchOptions: options, source: source, item: item, set: node.watches(), itemTaken: make(chan struct{}, 1)}
 	s.ctx, s.cancel = s.set.add(ctx)
-	s.retryAfterBackoff, s.retryNow, s.itemTaken = make(chan struct{}), make(chan struct{}), make(chan struct{}, 1)
 	s.state.streamID, s.state.changed = rand.Text(), make(chan struct{})
 	attempted := s.state.changed
 	go s.runReceiver()
@@ -120,14 +125,23 @@ func subscribe[T proto.Message](ctx context.Context, node *Node, item string, so
 
 // runReceiver follows one stream after another.
 func (s *subscription[T]) runReceiver() {
+	lossCount := 0
 	for limit, backoff := responseTimeout, minBackoff; ; limit, backoff = resubscribeTimeout, min(2*backoff, maxBackoff) {
 		wasHealthy, err := s.followStream(limit)
-		s.update(func(state *watchState[T]) {
-			state.streamID, state.bestEffortCount, state.progress, state.failure = rand.Text(), 0, nil, err
-		})
 		if wasHealthy {
-			backoff = minBackoff
+			backoff, lossCount = minBackoff, 0
 		}
+		ending := disconnected
+		if lossCount++; err.Code == codes.Unavailable && err.Reason != "" {
+			ending, lossCount = refused, 0
+		} else if lossCount > 1 {
+			ending = unreachable
+		}
+		s.update(func(state *watchState[T]) {
+			state.status, state.failure = ending, err
+			state.streamID, state.bestEffortCount, state.progress = rand.Text(), 0, nil
+			state.retryNow, state.retryAfterBackoff = make(chan struct{}, 1), make(chan struct{}, 1)
+		})
 		if !err.IsTransient() || !s.snapshot().hasSubscribed || !s.awaitRetry(backoff) {
 			return
 		}
@@ -135,7 +149,7 @@ func (s *subscription[T]) runReceiver() {
 }
 
 // followStream subscribes within the limit, and buffers the responses until the stream fails. The stream was healthy if
-// it did more than fail soon after its first response.
+// it lasted for maxBackoff or delivered an item after its first response.
 func (s *subscription[T]) followStream(limit time.Duration) (wasHealthy bool, failure *Error) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
@@ -160,7 +174,8 @@ func (s *subscription[T]) followStream(limit time.Duration) (wasHealthy bool, fa
 // store adds a response to the buffer, and then waits while the buffer is full.
 func (s *subscription[T]) store(response watchResponse[T]) {
 	s.update(func(state *watchState[T]) {
-		state.hasSubscribed, state.isVirtual, state.failure = true, response.isVirtual, nil
+		state.hasSubscribed, state.isVirtual = true, response.isVirtual
+		state.status, state.failure = subscribed, nil
 		state.token, state.progress = response.token, response.progress
 		state.bestEffortCount += response.bestEffortCount
 		state.buffer = append(state.buffer, response.items...)
@@ -178,20 +193,20 @@ func (s *subscription[T]) store(response watchResponse[T]) {
 
 // awaitRetry waits until the next attempt to subscribe is due. It returns false if the watch is closed first.
 func (s *subscription[T]) awaitRetry(backoff time.Duration) bool {
-	var asked chan struct{}
-	for elapsed := time.After(backoff); ; asked = s.retryAfterBackoff {
-		select {
-		case <-s.ctx.Done():
-			return false
-		case <-elapsed:
-			if s.snapshot().isVirtual {
-				continue
+	state := s.snapshot()
+	select {
+	case <-time.After(backoff):
+		if state.isVirtual {
+			select {
+			case <-state.retryAfterBackoff:
+			case <-state.retryNow:
+			case <-s.ctx.Done():
 			}
-		case <-asked:
-		case <-s.retryNow:
 		}
-		return true
+	case <-state.retryNow:
+	case <-s.ctx.Done():
 	}
+	return s.ctx.Err() == nil
 }
 
 func (s *subscription[T]) update(change func(*watchState[T])) {
@@ -232,14 +247,14 @@ func (s *subscription[T]) all() iter.Seq2[T, error] {
 	}
 }
 
-// read returns the next item. A foreground read in virtual time leaves the timeout to its poll, because simulating the
-// timeout can take arbitrarily long.
+// read returns the next item.
 func (s *subscription[T]) read(isForeground bool) (none T, _ error) {
 	if isForeground {
 		s.set.foregroundReadCount.Add(1)
 	}
-	for start := time.Now(); ; {
-		state := s.snapshot()
+	start, hasRetried := time.Now(), false
+	for {
+		state, limit := s.snapshot(), never
 		switch {
 		case s.ctx.Err() != nil:
 			return none, contextError(s.ctx)
@@ -247,61 +262,61 @@ func (s *subscription[T]) read(isForeground bool) (none T, _ error) {
 			return s.take(), nil
 		case state.failure != nil && !state.failure.IsTransient():
 			return none, state.failure
-		case isForeground && state.canPoll():
-			err := s.advance(&state)
-			if err == nil {
-				continue
-			} else if !err.IsTransient() {
+		case !isForeground || !state.isVirtual || state.status == unreachable:
+			if err := s.checkStall(state.progress, start); err != nil {
 				return none, err
 			}
-		// A heartbeat from before this read may describe a stall that has ended.
-		case !s.isPassive && min(state.progress.GetStallDuration().AsDuration(), time.Since(start)) >= s.stallTimeout:
-			return none, timedOut("virtual time has not advanced for %v although %s. %s. To keep waiting for other calls to advance it, use WithoutAdvancingTime",
-				s.stallTimeout, state.progress.PendingMessage, foregroundHint)
+			signal(state.retryAfterBackoff)
+			limit = s.timeout - time.Since(start)
+		// A refusal from before this read may be outdated. Running the network without a stream would then lose messages.
+		case state.status == disconnected || state.status == refused && !hasRetried:
+			signal(state.retryNow)
+			hasRetried = true
+		default:
+			if err := s.advance(state.streamPosition); err == nil {
+				signal(state.retryNow) // If the node was unavailable, it is back.
+			} else if err.IsTransient() {
+				limit = pollRetryInterval
+			} else {
+				return none, err
+			}
 		}
-		// The limit of maxBackoff repeats a poll that has failed while the stream is intact.
-		s.awaitChange(&state, s.retryAfterBackoff, min(s.timeout-time.Since(start), maxBackoff))
-		if !isDone(state.changed) && s.ctx.Err() == nil && time.Since(start) >= s.timeout {
+		if !s.awaitChange(state.changed, limit) && time.Since(start) >= s.timeout {
 			return none, s.explainTimeout(&state)
 		}
 	}
 }
 
-// advance makes one step of a foreground read in virtual time, and leaves in state the snapshot from before its poll.
-func (s *subscription[T]) advance(state *watchState[T]) *Error {
-	if state.failure != nil {
-		s.awaitChange(state, s.retryNow, never)
-		if *state = s.snapshot(); !state.canPoll() {
-			return nil
-		}
-	}
-	// If the node is still unavailable, the poll lasts until the node is back.
-	isReady, explanation, err := s.source.poll(s.ctx, state.streamPosition, s.virtualTimeout)
-	switch {
-	case err != nil:
+// advance runs the network until the stream has a response after the position, or until an unavailable node is back. It
+// has no limit in real time, because simulating the timeout can take arbitrarily long.
+func (s *subscription[T]) advance(after streamPosition) *Error {
+	isReady, explanation, err := s.source.poll(s.ctx, after, s.virtualTimeout)
+	if err != nil {
 		return toError(err)
-	case !isReady:
+	} else if !isReady {
 		return timedOut("no %s received within %v of virtual time%s\n%s", s.item, s.virtualTimeout, afterColon(explanation), backgroundHint)
-	case state.failure == nil:
-		s.awaitChange(state, nil, never)
 	}
 	return nil
 }
 
-// awaitChange waits until the snapshot is outdated, the watch is closed or the limit has passed in real time. If the
-// receiver waits for a request on retry, awaitChange sends one.
-func (s *subscription[T]) awaitChange(state *watchState[T], retry chan<- struct{}, limit time.Duration) {
-	for expired := time.After(limit); ; retry = nil {
-		select {
-		case retry <- struct{}{}:
-			continue
-		case <-expired:
-			signal(retry) // Even a read without any time left resumes the watch.
-		case <-state.changed:
-		case <-s.ctx.Done():
-		}
-		return
+// awaitChange waits until changed or the watch is closed. It returns false if the limit passes first, in real time.
+func (s *subscription[T]) awaitChange(changed <-chan struct{}, limit time.Duration) bool {
+	select {
+	case <-changed:
+	case <-s.ctx.Done():
+	case <-time.After(limit):
 	}
+	return isDone(changed) || s.ctx.Err() != nil
+}
+
+// checkStall fails if a read that began at start waits for a clock that no call advances.
+func (s *subscription[T]) checkStall(progress *pb.WatchProgress, start time.Time) error {
+	// A heartbeat from before the read may describe a stall that has ended.
+	if s.isPassive || min(progress.GetStallDuration().AsDuration(), time.Since(start)) < s.stallTimeout {
+		return nil
+	}
+	return timedOut("virtual time has not advanced for %v although %s. %s. To keep waiting for other calls to advance it, use WithoutAdvancingTime",
+		s.stallTimeout, progress.PendingMessage, foregroundHint)
 }
 
 // explainTimeout returns the error of a read that has timed out in real time.

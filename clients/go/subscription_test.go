@@ -24,6 +24,7 @@ import (
 type fakeNode struct {
 	pb.NodeServiceClient
 	isVirtual              bool
+	isSilent               bool // whether the streams after the first get no response
 	next                   func(ctx context.Context) (*pb.WatchRumorsResponse, error)
 	streamCount, pollCount atomic.Int32
 }
@@ -36,7 +37,10 @@ type fakeStream struct {
 func (s *fakeStream) Recv() (*pb.WatchRumorsResponse, error) { return s.recv() }
 
 func (n *fakeNode) WatchRumors(ctx context.Context, _ *pb.WatchRumorsRequest, _ ...grpc.CallOption) (grpc.ServerStreamingClient[pb.WatchRumorsResponse], error) {
-	n.streamCount.Add(1)
+	if n.streamCount.Add(1) > 1 && n.isSilent {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	stream := &fakeStream{}
 	stream.recv = func() (*pb.WatchRumorsResponse, error) {
 		stream.recv = func() (*pb.WatchRumorsResponse, error) { return n.next(ctx) }
@@ -48,6 +52,10 @@ func (n *fakeNode) WatchRumors(ctx context.Context, _ *pb.WatchRumorsRequest, _ 
 func (n *fakeNode) ListMessages(context.Context, *pb.ListMessagesRequest, ...grpc.CallOption) (*pb.ListMessagesResponse, error) {
 	n.pollCount.Add(1)
 	return &pb.ListMessagesResponse{NextPageToken: "more"}, nil
+}
+
+func batchOf(messages ...*pb.NodeMessage) *pb.WatchRumorsResponse {
+	return &pb.WatchRumorsResponse{Event: &pb.WatchRumorsResponse_Batch{Batch: &pb.MessageBatch{Messages: messages}}}
 }
 
 func failAtOnce(context.Context) (*pb.WatchRumorsResponse, error) {
@@ -65,13 +73,42 @@ func TestReadsKeepTimeoutWhileReceiverBacksOff(t *testing.T) {
 					expectTimeout(t, errorOf(watch.Next()), "no message received")
 					expectEqual(t, time.Since(start), timeout)
 				}
-				// The delays are 50, 100, 200, 400 and 800 ms, and then one second each.
+				// The delays are 50, 100, 200, 400 and 800 ms, and then one second each. A foreground wait skips the first.
 				if count := fake.streamCount.Load(); count != 14 {
 					t.Errorf("virtual time %v, timeout %v: got %d streams, want 14", isVirtual, timeout, count)
 				}
 			})
 		}
 	}
+}
+
+func TestAttemptToResubscribeHasItsOwnLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fake := &fakeNode{isSilent: true, next: failAtOnce}
+		watch := must((&peerster.Node{RPC: fake}).Watch(t.Context(), peerster.WithTimeout(5*time.Second)))(t)
+		for _, want := range []int{2, 2, 3} {
+			expectTimeout(t, errorOf(watch.Next()), "the watch is disconnected")
+			expectEqual(t, int(fake.streamCount.Load()), want)
+		}
+	})
+}
+
+func TestForegroundWaitReplacesLostStreamWithoutCountingRealTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var responseCount int
+		fake := &fakeNode{isVirtual: true, next: func(ctx context.Context) (*pb.WatchRumorsResponse, error) {
+			if responseCount++; responseCount%2 == 1 {
+				return failAtOnce(ctx)
+			}
+			return batchOf(&pb.NodeMessage{}), nil
+		}}
+		watch := must((&peerster.Node{RPC: fake}).Watch(t.Context(), peerster.WithTimeout(0)))(t)
+		start := time.Now()
+		for range 3 {
+			must(watch.Next())(t)
+		}
+		expectEqual(t, time.Now(), start)
+	})
 }
 
 func TestOnlyWatchInRealTimeResubscribesWithoutRead(t *testing.T) {
@@ -92,7 +129,7 @@ func TestBufferIsBoundedAndItsReadsMakeNoPoll(t *testing.T) {
 		message := &pb.NodeMessage{Topic: strings.Repeat("x", 1<<20)}
 		fake := &fakeNode{isVirtual: true, next: func(ctx context.Context) (*pb.WatchRumorsResponse, error) {
 			sentCount.Add(1)
-			return &pb.WatchRumorsResponse{Event: &pb.WatchRumorsResponse_Batch{Batch: &pb.MessageBatch{Messages: []*pb.NodeMessage{message}}}}, ctx.Err()
+			return batchOf(message), ctx.Err()
 		}}
 		watch := must((&peerster.Node{RPC: fake}).Watch(t.Context()))(t)
 		defer watch.Close()

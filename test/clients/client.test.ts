@@ -19,6 +19,7 @@ import { watchMessages } from '../../clients/typescript/src/watch.js';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import {
   GapReason,
+  ListMessagesResponse,
   MessageKind,
   NodeMessage,
   type WatchRumorsRequest,
@@ -474,6 +475,22 @@ describe('watch', () => {
     expect(requests).toHaveLength(7); // The delays are 50, 100, 200, 400, 800 and 1,000 ms.
     await watch.return();
     expect(vi.getTimerCount()).toBe(0);
+  });
+
+  test('a foreground wait times out if every stream ends at once although its polls succeed', async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const confirmation = WatchRumorsResponse.fromPartial({
+      event: { $case: 'subscribed', value: { virtualTime: true } },
+    });
+    const { connection, requests } = scriptedConnection(
+      Array.from({ length: 100 }, () => [confirmation, streamError()]),
+    );
+    connection.node.listMessages = async () => ListMessagesResponse.fromPartial({ nextPageToken: 'more' });
+    const watch = watchMessages(connection, { timeout: 1_000 });
+    await Promise.all([expect(watch.next()).rejects.toThrow('unreachable'), vi.advanceTimersByTimeAsync(1_000)]);
+    expect(requests).toHaveLength(5); // The delays are 0, 100, 200 and 400 ms.
+    await watch.return();
   });
 
   test('a watch stops receiving while its buffer is full, and continues when it is read', async () => {

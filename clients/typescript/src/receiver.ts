@@ -38,11 +38,18 @@ interface ReceiverCallbacks {
   readonly onDisconnected?: ((error: PeersterError) => void) | undefined;
 }
 
+/**
+ * The state of the latest stream, or the way in which that stream or the attempt to open it has failed.
+ *
+ * - `refused`: The server has reported that the node is unavailable.
+ * - `disconnected`: The stream has ended in any other way.
+ * - `unreachable`: Its replacement has also ended in such a way, before it was healthy.
+ */
+type StreamStatus = 'subscribed' | 'refused' | 'disconnected' | 'unreachable';
+
 export class Receiver<Item> {
-  state: 'subscribing' | 'subscribed' | 'disconnected' | 'ended' = 'subscribing';
+  status: StreamStatus = 'disconnected';
   hasSubscribed = false;
-  /** Whether the latest attempt to subscribe, or a later call, has failed without a response from the server. */
-  isUnreachable = false;
   /** Identifies the latest stream in a poll. */
   streamId = '';
   /** Number of responses and stream ends so far. */
@@ -55,8 +62,13 @@ export class Receiver<Item> {
   private bufferedBytes = 0;
   private stream = new AbortController();
   private backoff = MIN_BACKOFF_MS;
-  /** When a read wants the next attempt to begin. Undefined if no read has asked since the last attempt. */
+  /** Number of consecutive streams that have ended as `disconnected` or `unreachable`. A healthy stream resets it. */
+  private lossCount = 0;
+  /** Time from which the latest stream counts as healthy, from `performance.now()`. */
+  private healthyAt = Number.POSITIVE_INFINITY;
+  /** When a read wants the next attempt to begin. Undefined if no read has asked since the last stream ended. */
   private request: 'now' | 'after backoff' | undefined;
+  private hasEnded = false;
   private isReleased = false;
   private releaseTimer: NodeJS.Timeout | undefined;
   private readonly waiters = new Set<() => void>();
@@ -82,15 +94,15 @@ export class Receiver<Item> {
     return item;
   }
 
-  /** Asks for one attempt to subscribe if the receiver has no stream. The attempt outlives the read that has asked. */
+  /** Asks for one attempt to subscribe. Has no effect during a stream or an attempt. The attempt outlives the read. */
   resubscribe(when: 'now' | 'after backoff'): void {
-    if (this.state === 'disconnected') this.request = when;
+    this.request = when;
     this.notify();
   }
 
   /** Closes the stream after `ms` milliseconds, and opens no other stream until `retain` is called. */
   releaseAfter(ms: number): void {
-    if (this.state === 'ended') return;
+    if (this.hasEnded) return;
     this.releaseTimer = setTimeout(() => {
       this.isReleased = true;
       this.stream.abort();
@@ -106,20 +118,20 @@ export class Receiver<Item> {
   }
 
   /**
-   * Waits until the condition holds or the receiver ends, but for at most `ms` milliseconds. Only a wait with `ms` and
-   * `keepsAlive` keeps the process alive.
+   * Waits until the condition holds or the receiver ends. Returns false if `ms` milliseconds pass first. Only a wait with
+   * `ms` and `keepsAlive` keeps the process alive.
    */
-  until(condition: () => boolean, ms?: number, keepsAlive = true): Promise<void> {
+  until(condition: () => boolean, ms?: number, keepsAlive = true): Promise<boolean> {
     return new Promise((resolve) => {
-      const finish = (): void => {
+      const finish = (isMet: boolean): void => {
         clearTimeout(timer);
         this.waiters.delete(check);
-        resolve();
+        resolve(isMet);
       };
       const check = (): void => {
-        if (this.signal.aborted || this.state === 'ended' || condition()) finish();
+        if (this.signal.aborted || this.hasEnded || condition()) finish(true);
       };
-      const timer = ms === undefined ? undefined : setTimeout(finish, Math.min(ms, MAX_TIMER_MS));
+      const timer = ms === undefined ? undefined : setTimeout(finish, Math.min(ms, MAX_TIMER_MS), false);
       if (!keepsAlive) timer?.unref();
       this.waiters.add(check);
       check();
@@ -134,10 +146,7 @@ export class Receiver<Item> {
     this.signal.addEventListener('abort', this.notify);
     try {
       while (!this.signal.aborted) {
-        await this.receive().catch((error: unknown) => this.handleError(error));
-        this.state = 'disconnected';
-        this.eventCount++;
-        this.notify();
+        this.recordEnd(await this.receive().catch((error: unknown) => this.handleError(error)));
         await this.until(() => this.request === 'now', this.backoff, false);
         await this.until(() => this.request !== undefined || !(this.source.isVirtual || this.isReleased));
         this.backoff = Math.min(2 * this.backoff, MAX_BACKOFF_MS);
@@ -146,14 +155,13 @@ export class Receiver<Item> {
       this.failure = { error };
     }
     this.signal.removeEventListener('abort', this.notify);
-    this.state = 'ended';
+    this.hasEnded = true;
     this.retain();
   }
 
   /** Subscribes, and fills the buffer until the stream ends. */
-  private async receive(): Promise<void> {
-    this.state = 'subscribing';
-    this.request = undefined;
+  private async receive(): Promise<undefined> {
+    this.healthyAt = Number.POSITIVE_INFINITY;
     this.streamId = crypto.randomUUID();
     const stream = (this.stream = new AbortController());
     const signal = AbortSignal.any([this.signal, stream.signal]);
@@ -178,25 +186,36 @@ export class Receiver<Item> {
 
   /** Updates the source's position and the buffer in one step, so that a poll never starts behind an unread item. */
   private store(response: unknown): void {
-    for (const item of this.source.accept(response)) {
+    const items = this.source.accept(response);
+    for (const item of items) {
       this.buffer.push(item);
       this.bufferedBytes += this.source.sizeOf(item);
     }
-    // The first response does not reset the backoff, because a flapping server may confirm every subscription.
-    if (this.state === 'subscribed') this.backoff = MIN_BACKOFF_MS;
-    else this.callbacks.onSubscribed?.(this.hasSubscribed);
-    this.state = 'subscribed';
+    if (this.status !== 'subscribed') {
+      this.healthyAt = performance.now() + MAX_BACKOFF_MS; // A flapping server may confirm every subscription.
+      this.callbacks.onSubscribed?.(this.hasSubscribed);
+    } else if (items.length > 0) this.healthyAt = 0;
+    this.status = 'subscribed';
     this.hasSubscribed = true;
-    this.isUnreachable = false;
     this.eventCount++;
     this.notify();
   }
 
-  /** Reports a transient error. Throws any other error, and any error of the first attempt. */
-  private handleError(error: unknown): void {
+  private recordEnd(error: PeersterError | undefined): void {
+    if (performance.now() >= this.healthyAt) [this.backoff, this.lossCount] = [MIN_BACKOFF_MS, 0];
+    const isRefused = error?.code === Status.UNAVAILABLE && error.reason !== '';
+    this.lossCount = isRefused ? 0 : this.lossCount + 1;
+    this.status = isRefused ? 'refused' : this.lossCount > 1 ? 'unreachable' : 'disconnected';
+    this.request = undefined;
+    this.eventCount++;
+    this.notify();
+  }
+
+  /** Reports and returns a transient error. Throws any other error, and any error of the first attempt. */
+  private handleError(error: unknown): PeersterError {
     const transient = asTransientError(error);
     if (transient === undefined || !this.hasSubscribed) throw error;
-    if (this.state === 'subscribing') this.isUnreachable = transient.reason === '';
     this.callbacks.onDisconnected?.(transient);
+    return transient;
   }
 }

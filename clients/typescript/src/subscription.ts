@@ -1,9 +1,9 @@
 // The reading half of a watch. A read takes the next item from the buffer of the watch's `Receiver`, or waits for one.
 // A timeout ends only that read.
 //
-// A stream never advances the clock of an emulated network, because time must pass only while the test waits. A
-// foreground wait therefore makes a long poll, which runs the network until the stream has something new. All other
-// reads wait in real time. See "Watches and virtual time" in clients/README.md.
+// In virtual time, the read drives both the clock and the receiver, so that real time does not decide what the watch
+// sees. Whenever the buffer is empty, the read acts on the receiver's status and then waits for the receiver's next
+// event. All clients share these steps. See "How a read works" in clients/README.md.
 
 import { Status } from 'nice-grpc-common';
 import type { Connection } from './connect.js';
@@ -11,13 +11,14 @@ import { asTransientError, PeersterError } from './errors.js';
 import { runningLoops } from './handler-calls.js';
 import { requireTimeout } from './options.js';
 import { Receiver, type StreamSource } from './receiver.js';
-import { MIN_BACKOFF_MS } from './timeouts.js';
 import { Turns } from './turns.js';
 
 /** Time after a loop has failed at which its stream is closed, unless another read has started. */
 const IDLE_LOOP_TIMEOUT_MS = 1_000;
 /** Virtual time for which an emulated network runs during a foreground wait without a timeout. */
 const DEFAULT_VIRTUAL_TIMEOUT_MS = 60_000;
+/** Time after which a failed poll is repeated. The failure usually ends the stream sooner. */
+const POLL_RETRY_INTERVAL_MS = 250;
 
 export const FOREGROUND_HINT =
   'A loop over a watch does not advance virtual time. To advance it, call watch.next() or set advanceTime: true';
@@ -77,7 +78,7 @@ export class Subscription<Item> implements Watch<Item> {
   private readonly signal: AbortSignal;
   private readonly receiver: Receiver<Item>;
   /** Resolves when the first attempt to subscribe has ended. */
-  private readonly started: Promise<void>;
+  private readonly started: Promise<unknown>;
   /** Concurrent reads take turns, so that they receive the items in order. */
   private readonly reads = new Turns();
 
@@ -139,59 +140,49 @@ export class Subscription<Item> implements Watch<Item> {
     const { timeout = Number.POSITIVE_INFINITY, advanceTime } = this.options;
     receiver.retain();
     for (const loop of runningLoops) loop.onWatchRead();
-    // Even a read with a timeout of zero waits once, so that a loop of such reads lets the receiver run.
-    for (let hasWaited = false; !this.isClosed; hasWaited = true) {
+    let hasRetried = false;
+    while (!this.isClosed) {
       if (receiver.hasItem && !this.signal.aborted) return { done: false, value: receiver.take() };
       this.throwIfFailed();
-      if (isForeground && source.isVirtual && !receiver.isUnreachable) {
-        await this.runNetwork();
-        continue;
-      }
-      const remaining = Math.max(0, startedAt + timeout - performance.now());
-      if (remaining === 0 && hasWaited) throw await this.realTimeoutError(timeout, isForeground);
-      if (!isForeground && advanceTime === undefined) source.checkStall?.(startedAt);
-      receiver.resubscribe('after backoff');
-      await this.awaitEventAfter(receiver.eventCount, remaining);
+      const { status, eventCount } = receiver;
+      let limit = Number.POSITIVE_INFINITY;
+      if (!isForeground || !source.isVirtual || status === 'unreachable') {
+        if (!isForeground && advanceTime === undefined) source.checkStall?.(startedAt);
+        receiver.resubscribe('after backoff');
+        limit = Math.max(0, startedAt + timeout - performance.now());
+      } else if (status === 'disconnected' || (status === 'refused' && !hasRetried)) {
+        // A refusal from before this read may be outdated. Running the network without a stream would then lose messages.
+        receiver.resubscribe('now');
+        hasRetried = true;
+      } else if (!(await this.advance())) limit = POLL_RETRY_INTERVAL_MS;
+      else if (receiver.eventCount === eventCount) receiver.resubscribe('now'); // If the node was unavailable, it is back.
+      // Even a read with a timeout of zero waits once, so that a loop of such reads lets the receiver run.
+      const hasEvent = await receiver.until(() => receiver.eventCount > eventCount, limit);
+      if (!hasEvent && performance.now() >= startedAt + timeout)
+        throw await this.realTimeoutError(timeout, isForeground);
     }
     return { done: true, value: undefined };
   }
 
-  /** Advances virtual time until the receiver has a new event, or the node is back. Throws `TIMED_OUT`. */
-  private async runNetwork(): Promise<void> {
-    const { receiver, source } = this;
-    const mustSubscribe = receiver.state !== 'subscribed';
-    if (mustSubscribe) {
-      // No backoff is needed, because a poll follows each attempt and lasts until the node is back.
-      receiver.resubscribe('now');
-      await this.awaitEventAfter(receiver.eventCount);
-      if (receiver.hasItem || receiver.isUnreachable || receiver.failure !== undefined) return;
-    }
-    const { eventCount, streamId } = receiver;
+  /**
+   * Runs the network until the stream has a new response, or until an unavailable node is back. Returns false after a
+   * transient error. There is no limit in real time, because simulating the timeout can take arbitrarily long.
+   */
+  private async advance(): Promise<boolean> {
     const { timeout = DEFAULT_VIRTUAL_TIMEOUT_MS } = this.options;
-    // The poll has no limit in real time, because the simulation may take arbitrarily long.
-    const poll = await source.poll(streamId, timeout, this.signal).catch((error: unknown) => {
+    const poll = await this.source.poll(this.receiver.streamId, timeout, this.signal).catch((error: unknown) => {
       if (!this.signal.aborted && asTransientError(error) === undefined) throw error;
     });
-    if (poll === undefined) {
-      // If an older stream ends too, only their connection may be lost, and the next attempt can succeed at once.
-      if (!mustSubscribe) await this.awaitEventAfter(eventCount, MIN_BACKOFF_MS);
-      receiver.isUnreachable = mustSubscribe || receiver.state === 'subscribed';
-      return;
-    }
-    if (!poll.isReady)
+    if (poll?.isReady === false)
       throw this.timeoutError(`${timeout} ms of virtual time`, poll.explanation, `\n${BACKGROUND_HINT}`);
-    if (receiver.state === 'subscribed') await this.awaitEventAfter(eventCount);
-  }
-
-  private awaitEventAfter(eventCount: number, ms = Number.POSITIVE_INFINITY): Promise<void> {
-    return this.receiver.until(() => this.receiver.eventCount > eventCount, ms);
+    return poll !== undefined;
   }
 
   private async realTimeoutError(timeout: number, isForeground: boolean): Promise<PeersterError> {
     const { receiver, source } = this;
     if (source.isVirtual)
       return this.timeoutError(`${timeout} ms`, isForeground ? 'the network server is unreachable' : FOREGROUND_HINT);
-    const canExplain = timeout > 0 && receiver.state === 'subscribed';
+    const canExplain = timeout > 0 && receiver.status === 'subscribed';
     return this.timeoutError(`${timeout} ms`, canExplain ? await source.explain?.(this.signal) : '');
   }
 

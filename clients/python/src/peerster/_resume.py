@@ -19,9 +19,6 @@ class Backoff:
     def __init__(self) -> None:
         self._seconds = INITIAL_BACKOFF_SECONDS
 
-    def reset(self) -> None:
-        self._seconds = INITIAL_BACKOFF_SECONDS
-
     def next_delay(self) -> float:
         """Returns the delay before the next attempt, in seconds, and doubles the following delay."""
         delay, self._seconds = self._seconds, min(2 * self._seconds, MAX_BACKOFF_SECONDS)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import uuid
+from enum import Enum, auto
 from threading import Thread
 from typing import Any, NamedTuple
 
@@ -31,12 +32,21 @@ class Client(NamedTuple):
     default_timeout: float | None
 
 
+class Status(Enum):
+    """The state of the latest stream, or the way in which that stream or the attempt to open it has failed."""
+
+    SUBSCRIBED = auto()
+    REFUSED = auto()  # The server has reported that the node is unavailable.
+    DISCONNECTED = auto()  # The stream has failed in any other way.
+    UNREACHABLE = auto()  # Its replacement has also failed in such a way, before it was healthy.
+
+
 class Update(NamedTuple):
-    """A response of a stream. In virtual time, an update without a response reports that the stream has failed."""
+    """A response of a stream. In virtual time, an update without a response reports how the stream has failed."""
 
     stream_id: str
     response: Any = None
-    is_connection_lost: bool = False
+    status: Status = Status.SUBSCRIBED
 
 
 class Subscription(StreamReader[Update]):
@@ -49,33 +59,44 @@ class Subscription(StreamReader[Update]):
     def __init__(self, client: Client, request: WatchRumorsRequest | WatchMembersRequest, owner: object) -> None:
         self.is_subscribed = self.is_virtual = self._has_subscribed = False
         self._client, self._request = client, request
-        self._backoff, self._replaced_id = Backoff(), ""
+        self._replaced_id = self._urgent_id = ""
+        self._trial = Deadline(None)  # Expires when the current stream becomes healthy.
         super().__init__(None, owner, on_end=lambda: client.subscriptions.discard(self))
 
-    def replace(self, stream_id: str) -> None:
-        """Allows one attempt to replace a stream that has failed in virtual time."""
-        self._replaced_id = stream_id
-        self._proceed.set()
+    def replace(self, failure: Update, skip_backoff: bool) -> None:
+        """Asks for one attempt to replace a failed stream. Has no effect if the update is outdated or is no failure."""
+        if failure.status is not Status.SUBSCRIBED:
+            self._replaced_id = failure.stream_id
+            if skip_backoff:
+                self._urgent_id = failure.stream_id
+            self._proceed.set()
 
     async def _receive(self) -> None:
         self._client.subscriptions.add(self)
+        backoff, loss_count = Backoff(), 0
         while not self.is_closed:
-            stream_id, trial, reason = uuid.uuid4().hex, Deadline(MAX_BACKOFF_SECONDS), ""
+            stream_id, self._trial, is_refused = uuid.uuid4().hex, Deadline(None), False
             try:
                 await self._receive_stream(stream_id)
             except PeersterError as error:
                 if not self._has_subscribed or not (error.is_transient or error.reason == "TIMED_OUT"):
                     raise
-                reason = error.reason if error.is_transient else ""
-            # A stream that fails at once lets the backoff grow, unless the test has stopped its emulated node.
-            if self.is_subscribed and (trial.remaining() == 0 or (self.is_virtual and reason == "CLOSED")):
-                self._backoff.reset()
+                is_refused = error.code is grpc.StatusCode.UNAVAILABLE and bool(error.reason)
             self.is_subscribed = False
+            if self._trial.remaining() == 0:
+                backoff, loss_count = Backoff(), 0
+            loss_count = 0 if is_refused else loss_count + 1
             if self.is_virtual:
-                await self._store(Update(stream_id, is_connection_lost=not reason), 0)
-            delay = Deadline(self._backoff.next_delay())
-            while not self.is_closed and (delay.remaining() or (self.is_virtual and self._replaced_id != stream_id)):
-                await self._proceed.wait(delay.remaining() or None)
+                status = Status.REFUSED if is_refused else Status.UNREACHABLE if loss_count > 1 else Status.DISCONNECTED
+                await self._store(Update(stream_id, None, status), 0)
+            await self._await_retry(stream_id, Deadline(backoff.next_delay()))
+
+    async def _await_retry(self, stream_id: str, delay: Deadline) -> None:
+        while not self.is_closed and self._urgent_id != stream_id:
+            remaining = delay.remaining()
+            if remaining == 0 and (not self.is_virtual or self._replaced_id == stream_id):
+                return
+            await self._proceed.wait(remaining or None)
 
     async def _receive_stream(self, stream_id: str) -> None:
         request, client = self._request, self._client
@@ -89,9 +110,10 @@ class Subscription(StreamReader[Update]):
                 if not self.is_subscribed:
                     self.is_virtual = getattr(response, "subscribed", response).virtual_time
                     self.is_subscribed = self._has_subscribed = True
+                    self._trial = Deadline(MAX_BACKOFF_SECONDS)  # A flapping server may confirm every subscription.
+                elif response.WhichOneof("event") in ("batch", "change"):
+                    self._trial = Deadline(0)
                 if isinstance(request, WatchRumorsRequest):
                     request.resume_token = response.resume_token
-                if response.WhichOneof("event") in ("batch", "change"):
-                    self._backoff.reset()
                 await self._store(Update(stream_id, response), response.ByteSize())
         raise PeersterError(grpc.StatusCode.UNAVAILABLE, "the server has ended the stream")

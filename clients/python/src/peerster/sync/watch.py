@@ -5,8 +5,9 @@ A receiver owns the stream, and a read only waits. The receiver is a ``Subscript
 the watch or its client is closed, or until a final error. A read takes updates from the receiver's buffer until it has
 an item, so a timeout or an interrupt ends nothing but that read.
 
-An emulated network stands still while a read waits. A foreground wait that finds the buffer empty therefore first makes
-a long poll, which runs the network until an update is on its way. See "Watches and virtual time" in clients/README.md.
+In virtual time, the read drives both the clock and the receiver, so that real time does not decide what the watch sees.
+Whenever the buffer is empty, the read acts on the receiver's status and then waits for the receiver's next update. All
+clients share these steps. See "How a read works" in clients/README.md.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ import copy
 from abc import abstractmethod
 from collections import deque
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Any, TypeVar
 
 from peerster._deadline import Deadline
@@ -24,7 +26,7 @@ from peerster._resume import ResumeState
 from peerster.sync._channel import WATCH_METADATA_KEY, call, current_flush, flush_loop, poll_watch, take_first
 from peerster.sync._grpc import BACKGROUND_HINT, FOREGROUND_HINT, is_foreground
 from peerster.sync._interrupts import defer_interrupts
-from peerster.sync._subscription import Client, Subscription, Update
+from peerster.sync._subscription import Client, Status, Subscription, Update
 from peerster.errors import PeersterError, timed_out, timeout_error
 from peerster.models import MemberChange, MemberSnapshot, Message
 from peerster.v1 import node_pb2 as pb
@@ -37,8 +39,11 @@ STALL_TIMEOUT_SECONDS = 20.0
 
 HEARTBEATS_PER_STALL_TIMEOUT = 4
 
-QUERY_TIMEOUT_SECONDS = 1.0
-"""Timeout for a poll that only fetches an explanation or checks whether the server is reachable."""
+EXPLAIN_TIMEOUT_SECONDS = 1.0
+"""Timeout for the call that fetches the explanation after a read has timed out."""
+
+POLL_RETRY_INTERVAL_SECONDS = 0.25
+"""Time after which a failed poll is repeated. The failure usually ends the stream sooner."""
 
 _Item = TypeVar("_Item")
 _Self = TypeVar("_Self", bound="_BaseWatch[Any]")
@@ -101,21 +106,27 @@ class _BaseWatch(Iterator[_Item]):
         foreground = is_foreground(is_loop, client.thread) if self._advance_time is None else self._advance_time
         deadline = Deadline(client.default_timeout if foreground and self._timeout is None else self._timeout)
         stall_deadline = Deadline(STALL_TIMEOUT_SECONDS if not foreground and self._advance_time is None else None)
-        may_reconnect = True  # Only once, so that the read ends even if every new connection breaks.
+        has_retried = False
         while not self._items or subscription.is_closed:
             with defer_interrupts():
-                is_update_due = False  # If the server has promised an update, real time does not limit the wait.
-                if foreground and self._needs_poll():
-                    if not self._latest.is_connection_lost:
-                        is_update_due = self._advance(deadline.seconds)
-                    elif may_reconnect:  # Without a stream, running the network would lose best-effort messages.
-                        is_update_due, may_reconnect = self._query() is not None, False
-                if self._latest.response is None:  # The stream has failed.
-                    subscription.replace(self._latest.stream_id)
+                latest, limit = self._latest, None
+                if not foreground or not subscription.is_virtual or latest.status is Status.UNREACHABLE:
+                    subscription.replace(latest, skip_backoff=False)
+                    limit = deadline.remaining()
+                elif latest.status is Status.DISCONNECTED or (latest.status is Status.REFUSED and not has_retried):
+                    # An earlier refusal may be outdated. Running the network without a stream would then lose messages.
+                    has_retried = not subscription.is_ready
+                    subscription.replace(latest, skip_backoff=True)
+                elif self._needs_poll():
+                    if self._advance(deadline.seconds):
+                        subscription.replace(latest, skip_backoff=True)  # If the node was unavailable, it is back.
+                    else:
+                        limit = POLL_RETRY_INTERVAL_SECONDS
                 try:
-                    self._take(subscription.next(None if is_update_due else deadline.remaining()))
+                    self._take(subscription.next(limit))
                 except TimeoutError:
-                    raise timed_out(deadline, self._explain(deadline, foreground)) from None
+                    if deadline.remaining() == 0:
+                        raise timed_out(deadline, self._explain(deadline, foreground)) from None
             # A heartbeat that was queued before this read began may describe a stall that has ended.
             if stall_deadline.remaining() == 0 and isinstance(self._latest.response, pb.WatchRumorsResponse):
                 _check_stall(self._latest.response.progress)
@@ -125,18 +136,22 @@ class _BaseWatch(Iterator[_Item]):
         # Real time decides whether an update is in the buffer. This is harmless, because a poll that returns at once
         # has no effect, except during the run of an event loop, which checks its condition more often after any call.
         may_skip = self._subscription.is_ready and current_flush.get() is None
-        return self._subscription.is_virtual and not self._subscription.is_closed and not may_skip
+        return not self._subscription.is_closed and not may_skip
 
     def _advance(self, timeout: float | None) -> bool:
-        """Runs the network until an update is due, or raises TIMED_OUT. Returns false if the server is unreachable."""
+        """Runs the network until the stream has a new response, or until an unavailable node is back.
+
+        Returns false after a transient error. There is no limit in real time, because simulating the timeout can take
+        arbitrarily long.
+        """
         seconds = DEFAULT_VIRTUAL_TIMEOUT_SECONDS if timeout is None else timeout
         try:
             is_due, explanation = self._poll(seconds, None)
         except PeersterError as error:
             if error.reason == "RESUME_TOKEN_EXPIRED":  # The node has a new log, which the next stream reports.
                 return True
-            if error.is_transient:  # A lost connection also ends the stream, which is then the update.
-                return not error.reason and self._query() is not None
+            if error.is_transient:
+                return False
             raise
         if not is_due and not self._subscription.is_closed:
             raise timeout_error(
@@ -145,13 +160,6 @@ class _BaseWatch(Iterator[_Item]):
             )
         return True
 
-    def _query(self) -> str | None:
-        """Makes a poll that does not wait. Returns its explanation, or None if the server is unreachable."""
-        try:
-            return (self._poll(0, QUERY_TIMEOUT_SECONDS))[1]
-        except PeersterError as error:
-            return "" if error.reason else None
-
     def _explain(self, deadline: Deadline, foreground: bool) -> str:
         """Returns the probable cause of a timeout in real time, or an empty string."""
         if not self._subscription.is_subscribed:
@@ -159,8 +167,11 @@ class _BaseWatch(Iterator[_Item]):
         if self._subscription.is_virtual:
             hint = f"a background reader does not advance virtual time; to advance it, {FOREGROUND_HINT}"
             return "" if foreground else hint
-        can_miss_private_messages = isinstance(self, Watch) and "peerster-node" in dict(self._client.metadata)
-        return (can_miss_private_messages and deadline.seconds and self._query()) or ""
+        # Only a network server can explain why private messages have not arrived.
+        if deadline.seconds and isinstance(self, Watch) and "peerster-node" in dict(self._client.metadata):
+            with suppress(PeersterError):
+                return (self._poll(0, EXPLAIN_TIMEOUT_SECONDS))[1]
+        return ""
 
     @abstractmethod
     def _take(self, update: Update) -> None:
