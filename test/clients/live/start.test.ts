@@ -36,6 +36,10 @@ test('startNode defaults to the tree strategy and resolves paths in flags agains
   expect(await node.sharePath('start.test.ts')).toMatchObject({ name: 'start.test.ts' });
 });
 
+test('startNode refuses a tag key that the flag would split', async () => {
+  await expect(startNode({ tags: { 'a=b': 'c' } })).rejects.toThrow('invalid tag key "a=b"');
+});
+
 test('startNode passes the seeds, the cluster key, the tags and the membership switch to the node', async () => {
   const clusterKey = join(directory, 'cluster.key');
   createClusterKeyFile(clusterKey);

@@ -5,7 +5,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeServiceClient } from '../../../../src/gen/peerster/v1/node.js';
 import type { ServerConnection } from '../connect.js';
 import type { Credentials } from '../credentials.js';
-import { asTransientError, explainTimeout, invalidStateError, unsupportedError } from '../errors.js';
+import {
+  asTransientError,
+  explainTimeout,
+  invalidRequestError,
+  invalidStateError,
+  unsupportedError,
+} from '../errors.js';
 import { connectLazily } from '../lazy-connection.js';
 import type { NodeLifecycle } from '../lifecycle.js';
 import { Network } from '../network.js';
@@ -104,6 +110,8 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
   const { name, peers = [], join: seeds = [], strategy, cluster, clusterKey, membership, data, tls } = options;
   const [tags, flags] = [requireTags(options.tags), requireArray('flags', options.flags ?? [])];
   requireWellFormed({ name, strategy, cluster, clusterKey, data, tls, tags, flags });
+  const badKey = Object.keys(tags).find((key) => key.includes('=')); // The flag would move the rest into the value.
+  if (badKey !== undefined) throw invalidRequestError(`invalid tag key "${badKey}": must not contain "="`);
   const toAddress = (peer: NodeOrAddress) => Node.reachableAddressOf(peer, 'localhost:0');
   const peerAddresses = await Promise.all(requireArray('peers', peers).map(toAddress));
   const seedAddresses = await Promise.all(requireArray('join', seeds).map(toAddress));
