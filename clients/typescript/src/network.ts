@@ -30,6 +30,7 @@ import { type NetworkOptions, toCreateRequest } from './network-options.js';
 import { Node } from './node.js';
 import {
   type CallOptions,
+  MAX_RUMOR_ID,
   type RestartOptions,
   rejectUnknownOptions,
   requireArray,
@@ -508,7 +509,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
     rejectUnknownOptions(query, ['rumor', 'privateMessage', 'download']);
     if (query.rumor !== undefined && !query.rumor.node)
       throw invalidRequestError('explaining a rumor requires the node that is missing it; set rumor.node');
-    requireInteger('rumor.id', query.rumor?.id ?? 0, 2 ** 32 - 1);
+    requireInteger('rumor.id', query.rumor?.id ?? 0, MAX_RUMOR_ID);
     return this.rpc.explain({ network: this.name, ...query }, options);
   }
 

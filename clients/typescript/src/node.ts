@@ -27,6 +27,7 @@ import { type NodeIdentity, type NodeLifecycle, networkLifecycle, UNMANAGED_LIFE
 import { type MemberUpdate, watchMemberUpdates } from './member-watch.js';
 import {
   type CallOptions,
+  MAX_RUMOR_ID,
   type RestartOptions,
   rejectUnknownOptions,
   requireArray,
@@ -82,7 +83,6 @@ interface NodeConnection extends Omit<Connection, 'close'> {
 
 const SEND_BATCH_OPTIONS = ['topic', 'requestId', 'minReplicas', 'timeout', 'signal'];
 const DEFAULT_TIMEOUT_MS = 10_000;
-const MAX_RUMOR_ID = 2 ** 32 - 1;
 const MAX_PAGE_SIZE = 1_000;
 /** The largest page of ListMembers. A single page is a consistent view of the cluster. */
 const MAX_MEMBER_PAGE_SIZE = 10_000;
@@ -214,8 +214,8 @@ export class Node implements AsyncDisposable {
   /**
    * Publishes a rumor to all nodes, or sends a private message if `destination` is set.
    *
-   * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8, so it must have no lone surrogate. Bytes, which the course mode does not support, arrive
-   *   in `data`. A private message cannot have a topic.
+   * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8, so it must have no lone surrogate. Bytes, which the
+   *   course mode does not support, arrive in `data`. A private message cannot have a topic.
    * @returns The message's origin and ID. Pass the result to {@link Node.awaitMessage} on another node.
    * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `NO_ROUTE` or `REQUEST_ID_REUSED`. With `minReplicas`,
    *   also `TOO_FEW_PEERS`, `REPLICAS_UNAVAILABLE` (in a cluster; safe to retry), `MESSAGE_DISCARDED` (published; do not retry)

@@ -6,6 +6,7 @@ import { toDuration } from './durations.js';
 import { invalidRequestError } from './errors.js';
 
 const MAX_INT32 = 2 ** 31 - 1;
+export const MAX_RUMOR_ID = 2 ** 32 - 1;
 /** With the `u` flag, a complete surrogate pair is one code point and does not match. */
 export const LONE_SURROGATE = /\p{Surrogate}/u;
 

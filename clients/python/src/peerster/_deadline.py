@@ -18,8 +18,3 @@ class Deadline:
     def remaining(self) -> float | None:
         """Returns the remaining seconds (0 after expiry), or None if there is no deadline."""
         return None if self._end is None else max(0.0, self._end - monotonic_ns() / 1e9)
-
-    def clamp(self, seconds: float) -> float:
-        """Returns ``seconds`` or the remaining time, whichever is smaller."""
-        remaining = self.remaining()
-        return seconds if remaining is None else min(seconds, remaining)
