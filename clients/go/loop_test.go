@@ -301,7 +301,7 @@ func TestDeadlockNamesBothHandlers(t *testing.T) {
 	expectFailure(t, loop.Run(ctx), "of n2 is blocking the event loop", "of n1 is waiting for a call")
 }
 
-func TestHandlerFailureNamesNodeTimeAndSeed(t *testing.T) {
+func TestHandlerFailureNamesNodeAndTime(t *testing.T) {
 	t.Parallel()
 	ctx, _, loop := createLoop(t)
 	cause := errors.New("out of stock")
@@ -327,7 +327,7 @@ func TestHandlerFailureNamesNodeTimeAndSeed(t *testing.T) {
 	check(t, loop.RunFor(ctx, time.Second))
 }
 
-func TestRunUntilTimesOutWithSeedAndExplanation(t *testing.T) {
+func TestRunUntilTimesOutWithExplanation(t *testing.T) {
 	t.Parallel()
 	ctx, network, loop := createLoop(t)
 	must(network.Partition(ctx, []string{"n3"}))(t)

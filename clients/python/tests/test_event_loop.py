@@ -163,7 +163,7 @@ def test_timers_that_are_always_overdue_do_not_block_the_messages_of_a_standalon
         loop.run_until(lambda: "between timers" in texts, timeout=30)
 
 
-def test_a_failed_handler_reports_the_node_the_time_and_the_seed(create_network: StartNetwork) -> None:
+def test_a_failed_handler_reports_the_node_and_the_time(create_network: StartNetwork) -> None:
     with create_network(nodes=2, seed=42) as network, EventLoop(network) as loop:
         loop.start(lambda app: app.call_later(2, lambda: 1 / 0), "n2")
         expected = r"HANDLER_FAILED: the timer on line \d+ of n2 failed at 2.000 s: "

@@ -1,8 +1,8 @@
 // Lets a watch in virtual time read what a node had streamed before it stopped.
 //
-// Before each read from its stream, a client advances virtual time with a long poll. A node that is down, paused or
-// removed cannot answer that poll, although its responses may be waiting in the client's stream. The server therefore
-// records how far each stream has come, and ends a poll at once if the client has not read that far.
+// A client that has nothing to read advances virtual time with a long poll. A node that is down, paused or removed cannot
+// answer that poll, although its responses may still be on their way to the client. The server therefore records how far
+// each stream has come, and ends a poll at once if the client has not read that far.
 
 import type { CallContext } from 'nice-grpc-common';
 import { WATCH_METADATA_KEY, WATCH_READY_TRAILER_KEY } from '../../../clients/typescript/src/watch-metadata.js';

@@ -192,7 +192,7 @@ describe('EventLoop', () => {
     expect([...(await loop.start(() => {}, 'n2', 'n1')).keys()]).toEqual(['n1', 'n2']);
   });
 
-  test('reports a failed handler with its node, the time, the seed and the cause', async () => {
+  test('reports a failed handler with its node, the time and the cause', async () => {
     const { loop } = await open();
     const cause = new Error('broken');
     await loop.start((app) => app.callLater(25, () => Promise.reject(cause)), 'n2');

@@ -6,7 +6,8 @@ A ``Node`` is one of three kinds, which differ only in their lifecycle methods:
 - A network node (``network["n1"]``) is reached through its network's server, which implements the lifecycle methods.
 - A connected node (``Node(address)``) was started elsewhere and cannot be killed or restarted.
 
-On a started node, ``kill``, ``restart`` and ``close`` take turns, so that a restart cannot start a process behind ``close``.
+On a started node, ``kill``, ``restart`` and ``close`` take turns, so ``close`` cannot miss a process that a restart is
+starting.
 """
 
 from __future__ import annotations
@@ -827,7 +828,7 @@ class Node:
         return Client(name, self.rpc, self._metadata, self._subscriptions, self._owner, self._default_timeout)
 
     async def _disconnect(self) -> None:
-        """Closes the channel, and ends the watches, which would not notice that during a backoff or with a full buffer."""
+        """Closes the watches and the channel. A receiver that backs off or has a full buffer does not use the channel."""
         for subscription in list(self._subscriptions):
             subscription.close(client_closed())
         await close_channel(self._channel)
