@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import socket
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -70,6 +71,15 @@ def test_a_node_can_be_restarted_after_a_failed_restart(tmp_path: Path, monkeypa
         directory.mkdir()
         node.restart()
         assert node.info().name == "alice"
+
+
+def test_a_failed_restart_quotes_only_its_own_output() -> None:
+    with Node.start("alice") as node, socket.socket(type=socket.SOCK_DGRAM) as intruder:
+        host, _, port = node.gossip_address.partition(":")
+        node.kill()
+        intruder.bind((host, int(port)))
+        with pytest.raises(PeersterError, match="output:\npeerster node: cannot listen"):
+            node.restart()
 
 
 def test_a_node_ignores_the_options_in_the_environment(alice: Node, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -9,6 +9,7 @@ import { Node, type PeersterError } from '../../../clients/typescript/src/index.
 import { startNetwork, startNode } from '../../../clients/typescript/src/testing/index.js';
 import { ProgramInterface } from '../../../src/gen/peerster/v1alpha/network.js';
 import { createClusterKeyFile } from '../../../src/node/cluster-key-file.js';
+import { rejectionOf } from '../../support/rejection.js';
 import { requires } from '../../support/requires.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
@@ -165,7 +166,9 @@ test('a node can be restarted after a restart has failed', async () => {
   createClusterKeyFile(clusterKey);
   await using node = await startNode({ clusterKey });
   renameSync(clusterKey, `${clusterKey}.moved`);
-  await expect(node.restart()).rejects.toThrow(clusterKey);
+  const { message } = await rejectionOf(node.restart());
+  expect(message).toContain(clusterKey);
+  expect(message, 'the output of the first start').not.toContain('node started');
   renameSync(`${clusterKey}.moved`, clusterKey);
   await node.restart();
   expect(await node.info()).toMatchObject({ encrypted: true });

@@ -190,7 +190,7 @@ class Process:
         # After a cancellation, this wait continues on its thread, and must not kill the child of a later restart.
         if not self._is_ready and child is self._child:
             self.kill()
-            output = "\n".join(self._output) or "(none)"
+            output = "\n".join(self._startup_output) or "(none)"
             within = f" within {timeout:g} s" if has_timed_out else ""
             message = f"the program did not start{within}; output:\n{output}"
             raise PeersterError(grpc.StatusCode.UNAVAILABLE, message, "NOT_STARTED")
@@ -235,6 +235,7 @@ class Process:
         )
         self._pipe = cast(BufferedReader, self._child.stdout)
         self._is_ready = False
+        self._startup_output: deque[str] = deque(maxlen=_MAX_OUTPUT_LINES)  # Without the lines of earlier children.
         self._ready_or_exited = threading.Event()
         self._reader = threading.Thread(target=self._read, args=(self._pipe, self._ready_or_exited), daemon=True)
         self._reader.start()
@@ -280,6 +281,8 @@ class Process:
             ready_or_exited.set()
         else:
             self._output.append(line)
+            if not self._is_ready:
+                self._startup_output.append(line)
 
 
 def _has_unread_bytes(pipe: BufferedReader, timeout_ms: int | None = 0) -> bool:

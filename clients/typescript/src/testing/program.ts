@@ -43,6 +43,8 @@ interface Run {
   readonly child: ChildProcess;
   readonly readyLine: Promise<string>;
   readonly exited: Promise<undefined>;
+  /** Number of output lines that earlier runs have printed. */
+  readonly firstLine: number;
   /** The reason why the process could not be created, if any. */
   spawnError?: Error;
 }
@@ -104,7 +106,8 @@ export class Program implements AsyncDisposable {
       return JSON.parse(line) as ReadyLine;
     }
     await this.killProcess();
-    throw notStartedError(`output:\n${this.output.join('\n')}`, run.spawnError);
+    const output = this.output.slice(Math.max(0, this.output.length - (this.lineCount - run.firstLine)));
+    throw notStartedError(`output:\n${output.join('\n')}`, run.spawnError);
   }
 
   /**
@@ -172,7 +175,7 @@ export class Program implements AsyncDisposable {
       const onLine = (line: string) => (line.startsWith('{"ready":true') ? resolve(line) : this.recordLine(line));
       for (const stream of [child.stdout, child.stderr]) if (stream) createInterface(stream).on('line', onLine);
     });
-    const run: Run = { child, readyLine, exited };
+    const run: Run = { child, readyLine, exited, firstLine: this.lineCount };
     child.once('error', (error) => this.recordLine((run.spawnError = error).message)); // A `close` event follows.
     return run;
   }
