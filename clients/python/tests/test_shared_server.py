@@ -188,6 +188,38 @@ def test_hypothesis_frees_each_network_and_reports_the_minimal_example(pytester:
 
 
 @pytest.mark.slow
+def test_repeating_a_hypothesis_test_does_not_warn_about_the_seeds_that_it_draws(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile("""
+        from hypothesis import given, settings, strategies
+
+        @settings(deadline=None)
+        @given(seed=strategies.just(0))
+        def test_that_passes(peerster_network, seed):
+            peerster_network(nodes=1, seed=seed)
+    """)
+    result = pytester.runpytest_subprocess("--peerster-runs=2")
+    result.assert_outcomes(passed=2)
+    result.stdout.no_fnmatch_line("*repeated runs used seed*")
+
+
+@pytest.mark.slow
+def test_a_violated_invariant_shows_no_frames_of_the_client(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile("""
+        import peerster
+
+        def check():
+            assert 1 + 1 == 3
+
+        def test_that_fails(peerster_network):
+            with peerster.EventLoop(peerster_network(nodes=1)) as loop:
+                loop.run_until(check)
+    """)
+    result = pytester.runpytest_inprocess()
+    result.stdout.fnmatch_lines([">*loop.run_until(check)", ">*assert 1 + 1 == 3"])
+    result.stdout.no_fnmatch_line("*event_loop.py*")
+
+
+@pytest.mark.slow
 def test_hypothesis_shrinks_and_remembers_a_failure_of_the_example_in_the_guide(
     pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -241,7 +241,8 @@ def pytest_runtest_makereport(
         _trim_traceback(call.excinfo.value)
     report = yield
     item.config.stash[_FAILED_SEEDS].annotate(item, report, owners)
-    if call.when == "call":
+    is_hypothesis_run = _is_hypothesis_test(item) or any(owner.has_examples for owner in owners)
+    if call.when == "call" and not is_hypothesis_run:  # Hypothesis draws the same simple seeds first in every run.
         record_seeds(item, report, [seed for owner in owners for seed in owner.network_seeds])
     digests, expected = item.config.stash[_OWNERS].digests(item), item.config.stash[OPTIONS].digests
     # A replay is checked before the teardown, so the digests after a failed teardown would never match.
@@ -251,7 +252,7 @@ def pytest_runtest_makereport(
     if report.failed and is_relevant:
         sections = item.config.stash[_OWNERS].describe(owners, call.excinfo.value if call.excinfo else None)
         seeds = {seed for owner in owners for seed in owner.seeds}
-        if call.when == "call" and (_is_hypothesis_test(item) or any(owner.has_examples for owner in owners)):
+        if call.when == "call" and is_hypothesis_run:
             sections += _describe_default_seed(seeds)
         else:
             sections += _describe_commands(item, owners, seeds, [digest.value for digest in digests] if is_end else [])
@@ -298,12 +299,17 @@ def _extend_failure_text(report: pytest.TestReport, sections: list[tuple[str, st
 
 
 def _trim_traceback(error: BaseException) -> None:
-    """Removes the client's internal frames from the traceback of a PeersterError."""
+    """Removes the client's internal frames from the traceback of a PeersterError or of an assertion in a callback."""
     import peerster
 
     packages = {Path(peerster.__file__).parent, Path(__file__).parent}
-    entry = error.__traceback__ if isinstance(error, peerster.PeersterError) else None
-    while entry is not None and entry.tb_next is not None:
-        if not packages.isdisjoint(Path(entry.tb_next.tb_frame.f_code.co_filename).parents):
+    entry = error.__traceback__ if isinstance(error, (peerster.PeersterError, AssertionError)) else None
+    while entry is not None and (callee := entry.tb_next) is not None:
+        if packages.isdisjoint(Path(callee.tb_frame.f_code.co_filename).parents):
+            entry = callee
+        elif isinstance(error, peerster.PeersterError):
             entry.tb_next = None
-        entry = entry.tb_next
+        elif callee.tb_next is not None:
+            entry.tb_next = callee.tb_next
+        else:
+            return  # The assertion is the client's own.
