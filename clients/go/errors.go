@@ -128,6 +128,9 @@ func clientClosed(cause error) *Error {
 	return &Error{Code: codes.Canceled, Reason: ReasonClientClosed, Message: "the client is closed", cause: cause}
 }
 
+// errWatchClosed is the cause with which Close cancels the context of a watch.
+var errWatchClosed = fmt.Errorf("the watch is closed: %w", context.Canceled)
+
 // errWatchClientClosed is the cause with which a client cancels the contexts of its watches.
 var errWatchClientClosed = errors.New("the watch's client is closed")
 

@@ -110,7 +110,7 @@ func (n *Node) WatchMembers(ctx context.Context, options ...WatchOption) (*Membe
 }
 
 // Close ends the watch and unblocks a pending read. It is safe to call Close more than once.
-func (w *MemberWatch) Close() { w.subscription.cancel(nil) }
+func (w *MemberWatch) Close() { w.subscription.cancel(errWatchClosed) }
 
 // String returns a description such as "MemberWatch(Node(alice at 127.0.0.1:10000))".
 func (w *MemberWatch) String() string { return fmt.Sprintf("MemberWatch(%v)", w.node) }

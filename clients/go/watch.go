@@ -108,7 +108,7 @@ func (n *Node) Watch(ctx context.Context, options ...WatchOption) (*Watch, error
 }
 
 // Close ends the watch and unblocks a pending read. It is safe to call Close more than once.
-func (w *Watch) Close() { w.subscription.cancel(nil) }
+func (w *Watch) Close() { w.subscription.cancel(errWatchClosed) }
 
 // String returns a description such as "Watch(Node(alice at 127.0.0.1:10000))".
 func (w *Watch) String() string { return fmt.Sprintf("Watch(%v)", w.node) }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -126,6 +127,16 @@ func TestWatchYieldsErrorAtContextDeadline(t *testing.T) {
 	}
 	if len(errs) != 1 || !errors.Is(errs[0], context.DeadlineExceeded) {
 		t.Fatalf("got %v", errs)
+	}
+}
+
+func TestNextReportsThatTheWatchIsClosed(t *testing.T) {
+	t.Parallel()
+	network := createNetwork(t, peerster.WithTopology("line", 1))
+	watch := must(network.Node("n1").Watch(testContext(t)))(t)
+	watch.Close()
+	if _, err := watch.Next(); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "the watch is closed") {
+		t.Fatalf("got %v", err)
 	}
 }
 
