@@ -123,6 +123,11 @@ test('the error for a bad value names its parameter, and nothing is published', 
   await expectUnchanged(clients);
 });
 
+test('the error for a number that is passed as a string shows the quotes', { tags: ['slow'] }, async () => {
+  const { node } = await open();
+  expect(() => node.watch({ timeout: '5' as never })).toThrow("invalid timeout '5'");
+});
+
 test('the error for an unusable path names the path and keeps its cause', { tags: ['slow'] }, async () => {
   const { network, create } = await open();
   const directory = newDirectory();

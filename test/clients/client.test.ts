@@ -454,6 +454,17 @@ describe('watch', () => {
     expect(requests).toHaveLength(3);
   });
 
+  test('the error for a timeout says if the watch is reconnecting', async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const { connection } = scriptedConnection([[subscribed('one', 0), streamError()], [SILENCE]]);
+    const failure = watchMessages(connection, { timeout: 500 })
+      .next()
+      .catch((error: unknown) => error);
+    await vi.advanceTimersByTimeAsync(500);
+    expect(await failure).toMatchObject({ message: 'no message arrived within 500 ms: the watch is reconnecting' });
+  });
+
   test.each([
     ['before', { code: Status.UNAVAILABLE, message: 'the server did not respond within 30000 ms' }],
     ['after', { code: Status.DEADLINE_EXCEEDED, message: 'no message arrived within 50 ms' }],

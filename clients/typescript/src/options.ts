@@ -1,5 +1,6 @@
 // Options that `Node` and `Network` have in common, and checks of the values that a caller supplies.
 
+import { inspect } from 'node:util';
 import { isUint8Array } from 'node:util/types';
 import type { Duration } from '../../../src/gen/google/protobuf/duration.js';
 import { toDuration } from './durations.js';
@@ -44,7 +45,7 @@ export function rejectUnknownOptions(options: object, known: readonly string[]):
 /** Returns a timeout in milliseconds, which may be `Infinity`. Throws `INVALID_REQUEST` if it is negative or NaN. */
 export function requireTimeout(option: string, ms: number): number {
   if (typeof ms === 'number' && ms >= 0) return ms;
-  throw invalidRequestError(`invalid ${option} ${String(ms)}: must be a non-negative number of milliseconds`);
+  throw invalidRequestError(`invalid ${option} ${inspect(ms)}: must be a non-negative number of milliseconds`);
 }
 
 /** Converts the `timeout` option of a call. */
@@ -55,7 +56,7 @@ export function toTimeout(ms: number): Duration {
 /** Like {@link requireTimeout}, but also rejects `Infinity`. */
 export function requireDuration(option: string, ms: number): number {
   if (Number.isFinite(ms) && ms >= 0) return ms;
-  throw invalidRequestError(`invalid ${option} ${String(ms)}: must be a finite, non-negative number of milliseconds`);
+  throw invalidRequestError(`invalid ${option} ${inspect(ms)}: must be a finite, non-negative number of milliseconds`);
 }
 
 /** Converts a finite duration, such as the delay of a link. */
@@ -66,7 +67,7 @@ export function toFiniteDuration(option: string, ms: number): Duration {
 /** Returns an integer that a protobuf field can hold. Throws `INVALID_REQUEST` for other values. */
 export function requireInteger(option: string, value: number | bigint, max = MAX_INT32): number {
   if ((typeof value === 'bigint' || Number.isInteger(value)) && value >= 0 && value <= max) return Number(value);
-  throw invalidRequestError(`invalid ${option} ${String(value)}: must be an integer between 0 and ${max}`);
+  throw invalidRequestError(`invalid ${option} ${inspect(value)}: must be an integer between 0 and ${max}`);
 }
 
 /** Converts a non-negative safe integer for a 64-bit field. Throws `INVALID_REQUEST` for other values. */

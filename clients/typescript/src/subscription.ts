@@ -182,8 +182,8 @@ export class Subscription<Item> implements Watch<Item> {
     const { receiver, source } = this;
     if (source.isVirtual)
       return this.timeoutError(`${timeout} ms`, isForeground ? 'the network server is unreachable' : FOREGROUND_HINT);
-    const canExplain = timeout > 0 && receiver.status === 'subscribed';
-    return this.timeoutError(`${timeout} ms`, canExplain ? await source.explain?.(this.signal) : '');
+    if (receiver.status !== 'subscribed') return this.timeoutError(`${timeout} ms`, 'the watch is reconnecting');
+    return this.timeoutError(`${timeout} ms`, timeout > 0 ? await source.explain?.(this.signal) : '');
   }
 
   private timeoutError(limit: string, explanation = '', advice = ''): PeersterError {
