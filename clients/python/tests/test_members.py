@@ -5,12 +5,15 @@ from __future__ import annotations
 import base64
 import secrets
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from peerster import MemberChange, MemberChangeReason, MemberSnapshot, MemberState, Network, Node, PeersterError
 from peerster.testing import StartNetwork
+
+from .proxy import Proxy
 
 
 @pytest.fixture
@@ -49,6 +52,24 @@ def test_member_watch_survives_a_timeout_and_a_restart(cluster: Network) -> None
         assert isinstance(change, MemberChange)
         assert (change.member.name, change.reason) == ("n3", MemberChangeReason.UNREACHABLE)
         cluster["n1"].restart()
+        assert isinstance(next(watch), MemberSnapshot)
+
+
+def test_member_watch_resumes_after_losing_its_connection_to_a_paused_node(cluster: Network) -> None:
+    with (
+        closing(Proxy(cluster.address)) as proxy,
+        Network.open(proxy.address, cluster.name) as remote,
+        remote["n1"].watch_members(timeout=0.1) as watch,
+    ):
+        next(watch)
+        cluster.pause("n1")
+        proxy.disconnect()
+        while True:  # Reads time out in real time until the client has reached the server again.
+            with pytest.raises(PeersterError) as failure:
+                next(watch)
+            if "of virtual time" in failure.value.message:
+                break
+        cluster.resume("n1")
         assert isinstance(next(watch), MemberSnapshot)
 
 
