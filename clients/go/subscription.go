@@ -14,6 +14,7 @@ package peerster
 import (
 	"context"
 	"crypto/rand"
+	"io"
 	"iter"
 	"sync"
 	"sync/atomic"
@@ -167,6 +168,9 @@ func (s *subscription[T]) followStream(limit time.Duration) (wasHealthy bool, fa
 		s.store(response)
 		response, err = receive()
 		wasHealthy = wasHealthy || len(response.items) > 0 || time.Since(subscribedAt) > maxBackoff
+	}
+	if err == io.EOF {
+		err = &Error{Code: codes.Unavailable, Reason: ReasonClosed, Message: "the node has stopped"}
 	}
 	return wasHealthy, toError(err)
 }

@@ -1,6 +1,7 @@
 // Tests that a foreground wait polls only if nothing has arrived, and that a run does not depend on which polls it skips.
 
 import { setImmediate, setTimeout } from 'node:timers/promises';
+import { Metadata } from 'nice-grpc-common';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { toDuration } from '../../clients/typescript/src/durations.js';
 import type { PeersterError } from '../../clients/typescript/src/errors.js';
@@ -97,6 +98,32 @@ test('a watch reads the backed-up stream of a paused node without advancing virt
   const start = await network.advance(0);
   for (let id = 1; id <= count; id++) expect((await watch.next()).value?.id).toBe(id);
   expect(await network.advance(0)).toBe(start);
+});
+
+test.for([false, true])(
+  'a watch delivers what a node had accepted before it was killed, although its stream lags behind (storage: %s)',
+  { tags: ['slow'] },
+  async (storage) => {
+    const { address } = await startTestServer();
+    await using network = await Network.open(address, '', { nodes: 1, storage });
+    const node = network.node('n1');
+    const watches = [await node.watch({ timeout: 1_000 }), await network.watch({ timeout: 1_000 })];
+    const count = 250; // Many times the flow-control window of a stream.
+    await node.sendBatch(Array<string>(count).fill('x'.repeat(8_000)));
+    await node.kill();
+    const start = await network.advance(0);
+    for (const watch of watches) for (let id = 1; id <= count; id++) expect((await watch.next()).value?.id).toBe(id);
+    expect(await network.advance(0)).toBe(start);
+  },
+);
+
+test("a watch's stream ends without an error if its emulated node stops, so that gRPC discards no response", async () => {
+  const { network } = await openCounted({ nodes: 1 });
+  const metadata = Metadata({ 'peerster-watch': 'id' });
+  const responses = network.node('n1').rpc.watchRumors({}, { metadata })[Symbol.asyncIterator]();
+  await responses.next();
+  await network.kill('n1');
+  expect(await responses.next()).toMatchObject({ done: true });
 });
 
 /** Sends, reads and schedules faults at random. Appends the result of each read to `trace`. */

@@ -18,7 +18,8 @@
 // `peerster-watch-ready: true`. With `peerster-node: *`, the page is always empty, and the trailer reports any message,
 // but not the end of the stream. The trailer also reports unread responses from a node that is down, paused or removed.
 // If a WatchMembers stream and ListMembers have the same `peerster-watch: ID`, ListMembers reports such responses with
-// a new revision and no members. In real time, only read the stream.
+// a new revision and no members. If an emulated node stops, a stream with an ID still sends the messages that the node
+// had accepted, and then ends with the status OK instead of CLOSED. In real time, only read the stream.
 //
 // The server validates a whole request before it applies any part of it. Errors have the same format as in NodeService.
 // If an error message mentions methods or fields, the metadata key `commandLine` contains the equivalent message for

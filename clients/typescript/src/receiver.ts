@@ -182,6 +182,7 @@ export class Receiver<Item> {
       clearTimeout(timer);
     }
     if (stream.signal.reason === noResponse) throw noResponse;
+    if (!signal.aborted) throw new PeersterError(Status.UNAVAILABLE, 'CLOSED', 'the node has stopped');
   }
 
   /** Updates the source's position and the buffer in one step, so that a poll never starts behind an unread item. */

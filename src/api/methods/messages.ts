@@ -166,7 +166,10 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
     request.resumeToken === ''
       ? { position: request.fromBeginning ? log.oldest : log.end, logReset: false }
       : await resumeAfter(context, request.resumeToken, filter, signal);
-  const counter = BestEffortCounter.open(readWatchPosition(call));
+  const watch = readWatchPosition(call);
+  // Real time decides how far a stream lags behind an emulated node, so it must not decide what a crash cuts off.
+  const outlastsNode = context.control.clock.isVirtual && watch.watchId !== '';
+  const counter = BestEffortCounter.open(watch);
   const group = context.watchGroups.join(filter);
   const reader = new LogReader(context, start.position, signal);
   const { waiter } = reader;
@@ -190,7 +193,7 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
     const subscribed = describeSubscription(context, request, start, filter);
     yield { event: { $case: 'subscribed', value: subscribed }, resumeToken: currentToken() };
     while (!signal.aborted) {
-      context.notifier.checkOpen();
+      if (!(outlastsNode && (reader.canRead || bestEffort.peek(reader.position)))) context.notifier.checkOpen();
       if (marker?.isDue(reader.position)) {
         marker.close();
         yield { event: { $case: 'caughtUp', value: {} }, resumeToken: currentToken() };

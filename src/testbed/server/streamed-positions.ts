@@ -8,6 +8,7 @@ import type { CallContext } from 'nice-grpc-common';
 import { WATCH_METADATA_KEY, WATCH_READY_TRAILER_KEY } from '../../../clients/typescript/src/watch-metadata.js';
 import { readWatchPosition } from '../../api/best-effort-counter.js';
 import type { NodeRoute } from '../../api/node-route.js';
+import { PeersterError } from '../../core/protocol/errors.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import type { Engine } from '../engines/engine.js';
 
@@ -93,6 +94,10 @@ export class StreamedPositions {
         this.positions.set(watchId, position);
         yield bytes;
       }
+    } catch (error) {
+      // Some gRPC libraries discard the unread responses of a call that fails, so the end of the node is not an error.
+      const hasStopped = error instanceof PeersterError && error.code === 'CLOSED';
+      if (!hasStopped || !this.positions.has(watchId)) throw error;
     } finally {
       // A client that has canceled its stream can no longer read from it.
       if (call.signal.aborted) this.positions.delete(watchId);

@@ -117,4 +117,4 @@ class Subscription(StreamReader[Update]):
                 if isinstance(request, WatchRumorsRequest):
                     request.resume_token = response.resume_token
                 self._store(Update(stream_id, response), response.ByteSize())
-        raise PeersterError(grpc.StatusCode.UNAVAILABLE, "the server has ended the stream")
+        raise PeersterError(grpc.StatusCode.UNAVAILABLE, "the node has stopped", "CLOSED")
