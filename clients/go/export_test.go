@@ -6,3 +6,6 @@ import "time"
 func WithStallTimeout(timeout time.Duration) WatchOption {
 	return watchOption(func(o *watchOptions) { o.stallTimeout = timeout })
 }
+
+// ReportRestart notifies the node's watches as Restart does, which cannot run in a synctest bubble.
+func (n *Node) ReportRestart() { n.watches().reportRestart() }

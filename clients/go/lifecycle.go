@@ -98,6 +98,7 @@ func (n *Node) restartProcess(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	_, err = n.RPC.GetNode(ctx, &pb.GetNodeRequest{}, grpc.WaitForReady(true))
+	n.watches().reportRestart()
 	return wrap(err)
 }
 

@@ -266,6 +266,7 @@ func (n *Network) Restart(ctx context.Context, names ...string) error {
 
 func (n *Network) restart(ctx context.Context, memory npb.NodeMemory, names []string) error {
 	_, err := n.RPC.RestartNodes(ctx, &npb.RestartNodesRequest{Network: n.name, Nodes: selectNodes(names...), Memory: memory})
+	n.watches.reportRestart()
 	return wrap(err)
 }
 

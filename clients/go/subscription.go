@@ -104,6 +104,8 @@ type subscription[T proto.Message] struct {
 
 	// itemTaken wakes a receiver that waits for space in the buffer.
 	itemTaken chan struct{}
+	// restarted ends the current backoff, or else the next one.
+	restarted chan struct{}
 
 	mutex sync.Mutex // guards state
 	state watchState[T]
@@ -111,8 +113,9 @@ type subscription[T proto.Message] struct {
 
 // subscribe starts a receiver and waits for the result of its first attempt.
 func subscribe[T proto.Message](ctx context.Context, node *Node, item string, source watchSource[T], options watchOptions) (*subscription[T], error) {
-	s := &subscription[T]{watchOptions: options, source: source, item: item, set: node.watches(), itemTaken: make(chan struct{}, 1)}
-	s.ctx, s.cancel = s.set.add(ctx)
+	s := &subscription[T]{watchOptions: options, source: source, item: item, set: node.watches()}
+	s.itemTaken, s.restarted = make(chan struct{}, 1), make(chan struct{}, 1)
+	s.ctx, s.cancel = s.set.add(ctx, s.restarted)
 	s.state.streamID, s.state.changed = rand.Text(), make(chan struct{})
 	attempted := s.state.changed
 	go s.runReceiver()
@@ -200,15 +203,17 @@ func (s *subscription[T]) awaitRetry(backoff time.Duration) bool {
 	state := s.snapshot()
 	select {
 	case <-time.After(backoff):
-		if state.isVirtual {
-			select {
-			case <-state.retryAfterBackoff:
-			case <-state.retryNow:
-			case <-s.ctx.Done():
-			}
-		}
+	case <-s.restarted:
 	case <-state.retryNow:
+		return s.ctx.Err() == nil
 	case <-s.ctx.Done():
+	}
+	if state.isVirtual {
+		select {
+		case <-state.retryAfterBackoff:
+		case <-state.retryNow:
+		case <-s.ctx.Done():
+		}
 	}
 	return s.ctx.Err() == nil
 }
@@ -357,22 +362,29 @@ func signal(channel chan<- struct{}) {
 	}
 }
 
-// watchSet lets a client end its open watches, whose receivers may be waiting for a read instead of the connection.
+// watchSet lets a client reach its open watches, whose receivers may be waiting for a read or a backoff.
 type watchSet struct {
-	cancels             sync.Map      // context to context.CancelCauseFunc
+	watches             sync.Map      // restarted channel to context.CancelCauseFunc
 	foregroundReadCount atomic.Uint64 // see EventLoop.run
 }
 
 // add returns the context of a new watch.
-func (set *watchSet) add(parent context.Context) (context.Context, context.CancelCauseFunc) {
+func (set *watchSet) add(parent context.Context, restarted chan struct{}) (context.Context, context.CancelCauseFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
-	set.cancels.Store(ctx, cancel)
-	context.AfterFunc(ctx, func() { set.cancels.Delete(ctx) })
+	set.watches.Store(restarted, cancel)
+	context.AfterFunc(ctx, func() { set.watches.Delete(restarted) })
 	return ctx, cancel
 }
 
+// reportRestart lets the watches subscribe again without a backoff, because the client has restarted a node.
+func (set *watchSet) reportRestart() {
+	for restarted := range set.watches.Range {
+		signal(restarted.(chan struct{}))
+	}
+}
+
 func (set *watchSet) closeAll() {
-	for _, cancel := range set.cancels.Range {
+	for _, cancel := range set.watches.Range {
 		cancel.(context.CancelCauseFunc)(errWatchClientClosed)
 	}
 }

@@ -122,6 +122,21 @@ func TestOnlyWatchInRealTimeResubscribesWithoutRead(t *testing.T) {
 	}
 }
 
+func TestRestartEndsBackoffOnce(t *testing.T) {
+	for isVirtual, want := range map[bool]int{false: 1, true: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			fake := &fakeNode{isVirtual: isVirtual, next: failAtOnce}
+			node := &peerster.Node{RPC: fake}
+			must(node.Watch(t.Context()))(t)
+			time.Sleep(10 * time.Second)
+			before := fake.streamCount.Load()
+			node.ReportRestart()
+			synctest.Wait()
+			expectEqual(t, int(fake.streamCount.Load()-before), want)
+		})
+	}
+}
+
 // synctest.Test fails if the receiver outlives the watch.
 func TestBufferIsBoundedAndItsReadsMakeNoPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

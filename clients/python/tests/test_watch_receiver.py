@@ -47,6 +47,17 @@ def test_watch_resubscribes_in_real_time_without_a_read(alice: Node) -> None:
             next(watch)
 
 
+@pytest.mark.slow
+def test_restart_ends_the_backoff(create_network: StartNetwork, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("peerster._resume.INITIAL_BACKOFF_SECONDS", 3_600)
+    network = create_network(nodes=1, engine="local")
+    with Node.start("alice") as alice:
+        for node, restart in (alice, alice.restart), (network["n1"], lambda: network.restart("n1")):
+            with node.watch(timeout=30) as watch:
+                restart()
+                assert next(watch).kind is MessageKind.RESET
+
+
 def test_a_loop_of_zero_timeouts_lets_the_asyncio_receiver_resume(alice: Node) -> None:
     async def poll(proxy: Proxy) -> str:
         async with aio.Node(proxy.address) as node, await node.watch(timeout=0) as watch:

@@ -25,6 +25,8 @@ export interface Connection {
   readonly node: NodeServiceClient;
   /** Aborts with `CLIENT_CLOSED` when the connection is closed. */
   readonly closed?: AbortSignal | undefined;
+  /** The functions to call after this client has restarted a node. */
+  readonly restartListeners?: Set<() => void> | undefined;
   /** Closes the connection. */
   close(): void;
 }
@@ -41,6 +43,8 @@ export interface ServerConnection {
   node(target: NodeTarget): NodeServiceClient;
   /** Aborts with `CLIENT_CLOSED` when the connection is closed. */
   readonly closed?: AbortSignal | undefined;
+  /** The functions to call after this client has restarted a node. */
+  readonly restartListeners?: Set<() => void> | undefined;
   /** Closes the connection. */
   close(): void | Promise<void>;
 }

@@ -45,6 +45,7 @@ export function createLazyConnection(address: string, connect: () => Promise<Ser
     address,
     networks,
     closed: calls.closing.signal,
+    restartListeners: new Set(),
     node: (target) =>
       createLazyClient(NodeServiceDefinition, { calls, findHandler, findLoops, node: target.node }, async () => {
         requireWellFormed(target.node, 'node name');

@@ -320,6 +320,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   async restart(...nodes: NodeArguments<RestartOptions>): Promise<readonly string[]> {
     const restarted = await restartNodes(this.rpc, ...this.toNodesCall(nodes));
     this.cacheNodes(restarted);
+    for (const listener of this.connection.restartListeners ?? []) listener();
     return restarted.map(({ name }) => name);
   }
 

@@ -136,6 +136,7 @@ export class Node implements AsyncDisposable {
     const connection = {
       address: server.address,
       closed: server.closed,
+      restartListeners: server.restartListeners,
       // Created on first use, because a network may have 100,000 nodes.
       get node() {
         return (client ??= server.node(target));
@@ -667,6 +668,7 @@ export class Node implements AsyncDisposable {
    */
   async restart(options: RestartOptions = {}): Promise<void> {
     this.identity.gossipAddress = (await this.lifecycle.restart(options)) || this.identity.gossipAddress;
+    for (const listener of this.connection.restartListeners ?? []) listener();
   }
 
   private requireIdentity(field: keyof NodeIdentity): string {

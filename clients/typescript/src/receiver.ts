@@ -68,6 +68,7 @@ export class Receiver<Item> {
   private healthyAt = Number.POSITIVE_INFINITY;
   /** When a read wants the next attempt to begin. Undefined if no read has asked since the last stream ended. */
   private request: 'now' | 'after backoff' | undefined;
+  private skipsBackoff = false;
   private hasEnded = false;
   private isReleased = false;
   private releaseTimer: NodeJS.Timeout | undefined;
@@ -97,6 +98,12 @@ export class Receiver<Item> {
   /** Asks for one attempt to subscribe. Has no effect during a stream or an attempt. The attempt outlives the read. */
   resubscribe(when: 'now' | 'after backoff'): void {
     this.request = when;
+    this.notify();
+  }
+
+  /** Ends the current backoff, or else the next one. */
+  skipBackoff(): void {
+    this.skipsBackoff = true;
     this.notify();
   }
 
@@ -147,8 +154,9 @@ export class Receiver<Item> {
     try {
       while (!this.signal.aborted) {
         this.recordEnd(await this.receive().catch((error: unknown) => this.handleError(error)));
-        await this.until(() => this.request === 'now', this.backoff, false);
+        await this.until(() => this.request === 'now' || this.skipsBackoff, this.backoff, false);
         await this.until(() => this.request !== undefined || !(this.source.isVirtual || this.isReleased));
+        this.skipsBackoff = false;
         this.backoff = Math.min(2 * this.backoff, MAX_BACKOFF_MS);
       }
     } catch (error) {

@@ -90,6 +90,9 @@ export class Subscription<Item> implements Watch<Item> {
     if (options.timeout !== undefined) requireTimeout('timeout', options.timeout);
     this.signal = AbortSignal.any([this.closing.signal, options.signal ?? [], connection.closed ?? []].flat());
     this.receiver = new Receiver(source, this.signal, options);
+    const skipBackoff = (): void => this.receiver.skipBackoff();
+    connection.restartListeners?.add(skipBackoff);
+    void this.receiver.finished.then(() => connection.restartListeners?.delete(skipBackoff));
     this.started = this.receiver.until(() => this.receiver.hasSubscribed);
   }
 

@@ -2,9 +2,10 @@
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { Node } from '../../../clients/typescript/src/node.js';
-import { startNode } from '../../../clients/typescript/src/testing/index.js';
+import { startNetwork, startNode } from '../../../clients/typescript/src/testing/index.js';
+import { MAX_TIMER_MS, MIN_BACKOFF_MS } from '../../../clients/typescript/src/timeouts.js';
 import { MessageKind } from '../../../src/gen/peerster/v1/node.js';
 import { ROOT } from '../../architecture/sources.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
@@ -98,6 +99,20 @@ test('a loop that is repeated after a timeout continues on the same stream', asy
   // A new stream would start with another snapshot.
   for (let loop = 0; loop < 2; loop++)
     await expect(watch[Symbol.asyncIterator]().next()).rejects.toMatchObject({ reason: 'TIMED_OUT' });
+  await watch.return();
+});
+
+test.for(['standalone', 'node', 'network'])('a restart of a %s ends the backoff of a watch', async (target) => {
+  await using network = target === 'standalone' ? undefined : await startNetwork({ nodes: 1, engine: 'local' });
+  const node = network?.node('n1') ?? (await start('alice'));
+  const watch = await node.watch();
+  const schedule = setTimeout;
+  // The first backoff never ends by itself.
+  const stretch = (run: () => void, ms?: number, ...args: []) =>
+    schedule(run, ms === MIN_BACKOFF_MS ? MAX_TIMER_MS : ms, ...args);
+  using _ = vi.spyOn(globalThis, 'setTimeout').mockImplementation(stretch);
+  await (target === 'network' ? network?.restart('n1') : node.restart());
+  expect((await watch.next()).value?.kind).toBe(MessageKind.MESSAGE_KIND_RESET);
   await watch.return();
 });
 

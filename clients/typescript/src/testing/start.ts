@@ -144,7 +144,7 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
   const rpc = server.node({});
   const lifecycle = new ProcessLifecycle(program, pinIdentity(argv, ready), server, rpc);
   const node = new Node(
-    { address: server.address, node: rpc, closed: server.closed, close: () => lifecycle.close() },
+    { ...server, node: rpc, close: () => lifecycle.close() },
     { name: ready['name'], gossipAddress: ready['gossipAddress'] },
     lifecycle,
   );

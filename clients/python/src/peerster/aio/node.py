@@ -801,7 +801,11 @@ class Node:
             request = to.restart(self._network_name, to.nodes(self), keep_memory)
             for node in (await self._call(self._network_rpc.RestartNodes, request)).nodes:
                 self._gossip_address = node.gossip_address
-            return
+        else:
+            await self._restart_process(keep_memory)
+        self._resume_watches()
+
+    async def _restart_process(self, keep_memory: bool) -> None:
         async with self._lifecycle_lock:
             process = self._require_process("restart")
             if keep_memory:
@@ -826,6 +830,10 @@ class Node:
     def _watch_client(self) -> Client:
         name = self._name or self.address
         return Client(name, self.rpc, self._metadata, self._subscriptions, self._owner, self._default_timeout)
+
+    def _resume_watches(self) -> None:
+        for subscription in list(self._subscriptions):
+            subscription.skip_backoff()
 
     async def _disconnect(self) -> None:
         """Closes the watches and the channel. A receiver that backs off or has a full buffer does not use the channel."""

@@ -61,6 +61,7 @@ class Subscription(StreamReader[Update]):
         self.is_subscribed = self.is_virtual = self._has_subscribed = False
         self._client, self._request = client, request
         self._replaced_id = self._urgent_id = ""
+        self._skips_backoff = False
         self._trial = Deadline(None)  # Expires when the current stream becomes healthy.
         super().__init__(None, owner, on_end=lambda: client.subscriptions.discard(self))
 
@@ -71,6 +72,11 @@ class Subscription(StreamReader[Update]):
             if skip_backoff:
                 self._urgent_id = failure.stream_id
             self._proceed.set()
+
+    def skip_backoff(self) -> None:
+        """Ends the current backoff, or else the next one, because the client has restarted a node."""
+        self._skips_backoff = True
+        self._proceed.set()
 
     def _receive(self) -> None:
         self._client.subscriptions.add(self)
@@ -91,10 +97,11 @@ class Subscription(StreamReader[Update]):
                 status = Status.REFUSED if is_refused else Status.UNREACHABLE if loss_count > 1 else Status.DISCONNECTED
                 self._store(Update(stream_id, None, status), 0)
             self._await_retry(stream_id, Deadline(backoff.next_delay()))
+            self._skips_backoff = False
 
     def _await_retry(self, stream_id: str, delay: Deadline) -> None:
         while not self.is_closed and self._urgent_id != stream_id:
-            remaining = delay.remaining()
+            remaining = 0 if self._skips_backoff else delay.remaining()
             if remaining == 0 and (not self.is_virtual or self._replaced_id == stream_id):
                 return
             self._proceed.wait(remaining or None)

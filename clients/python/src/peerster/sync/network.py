@@ -394,6 +394,7 @@ class Network:
         """
         response = self._call(self.rpc.RestartNodes, to.restart(self.name, to.nodes(*nodes), keep_memory))
         self._update_cache(response.nodes)
+        self._node_template._resume_watches()
         return [node.name for node in response.nodes]
 
     def pause(self, *nodes: Nodes) -> list[str]:
