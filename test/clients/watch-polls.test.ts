@@ -1,8 +1,9 @@
 // Tests that a foreground wait polls only if nothing has arrived, and that a run does not depend on which polls it skips.
 
+import { once } from 'node:events';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { Metadata } from 'nice-grpc-common';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { toDuration } from '../../clients/typescript/src/durations.js';
 import type { PeersterError } from '../../clients/typescript/src/errors.js';
 import { EventLoop } from '../../clients/typescript/src/event-loop.js';
@@ -12,7 +13,7 @@ import { type NetworkOptions, toCreateRequest } from '../../clients/typescript/s
 import { Node } from '../../clients/typescript/src/node.js';
 import type { Watch } from '../../clients/typescript/src/subscription.js';
 import { Random } from '../../src/core/protocol/random.js';
-import type { NodeMessage, NodeServiceClient } from '../../src/gen/peerster/v1/node.js';
+import { type NodeMessage, type NodeServiceClient, WatchRumorsResponse } from '../../src/gen/peerster/v1/node.js';
 import { FailureReportFormat } from '../../src/gen/peerster/v1alpha/network.js';
 import { connectToRegistry } from '../../src/testbed/server/in-process-connection.js';
 import { NetworkRegistry } from '../../src/testbed/server/network-registry.js';
@@ -75,6 +76,28 @@ test('a foreground wait counts real time only while the server is unreachable', 
   expect((await watch.next()).value).toMatchObject({ text: 'hello' });
   proxy.close();
   await expect(watch.next()).rejects.toThrow('within 10 ms: the network server is unreachable');
+});
+
+test('a loop that releases its stream between reads resumes without a backoff', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const messages: { text: string }[] = [];
+  async function* watchRumors(_: unknown, { signal }: { signal: AbortSignal }) {
+    yield WatchRumorsResponse.create({ event: { $case: 'subscribed', value: {} } });
+    yield WatchRumorsResponse.create({ event: { $case: 'batch', value: { messages } } });
+    if (!signal.aborted) await once(signal, 'abort');
+  }
+  const watch = new Node({ address: '', node: { watchRumors } as never, close: () => {} }).watch({ timeout: 20 });
+  const read = async () => {
+    const result = watch[Symbol.asyncIterator]()
+      .next()
+      .catch(() => undefined);
+    await vi.advanceTimersByTimeAsync(1_025);
+    return (await result)?.value?.text;
+  };
+  for (let count = 0; count < 10; count++) expect(await read()).toBeUndefined();
+  messages.push({ text: 'late' });
+  expect(await read()).toBe('late');
 });
 
 test('an event loop checks a condition again after the condition has read a buffered message', async () => {

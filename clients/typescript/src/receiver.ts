@@ -112,8 +112,10 @@ export class Receiver<Item> {
     if (this.hasEnded) return;
     this.releaseTimer = setTimeout(() => {
       this.isReleased = true;
+      // Nothing has failed, so the next read must neither wait nor find the server unreachable.
+      this.healthyAt = 0;
       this.stream.abort();
-      this.notify();
+      this.skipBackoff();
     }, ms).unref();
   }
 
