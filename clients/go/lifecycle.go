@@ -88,7 +88,7 @@ func (n *Node) restartProcess(ctx context.Context) error {
 	previous := n.process.current.Load()
 	previous.Kill()
 	previous.Stop() // Releases the pipe to the old process.
-	process, _, err := n.process.launcher.Start(ctx, n.process.args...)
+	process, _, err := n.process.launcher.Restart(ctx, n.process.args...)
 	if err != nil {
 		return notStarted(err)
 	}

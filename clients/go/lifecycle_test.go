@@ -49,6 +49,15 @@ func TestRestartIgnoresChangesInHarness(t *testing.T) {
 	}
 }
 
+func TestRestartAfterWorkingDirectoryIsDeleted(t *testing.T) {
+	directory := t.TempDir()
+	t.Chdir(directory)
+	node := peerstertest.StartNode(t, "alice")
+	t.Chdir(t.TempDir())
+	check(t, os.Remove(directory))
+	check(t, node.Restart(testContext(t)))
+}
+
 func TestRestartKeepsBoundPortOfAdvertisingNode(t *testing.T) {
 	t.Parallel()
 	advertised := must(net.ListenPacket("udp", "127.0.0.1:0"))(t) // A node that binds this port fails to start.

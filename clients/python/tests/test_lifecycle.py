@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import os
 import socket
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -58,17 +57,18 @@ def test_restart_starts_the_same_node(tmp_path: Path, monkeypatch: pytest.Monkey
         assert [message.text for message in node.messages()] == ["kept"]
 
 
-def test_a_node_can_be_restarted_after_a_failed_restart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_restart_recreates_its_directory_after_a_failure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (directory := tmp_path / "work").mkdir()
     with monkeypatch.context() as patch:
         patch.chdir(directory)
         node = Node.start("alice")
     with node:
-        os.rename(directory, tmp_path / "moved")
+        directory.rmdir()
+        directory.touch()
         with pytest.raises(PeersterError, match="NOT_STARTED.*work") as raised:
             node.restart()
-        assert isinstance(raised.value.__cause__, FileNotFoundError)
-        directory.mkdir()
+        assert isinstance(raised.value.__cause__, FileExistsError)
+        directory.unlink()
         node.restart()
         assert node.info().name == "alice"
 

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { existsSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmdirSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
@@ -172,6 +172,16 @@ test('a node can be restarted after a restart has failed', async () => {
   renameSync(`${clusterKey}.moved`, clusterKey);
   await node.restart();
   expect(await node.info()).toMatchObject({ encrypted: true });
+});
+
+test('a node restarts after its working directory has been deleted', async () => {
+  const cwd = join(directory, 'work');
+  mkdirSync(cwd);
+  const spy = vi.spyOn(process, 'cwd').mockReturnValue(cwd);
+  await using node = await startNode({ name: 'alice' }).finally(() => spy.mockRestore());
+  rmdirSync(cwd);
+  await node.restart();
+  expect(await node.info()).toMatchObject({ name: 'alice' });
 });
 
 test("a started node ignores the options in the user's environment", async ({ onTestFinished }) => {

@@ -106,6 +106,12 @@ func (l *Launcher) Start(ctx context.Context, args ...string) (*Process, map[str
 	return nil, nil, fmt.Errorf("peerster did not become ready; its output was:\n%s", p.Output())
 }
 
+// Restart is like Start, but first creates the working directory again, because a test may have deleted it.
+func (l *Launcher) Restart(ctx context.Context, args ...string) (*Process, map[string]any, error) {
+	_ = os.MkdirAll(l.directory, 0o777) // Start reports a directory that it cannot use.
+	return l.Start(ctx, args...)
+}
+
 // check reports the problems that package exec would attribute to the program, or that would alter an argument.
 func (l *Launcher) check(ctx context.Context, args []string) error {
 	for _, arg := range args {

@@ -174,6 +174,8 @@ class Process:
             if self._is_stopped:
                 raise client_closed()
             try:
+                if self.ready_message:  # A test may have deleted the temporary directory in which it started a node.
+                    os.makedirs(self._directory, exist_ok=True)
                 self._spawn(command)
             except OSError as error:
                 message = f"cannot start {command[0]} in {self._directory}: {error}"

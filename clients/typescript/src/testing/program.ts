@@ -8,9 +8,10 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { accessSync, constants, existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { mkdir } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join, resolve, sep } from 'node:path';
+import { resolve, sep } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Status } from 'nice-grpc-common';
@@ -140,6 +141,8 @@ export class Program implements AsyncDisposable {
     return this.turns.take(async () => {
       if (this.isStopped) throw new PeersterError(Status.CANCELLED, CLIENT_CLOSED, 'cannot restart a stopped program');
       await this.killProcess();
+      // A test may have deleted the temporary directory in which it started a node. `spawn` reports a failure.
+      await mkdir(this.cwd, { recursive: true }).catch(() => {});
       this.run = this.spawn(argv);
       return this.ready();
     });
@@ -234,7 +237,7 @@ function notStartedError(details: string, cause?: unknown): PeersterError {
 
 /** Creates a temporary directory. If it still exists when this process exits, it is removed then. */
 export function makeDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'peerster-'));
+  const directory = mkdtempSync(resolve(tmpdir(), 'peerster-'));
   directories.add(directory);
   return directory;
 }
