@@ -142,3 +142,11 @@ func TestNodeCanRestartAfterFailedRestart(t *testing.T) {
 	}
 	check(t, node.Restart(ctx))
 }
+
+func TestNodeIsDownWhenShutdownReturns(t *testing.T) {
+	t.Parallel()
+	ctx, node := testContext(t), peerstertest.StartNode(t, "alice")
+	check(t, node.Shutdown(ctx))
+	expectFailure(t, node.Kill(ctx), "INVALID_STATE")
+	check(t, node.Restart(ctx))
+}

@@ -315,9 +315,17 @@ func (n *Node) AwaitMessage(ctx context.Context, sent *pb.SendMessageResponse, o
 // [Network.AwaitConverged], so publishing them again can create duplicates. To avoid the failure for broadcasts, send
 // with WithMinReplicas(2), which waits for an acknowledgment.
 //
-// [Node.Close] does not wait for a handover. To simulate a crash, use [Node.Kill].
+// For a node from [StartNode], Shutdown also waits for the process to exit. [Node.Close] does not wait for a handover. To
+// simulate a crash, use [Node.Kill].
 func (n *Node) Shutdown(ctx context.Context) error {
+	awaitExit := func() {}
+	if n.process != nil {
+		awaitExit = n.process.current.Load().Stop
+	}
 	_, err := n.RPC.Shutdown(ctx, &pb.ShutdownRequest{})
+	if err == nil {
+		awaitExit()
+	}
 	return wrap(err)
 }
 

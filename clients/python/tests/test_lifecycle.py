@@ -86,3 +86,10 @@ def test_a_node_ignores_the_options_in_the_environment(alice: Node, monkeypatch:
     monkeypatch.setenv("PEERSTER_PEERS", alice.gossip_address)
     with Node.start("bob") as bob:
         assert bob.peers() == []
+
+
+def test_a_node_is_down_when_shutdown_returns() -> None:
+    with Node.start("alice") as node, node.watch():
+        node.shutdown()
+        with pytest.raises(PeersterError, match="INVALID_STATE"):
+            node.kill()

@@ -25,6 +25,8 @@ export interface NodeLifecycle {
   kill(options: CallOptions): Promise<unknown>;
   /** Returns the node's gossip address after the restart. */
   restart(options: RestartOptions): Promise<string | undefined>;
+  /** Replaces the plain Shutdown call if the client can also wait for the node's process to exit. */
+  shutdown?(options: CallOptions): Promise<void>;
 }
 
 /** Lifecycle of a node that the client connected to but did not start. Every method fails with `UNSUPPORTED`. */

@@ -634,15 +634,15 @@ export class Node implements AsyncDisposable {
   }
 
   /**
-   * Stops the node gracefully, like SIGTERM, and waits until it has handed over its messages. {@link Node.close} does not
-   * wait for a handover.
+   * Stops the node gracefully, like SIGTERM, and waits until it has handed over its messages. For a node from
+   * `startNode`, it also waits for the process to exit. {@link Node.close} does not wait for a handover.
    *
    * @throws {PeersterError} `HANDOVER_FAILED` if messages may be lost. Their acknowledgments may only be late, even
    *   after `awaitConverged`, so publishing them again can create duplicates. To avoid the failure for broadcasts,
    *   send with `minReplicas: 2`, which waits for an acknowledgment.
    */
   async shutdown(options: CallOptions = {}): Promise<void> {
-    await this.rpc.shutdown({}, options);
+    await (this.lifecycle.shutdown?.(options) ?? this.rpc.shutdown({}, options));
   }
 
   /**

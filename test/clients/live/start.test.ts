@@ -161,6 +161,12 @@ test('an aborted restart rejects at once, and close stops the process that it st
   await expect(client.info()).rejects.toThrow('ECONNREFUSED');
 });
 
+test('a node is down when shutdown returns', async () => {
+  await using node = await startNode();
+  await node.shutdown();
+  await expect(node.kill()).rejects.toMatchObject({ reason: 'INVALID_STATE' });
+});
+
 test('a node can be restarted after a restart has failed', async () => {
   const clusterKey = join(directory, 'cluster.key');
   createClusterKeyFile(clusterKey);

@@ -209,10 +209,7 @@ class Process:
             self._is_stopped = True
         if self._child.stdin is not None:
             self._child.stdin.close()
-        # The timeout of Popen.wait would never expire under a frozen clock.
-        deadline = Deadline(timeout)
-        while self.is_running and deadline.remaining():
-            time.sleep(_EXIT_POLL_INTERVAL_SECONDS)
+        self._wait_for_exit(self.pid, timeout)
         self.kill()
         self._remove_private_directory()
 
@@ -221,6 +218,12 @@ class Process:
         with self._child_lock:
             self._kill_child()
             self._reap()
+
+    def _wait_for_exit(self, pid: int, timeout: float = 5.0) -> None:
+        """Waits until the child with the given ID has exited or has been replaced, for at most ``timeout`` seconds."""
+        deadline = Deadline(timeout)  # The timeout of Popen.wait would never expire under a frozen clock.
+        while self.pid == pid and self.is_running and deadline.remaining():
+            time.sleep(_EXIT_POLL_INTERVAL_SECONDS)
 
     def _spawn(self, command: Sequence[str]) -> None:
         self.command = list(command)

@@ -118,12 +118,17 @@ export class Program implements AsyncDisposable {
   stop(): Promise<void> {
     return this.turns.take(async () => {
       this.isStopped = true;
-      this.setReferenced(true);
       this.run.child.stdin?.destroy();
-      await Promise.race([this.run.exited, delay(STOP_TIMEOUT_MS)]);
+      await this.awaitExit();
       await this.killProcess();
       removeDirectory(this.directory);
     });
+  }
+
+  /** @internal Waits up to 5 seconds for the process to exit. */
+  async awaitExit(): Promise<void> {
+    this.setReferenced(true);
+    await Promise.race([this.run.exited, delay(STOP_TIMEOUT_MS)]);
   }
 
   /** Sends SIGKILL and waits for the process to exit. Keeps the directory for {@link Program.restart}. */

@@ -200,6 +200,13 @@ class ProcessLifecycle implements NodeLifecycle {
     });
   }
 
+  /** Takes no turn, so that `kill` can interrupt the handover. */
+  async shutdown(options: CallOptions): Promise<void> {
+    const { pid } = this.program;
+    await this.rpc.shutdown({}, options);
+    if (this.program.pid === pid) await this.program.awaitExit();
+  }
+
   close(): Promise<void> {
     return this.turns.take(async () => this.server.close());
   }

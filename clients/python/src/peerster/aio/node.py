@@ -818,14 +818,17 @@ class Node:
     async def shutdown(self) -> None:
         """Stops the node gracefully, as SIGTERM does, and waits until it has handed over its messages.
 
-        ``close`` does not wait for a handover.
+        For a node from ``start``, it also waits for the process to exit. ``close`` does not wait for a handover.
 
         Raises:
             PeersterError: With reason HANDOVER_FAILED if messages may be lost. Their acknowledgments may only be
                 late, even after ``await_converged``, so publishing them again can create duplicates. To avoid the
                 failure for broadcasts, send with ``min_replicas=2``, which waits for an acknowledgment.
         """
+        pid = 0 if self.process is None else self.process.pid
         await self._call(self.rpc.Shutdown, pb.ShutdownRequest(), timeout=None)  # drainTimeout limits the wait.
+        if self.process is not None:
+            await run_blocking(partial(self.process._wait_for_exit, pid))
 
     def _watch_client(self) -> Client:
         name = self._name or self.address
