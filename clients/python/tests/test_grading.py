@@ -98,6 +98,20 @@ def test_invalid_call_in_the_scenario_is_raised() -> None:
         peerster.grade(lambda network: [network["n9"].send("hello").origin], nodes=2)
 
 
+@pytest.mark.parametrize(
+    "call", [lambda network: network.advance(-1), lambda network: network["n1"].send(5)], ids=["value", "type"]
+)
+def test_argument_that_the_client_refuses_is_raised_unless_a_handler_passes_it(call: Callable[[Network], Any]) -> None:
+    def scenario(network: Network) -> list[str]:
+        with EventLoop(network) as loop:
+            loop.start(lambda _: call(network), "n1")
+        return []
+
+    with pytest.raises((ValueError, TypeError), match="invalid"):
+        peerster.grade(call, nodes=2)
+    assert peerster.grade(scenario, nodes=2).outcome is Outcome.FAIL
+
+
 @pytest.mark.parametrize("returned", [None, "one failure"])
 def test_scenario_that_returns_no_collection_is_rejected(returned: Any) -> None:
     with pytest.raises(TypeError, match="must yield a string for each failure"):

@@ -134,6 +134,9 @@ export class PeersterError extends Error {
   }
 }
 
+/** The `TypeError` for an argument of the wrong type. `grade` must distinguish it from a bug in an application. */
+export class ArgumentTypeError extends TypeError {}
+
 /** Returns the error for an operation that this kind of node does not support. */
 export function unsupportedError(message: string): PeersterError {
   return new PeersterError(Status.UNIMPLEMENTED, 'UNSUPPORTED', message);

@@ -14,7 +14,7 @@ import {
 } from '../../../src/gen/peerster/v1/node.js';
 import * as api from '../../../src/gen/peerster/v1alpha/network.js';
 import { fromDuration, fromTimestamp, toDuration } from './durations.js';
-import { invalidRequestError, invalidStateError, PeersterError } from './errors.js';
+import { ArgumentTypeError, invalidRequestError, invalidStateError, PeersterError } from './errors.js';
 import { isStartOrStop, loopClosedError, NetworkSource, NodeSource } from './event-sources.js';
 import { fromCallError, handlerContext, Invocation, runningLoops, stateListeners } from './handler-calls.js';
 import { createConsole, toBestEffortSend, toTraceText, UnsentChanges } from './handler-outputs.js';
@@ -553,7 +553,7 @@ function isConditionMet(result: unknown): boolean {
   if (!result) return false;
   const isIterable = typeof result === 'object' && (Symbol.iterator in result || Symbol.asyncIterator in result);
   if (!isIterable && typeof result !== 'function') return true;
-  throw new TypeError(
+  throw new ArgumentTypeError(
     `the condition returned ${Object.prototype.toString.call(result)}, which is always truthy: return a boolean, ` +
       'for example network.nodes.every(({ name }) => counters.get(name)?.value === 9)',
   );

@@ -12,7 +12,7 @@ import {
   type SearchMatch,
   type ShareFileRequest,
 } from '../../../src/gen/peerster/v1/node.js';
-import { PeersterError } from './errors.js';
+import { ArgumentTypeError, PeersterError } from './errors.js';
 import { type CallOptions, requireWellFormed } from './options.js';
 
 /** The bytes of a file, either whole or in pieces of any size. */
@@ -58,7 +58,7 @@ async function* uploadRequests(
   try {
     for await (const bytes of isPieces(content) ? content : [content]) {
       if (!isUint8Array(bytes))
-        throw new TypeError(
+        throw new ArgumentTypeError(
           `content must be a Uint8Array or an iterable of them, but got ${Object.prototype.toString.call(bytes)}`,
         );
       for (let offset = 0; offset < bytes.length; offset += MAX_REQUEST_BYTES)

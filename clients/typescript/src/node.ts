@@ -18,7 +18,7 @@ import type {
 } from '../../../src/gen/peerster/v1/node.js';
 import type { Connection, ConnectOptions, NodeTarget, ServerConnection } from './connect.js';
 import { createNotices } from './deduplicator.js';
-import { invalidRequestError, invalidStateError, loopbackPeerError } from './errors.js';
+import { ArgumentTypeError, invalidRequestError, invalidStateError, loopbackPeerError } from './errors.js';
 import { Download, type FileContent, Search, shareContent, sharePath } from './files.js';
 import { areDifferentMachines, isLoopbackTarget } from './hosts.js';
 import { formatObject, INSPECT, withInspect, withMessageInspect } from './inspect.js';
@@ -267,7 +267,9 @@ export class Node implements AsyncDisposable {
     const { topic = '', requestId = '', minReplicas = 0, timeout, ...options } = sendOptions;
     // A string is also iterable, and each of its characters would become a message.
     if (!Array.isArray(payloads))
-      throw new TypeError('payloads must be an array of strings or of Uint8Arrays; use send for a single message');
+      throw new ArgumentTypeError(
+        'payloads must be an array of strings or of Uint8Arrays; use send for a single message',
+      );
     const all: readonly (string | Uint8Array)[] = payloads;
     for (const [index, payload] of all.entries()) requirePayload(`payloads[${index}]`, payload);
     const data = all.filter((payload) => typeof payload !== 'string');

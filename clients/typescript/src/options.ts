@@ -4,7 +4,7 @@ import { inspect } from 'node:util';
 import { isUint8Array } from 'node:util/types';
 import type { Duration } from '../../../src/gen/google/protobuf/duration.js';
 import { toDuration } from './durations.js';
-import { invalidRequestError } from './errors.js';
+import { ArgumentTypeError, invalidRequestError } from './errors.js';
 
 const MAX_INT32 = 2 ** 31 - 1;
 export const MAX_RUMOR_ID = 2 ** 32 - 1;
@@ -101,17 +101,19 @@ function findLoneSurrogate(value: unknown): string | undefined {
 /** Throws `TypeError` for a payload that would be converted to a text such as "[object Object]". */
 export function requirePayload(name: string, payload: unknown): void {
   if (typeof payload === 'string' || isUint8Array(payload)) return;
-  throw new TypeError(`${name} must be a string or a Uint8Array, but got ${Object.prototype.toString.call(payload)}`);
+  throw new ArgumentTypeError(
+    `${name} must be a string or a Uint8Array, but got ${Object.prototype.toString.call(payload)}`,
+  );
 }
 
 /** Returns a copy of an array. Throws `TypeError` for other values, because a string would be split into characters. */
 export function requireArray<Item>(option: string, items: readonly Item[]): Item[] {
   if (Array.isArray(items)) return [...items];
-  throw new TypeError(`${option} must be an array, but got ${JSON.stringify(items)}`);
+  throw new ArgumentTypeError(`${option} must be an array, but got ${JSON.stringify(items)}`);
 }
 
 /** Returns the tags. Throws `TypeError` for an array or a string, whose indexes would become the keys. */
 export function requireTags(tags: Readonly<Record<string, string>> = {}): Readonly<Record<string, string>> {
   if (typeof tags === 'object' && !(Symbol.iterator in tags)) return tags;
-  throw new TypeError("tags must be a plain object such as { role: 'worker' }");
+  throw new ArgumentTypeError("tags must be a plain object such as { role: 'worker' }");
 }

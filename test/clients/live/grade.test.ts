@@ -73,6 +73,11 @@ test.concurrent('grade rethrows an invalid call of the grading code instead of b
   await expect(mistaken).rejects.toBeInstanceOf(PeersterError);
 });
 
+test.concurrent('grade rethrows the error for an argument of the wrong type', async () => {
+  const mistaken = grade(line(2), async (network) => [(await network.node('n1').send(5 as never)).origin]);
+  await expect(mistaken).rejects.toBeInstanceOf(TypeError);
+});
+
 test.concurrent('grade fails a program that does not start and reports its output', async () => {
   const external = { node: "sh -c 'echo no thanks; exit 3' {gossip} {name} {peers}" };
   const result = await grade({ ...line(2), external }, async () => []);

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { MessageKind } from '../../../../src/gen/peerster/v1/node.js';
 import { NodeState, Outcome, RunResult as RunResultMessage } from '../../../../src/gen/peerster/v1alpha/network.js';
-import { PeersterError } from '../errors.js';
+import { ArgumentTypeError, PeersterError } from '../errors.js';
 import type { Network } from '../network.js';
 import type { NetworkOptions } from '../network-options.js';
 import type { Node } from '../node.js';
@@ -28,6 +28,7 @@ export type GradeFunction = (network: Network) => Promise<readonly string[]>;
  * grader.
  *
  * @throws {PeersterError} If a call in `check` fails, and `PeersterError.isNodeFailure` is false.
+ * @throws {TypeError} If `check` passes an argument of the wrong type to the client.
  * @example
  * ```ts
  * const result = await grade({ topology: 'ring', nodes: 10, external: 'students/ann' }, async (network) => {
@@ -52,7 +53,7 @@ export async function grade(options: NetworkOptions, check: GradeFunction): Prom
 }
 
 function toFailures(error: unknown): readonly string[] {
-  if (error instanceof PeersterError && !error.isNodeFailure) throw error;
+  if (error instanceof ArgumentTypeError || (error instanceof PeersterError && !error.isNodeFailure)) throw error;
   const text = error instanceof PeersterError ? error.message : `the check failed: ${inspect(error)}`;
   return [text.slice(0, MAX_ERROR_LENGTH)];
 }

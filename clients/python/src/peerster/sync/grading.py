@@ -49,7 +49,8 @@ def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunResult:
     Raises:
         PeersterError: A call in the scenario failed, and ``is_node_failure`` is false. This includes a call by
             an application's method that the scenario calls directly, so call such methods with ``app.call_later``.
-        TypeError: The scenario does not produce an iterable of failures.
+        ValueError: The client has refused the value of an argument in the scenario, for example a negative duration.
+        TypeError: The client has refused the type of an argument, or the scenario produces no iterable of failures.
 
     Example:
         def scenario(network):
@@ -125,9 +126,11 @@ def _collect_failures(scenario: Scenario, network: Network) -> list[str]:
     except _INTERRUPTIONS:
         raise
     except BaseException as error:
-        place = traceback.extract_tb(error.__traceback__)[-1]
+        *_, (frame, line) = traceback.walk_tb(error.__traceback__)
+        if isinstance(error, TypeError | ValueError) and frame.f_globals.get("__name__", "").startswith("peerster."):
+            raise  # The client has refused an argument, as the server does with INVALID_REQUEST.
         text = "".join(traceback.format_exception_only(error)).strip()
-        failures.append(f"the scenario failed at {place.filename}:{place.lineno}: {text[:_MAX_ERROR_LENGTH]}")
+        failures.append(f"the scenario failed at {frame.f_code.co_filename}:{line}: {text[:_MAX_ERROR_LENGTH]}")
     else:  # This is a mistake in the grader, so it must not fail the submission.
         raise TypeError(f"the scenario returned {produced!r}: it must yield a string for each failure that it finds")
     return failures
