@@ -212,6 +212,7 @@ test.for(['close', 'delete'] as const)(
     await restarts[0];
     await network[end]();
     expect(countProcesses()).toBe(0);
-    await settled;
+    const reasons = (await settled).map((result) => 'reason' in result && (result.reason as PeersterError).reason);
+    expect(reasons).not.toContain('PROGRAM_FAILED');
   },
 );

@@ -497,6 +497,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       if (this.chosenLinks !== undefined) void this.followPeers(node, instance);
     } catch (error) {
       if (slot.instance === undefined) slot.state = 'removed';
+      this.checkOpen(); // Closing the network stops the programs that are starting, which is not their failure.
       if (error instanceof PeersterError && error.code === 'PROGRAM_FAILED') this.observers.onStartFailed(node, error);
       throw error;
     }
