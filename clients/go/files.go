@@ -5,6 +5,7 @@ package peerster
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"iter"
 	"strings"
@@ -99,11 +100,14 @@ func (n *Node) ReadFile(ctx context.Context, metahash string, writer io.Writer) 
 	return nil
 }
 
+// errLeftLoop explains the failure of a second loop over a download or a search.
+var errLeftLoop = errors.New("leaving an earlier loop closed the stream; the download or the search continues on the node")
+
 // Download tracks a download that runs on a node. The download continues if the context is canceled; call
 // [Node.Download] again with the same arguments to resume tracking it. A Download is not safe for concurrent use.
 type Download struct {
 	stream grpc.ServerStreamingClient[pb.DownloadFileResponse]
-	cancel context.CancelFunc
+	cancel context.CancelCauseFunc
 	file   *pb.NodeFile
 }
 
@@ -111,10 +115,10 @@ type Download struct {
 // sources are node names. Without sources, the node uses the results of its earlier searches, and the call fails with
 // reason NO_SOURCE if there are none.
 func (n *Node) Download(ctx context.Context, metahash, name string, sources ...string) (*Download, error) {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
 	stream, err := n.RPC.DownloadFile(ctx, &pb.DownloadFileRequest{Metahash: metahash, Name: name, Sources: sources})
 	if _, err := receiveFirst(stream, err); err != nil {
-		cancel()
+		cancel(nil)
 		return nil, err
 	}
 	return &Download{stream: stream, cancel: cancel}, nil
@@ -140,7 +144,7 @@ func (n *Node) DeleteFile(ctx context.Context, metahash, name string) error {
 // fails. An emulated network advances during the iteration.
 func (d *Download) Progress() iter.Seq2[*pb.DownloadProgress, error] {
 	return func(yield func(*pb.DownloadProgress, error) bool) {
-		defer d.cancel()
+		defer d.cancel(errLeftLoop)
 		for response, err := range responses(d.stream) {
 			if err != nil {
 				yield(nil, err)
@@ -173,7 +177,7 @@ type Search struct {
 	// ID identifies the search in the SearchFiles and CancelSearch RPCs.
 	ID     uint32
 	stream grpc.ServerStreamingClient[pb.SearchFilesResponse]
-	cancel context.CancelFunc
+	cancel context.CancelCauseFunc
 	ended  *pb.SearchEnded
 }
 
@@ -184,11 +188,11 @@ type Search struct {
 // Search fails with codes.InvalidArgument if there are no keywords, and with reason TOO_MANY_SEARCHES if 64 searches
 // are running.
 func (n *Node) Search(ctx context.Context, budget uint64, keywords ...string) (*Search, error) {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
 	stream, err := n.RPC.SearchFiles(ctx, &pb.SearchFilesRequest{Keywords: keywords, Budget: budget})
 	first, err := receiveFirst(stream, err)
 	if err != nil {
-		cancel()
+		cancel(nil)
 		return nil, err
 	}
 	return &Search{ID: first.GetStarted().GetSearchId(), stream: stream, cancel: cancel}, nil
@@ -198,7 +202,7 @@ func (n *Node) Search(ctx context.Context, budget uint64, keywords ...string) (*
 // set of chunks changes. An emulated network advances during the iteration.
 func (s *Search) Matches() iter.Seq2[*pb.SearchMatch, error] {
 	return func(yield func(*pb.SearchMatch, error) bool) {
-		defer s.cancel()
+		defer s.cancel(errLeftLoop)
 		for response, err := range responses(s.stream) {
 			if err != nil {
 				yield(nil, err)

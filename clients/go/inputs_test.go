@@ -174,6 +174,16 @@ func TestFailedDownloadRepeatsItsError(t *testing.T) {
 	}
 }
 
+func TestDownloadReportsThatItsLoopWasLeft(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), createNetwork(t, peerster.WithEngine(peerster.EngineLocal), peerster.WithTopology("line", 2))
+	download := must(network.Node("n1").Download(ctx, strings.Repeat("ab", 32), "copy", "n2"))(t)
+	for range download.Progress() {
+		break
+	}
+	expectFailure(t, errorOf(download.Wait()), "", "leaving an earlier loop")
+}
+
 func TestEndedContextIsTheCauseOfEveryError(t *testing.T) {
 	t.Parallel()
 	network := createNetwork(t, peerster.WithEngine(peerster.EngineLocal), peerster.WithTopology("line", 2), peerster.WithMembership())

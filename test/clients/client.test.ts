@@ -220,6 +220,14 @@ describe('Network and Node', () => {
     await last.send('you are welcome', { destination: 'n1' });
   });
 
+  test('a download reports that leaving its loop has closed the stream', async () => {
+    const network = await openNetwork({ nodes: 2, delay: 200 });
+    const { metahash } = await network.node('n1').share('notes.txt', new Uint8Array(1));
+    const download = network.node('n2').download(metahash, 'copy.txt', { sources: ['n1'] });
+    for await (const _ of download) break;
+    await expect(download.file()).rejects.toThrow('leaving an earlier loop closed the stream');
+  });
+
   test('Node.messages returns the messages from all pages', async () => {
     const pages = new Map([
       ['', { messages: [{ text: 'one' }], nextPageToken: 'second' }],

@@ -242,7 +242,7 @@ export async function fromGrpcError(error: ClientError, trailer: Metadata | unde
     // grpc-js appends this label even if it has no note.
     const details = error.details.replace(/\.? Resolution note: $/, '');
     const hint = /ECONNREFUSED (127\.|::1:)/.test(details) ? '' : `; ${REMOTE_ACCESS_HINT}`;
-    return new PeersterError(error.code, '', `${details}; check that the server is running${hint}`);
+    return new PeersterError(error.code, '', `${details}; check that the server is running${hint}`, {}, error);
   }
   const { errorDetailsClientMiddleware, RichClientError } = await import('nice-grpc-error-details');
   // The library exposes its decoder only as middleware, so replay the failure through it.
@@ -260,7 +260,7 @@ export async function fromGrpcError(error: ClientError, trailer: Metadata | unde
       if (detail.$type === 'google.rpc.ErrorInfo' && detail.domain === 'peerster')
         return new PeersterError(error.code, detail.reason as ErrorReason, error.details, detail.metadata);
   }
-  return new PeersterError(error.code, '', error.details);
+  return new PeersterError(error.code, '', error.details, {}, error);
 }
 
 /** Advice for a refused connection. Servers listen only on the loopback interface by default. */

@@ -12,7 +12,7 @@ import {
   type SearchMatch,
   type ShareFileRequest,
 } from '../../../src/gen/peerster/v1/node.js';
-import { ArgumentTypeError, PeersterError } from './errors.js';
+import { ArgumentTypeError, CLIENT_CLOSED, PeersterError } from './errors.js';
 import { type CallOptions, requireWellFormed } from './options.js';
 
 /** The bytes of a file, either whole or in pieces of any size. */
@@ -20,6 +20,8 @@ export type FileContent = Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint
 
 /** Maximum file data per request. gRPC rejects messages larger than 4 MiB. */
 const MAX_REQUEST_BYTES = 262_144;
+
+const LEFT_LOOP_MESSAGE = 'leaving an earlier loop closed the stream; the download or the search continues on the node';
 
 /** Shares a file from the node's shared directory. */
 export async function sharePath(rpc: NodeServiceClient, path: string, options: CallOptions): Promise<NodeFile> {
@@ -81,15 +83,19 @@ async function* singleRequest(content: ShareFileRequest['content']): AsyncGenera
   yield { content };
 }
 
-/** Makes each later iteration repeat the failure of a stream, which would otherwise seem to have ended normally. */
+/** Makes each later iteration fail if a stream has failed or was left, because it would seem to have ended normally. */
 function withLastingFailure<Response>(responses: AsyncIterable<Response>): AsyncIterable<Response> {
   let failure: { readonly error: unknown } | undefined;
   return {
     async *[Symbol.asyncIterator]() {
+      let isLeft = true;
       try {
         yield* responses;
+        isLeft = false;
       } catch (error) {
         failure ??= { error };
+      } finally {
+        if (isLeft) failure ??= { error: new PeersterError(Status.CANCELLED, CLIENT_CLOSED, LEFT_LOOP_MESSAGE) };
       }
       if (failure !== undefined) throw failure.error;
     },

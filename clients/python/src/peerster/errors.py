@@ -147,7 +147,9 @@ def translate_errors(timeout_message: str = "") -> Iterator[None]:
     try:
         yield
     except grpc.RpcError as error:
-        raise _from_rpc(error, timeout_message) from None
+        translated = _from_rpc(error, timeout_message)
+        # A server's error is complete. For any other error, gRPC's exception has the details of the connection.
+        raise translated from (None if translated.reason else error)
     except (ValueError, grpc.aio.UsageError) as error:  # A closed channel raises one of these.
         if "closed" not in str(error):
             raise
