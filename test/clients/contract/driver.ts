@@ -102,7 +102,10 @@ class Driver {
   private readonly network: string | undefined;
   private readonly proxies = new Map<number, WatchProxy>();
   private readonly pendingReads = new Map<number, Promise<Reply>>();
-  /** For each watch in virtual time, the number of reads that may each have begun an attempt to subscribe. */
+  /**
+   * For each watch in virtual time, the number of reads that may each have begun an attempt to subscribe. Reads during
+   * an outage do not count, because they must wait for the backoff.
+   */
   private readonly readCounts = new Map<number, number>();
   private address: string;
   private gossipAddress = '';
@@ -282,7 +285,7 @@ class Driver {
     const { watch, advances, maxPolls = Number.POSITIVE_INFINITY } = step;
     const proxy = this.proxyOf(step);
     const [startTime, startPollCount] = [advances === undefined ? 0 : await this.readClock(), proxy.pollCount];
-    if (this.setup.target === 'emulated')
+    if (this.setup.target === 'emulated' && !proxy.hasOutage)
       this.readCounts.set(watch, (this.readCounts.get(watch) ?? 0) + (step.do === 'read' ? 1 : step.count));
     await read();
     const pollCount = proxy.pollCount - startPollCount;

@@ -55,6 +55,10 @@ export class WatchProxy {
     return this.sockets.size > 0;
   }
 
+  get hasOutage(): boolean {
+    return this.outage !== undefined;
+  }
+
   /** The subscriptions that neither side has ended. */
   get openSubscriptions(): readonly Subscription[] {
     return this.subscriptions.filter(({ call }) => !call.destroyed);
