@@ -17,6 +17,11 @@ import type { Delays, Outage } from './steps.js';
 const PREFIX_BYTES = 5;
 const RESPONSE_HEADERS = { ':status': 200, 'content-type': 'application/grpc' };
 const UNAVAILABLE = { 'grpc-status': '14', 'grpc-message': 'the proxy cannot reach the server' };
+/**
+ * Age at which a stalled call fails at the end of the outage. A client abandons an attempt to subscribe after 10 s, and
+ * an older attempt could count as a subscription although the client is about to cancel it.
+ */
+const MAX_STALL_MS = 5_000;
 
 /** A WatchRumors or WatchMembers call whose first response the client has been sent. */
 interface Subscription {
@@ -111,9 +116,14 @@ export class WatchProxy {
     call.on('error', () => {});
     const forward = () => void this.forward(call, headers, method).catch(() => end(call, UNAVAILABLE));
     if (this.outage === undefined) forward();
-    else if (this.outage === 'stall') this.stalledCalls.push(forward);
+    else if (this.outage === 'stall') this.stall(call, forward);
     else if (this.outage === 'flap' && method === 'WatchRumors') this.flap(call).catch(() => {});
     else end(call, UNAVAILABLE);
+  }
+
+  private stall(call: http2.ServerHttp2Stream, forward: () => void): void {
+    const expiry = performance.now() + MAX_STALL_MS;
+    this.stalledCalls.push(() => (performance.now() < expiry ? forward() : end(call, UNAVAILABLE)));
   }
 
   private async flap(call: http2.ServerHttp2Stream): Promise<void> {
