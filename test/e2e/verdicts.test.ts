@@ -61,7 +61,8 @@ describe('external programs on sockets', requires('python'), () => {
       `nodes: 2\ntopology: line\nwarmUp: 0\nprograms: ${JSON.stringify(program)}\nassert: noneLost
 workload: { from: n1, every: 100 ms, messages: 2 }\n${keys}`,
     );
-    expect((await runCommand('network', 'run', file)).lines.join('\n')).toMatch(expected);
+    const { lines, errorLines } = await runCommand('network', 'run', file);
+    expect(lines.join('\n'), errorLines.join('\n')).toMatch(expected);
   });
 
   test('a failed restart fails the waits and the result, even if the harness ignores its error', async () => {

@@ -33,7 +33,8 @@ export interface Time {
    */
   setSpeed(speed: number): void;
   /**
-   * Calls `act` once, at time `at` or as soon as possible afterward.
+   * Calls `act` once, at time `at` or as soon as possible afterward. Actions run in the order of their times, and
+   * actions with the same time run in the order in which they were scheduled.
    *
    * @param exactly In virtual time, keeps microsecond precision instead of rounding up to a whole millisecond. The
    *   value selects whether `act` runs before the commands at that time, or as a command after all other due work.

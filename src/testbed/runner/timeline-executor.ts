@@ -72,8 +72,9 @@ export class TimelineExecutor {
     initial?: InitialState,
   ): Incremental<number> {
     const planned = yield* this.planIncrementally(entries, initial);
+    const { now } = this.engine.time;
     for (const { at, action } of planned) {
-      this.schedule(startTime + at, () => this.execute(action));
+      this.schedule(startTime + at, now, () => this.execute(action));
       yield { unit: 'commands', count: planned.length };
     }
     return startTime + (planned.at(-1)?.at ?? 0);
@@ -122,7 +123,7 @@ export class TimelineExecutor {
         this.checkAndExecute(action);
       };
       if (at > 0 || hasSettled) this.scheduleExactly(now + at, act, 'as command');
-      else if (action !== 'settle') this.schedule(now, act);
+      else if (action !== 'settle') this.schedule(now, now, act);
       else hasSettled = true; // Pending events run before anything that is scheduled for the current time.
     }
     return commands.reduce((latest, { at }) => Math.max(latest, now + at), now);
@@ -168,10 +169,13 @@ export class TimelineExecutor {
     for (const cancel of this.cancellations.splice(0)) cancel();
   }
 
-  /** Schedules `act`, which must call `execute` to decrement `pending`. */
-  private schedule(time: number, act: () => unknown): void {
+  /**
+   * Schedules `act`, which must call `execute` to decrement `pending`, or runs it if it was due at `now`. All entries of
+   * a timeline use the same `now`, because an entry that became due meanwhile would overtake the entries before it.
+   */
+  private schedule(time: number, now: number, act: () => unknown): void {
     this.pending++;
-    if (time <= this.engine.time.now) void act();
+    if (time <= now) void act();
     else this.cancellations.push(this.engine.time.at(time, () => void act()));
   }
 

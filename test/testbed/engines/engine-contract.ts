@@ -171,6 +171,17 @@ export function testEngineContract(open: OpenEngine): void {
     expect(engine.time.now).toBeGreaterThanOrEqual(now + 60);
   });
 
+  test('actions with the same time run in the order in which they were scheduled', async () => {
+    const { time } = await openTestEngine(open);
+    const done: number[] = [];
+    // Many pairs at many fractions of a millisecond, because system timers only rarely reverse a pair.
+    const start = time.now + 20;
+    const order = Array.from({ length: 2_000 }, (_, index) => index);
+    for (const index of order) time.at(start + Math.floor(index / 2) * 0.13, () => done.push(index));
+    expect(await time.until(() => done.length === order.length, 10_000)).toBe(true);
+    expect(done).toEqual(order);
+  });
+
   test('a wait resolves to false on timeout and rejects when its signal aborts', async () => {
     const engine = await openTestEngine(open);
     expect(await engine.time.until(() => false, 50)).toBe(false);

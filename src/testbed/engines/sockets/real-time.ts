@@ -5,6 +5,7 @@ import { Waiter } from '../../../node/control/change-notifier.js';
 import { SYSTEM_CLOCK } from '../../../node/udp/system-clock.js';
 import type { NetworkObservers } from '../network-observer.js';
 import type { Time } from '../time.js';
+import { TimeQueue } from '../time-queue.js';
 
 /** Real time, measured in milliseconds since this object was created. */
 export class RealTime implements Time {
@@ -16,6 +17,8 @@ export class RealTime implements Time {
   private readonly closing = new AbortController();
   /** The cancel functions of all pending timers. */
   private readonly timers = new Set<() => void>();
+  /** The scheduled actions. A canceled action has no `act`. */
+  private readonly actions = new TimeQueue<{ act: (() => void) | undefined }>();
 
   constructor(private readonly observers: NetworkObservers) {}
 
@@ -47,7 +50,7 @@ export class RealTime implements Time {
     const end = this.now + timeoutMs;
     const stops = [
       this.observers.afterEach(wake),
-      this.at(end, wake),
+      this.setTimer(end, wake),
       listen(this.closing.signal, wake),
       listen(signal, wake),
     ];
@@ -75,6 +78,26 @@ export class RealTime implements Time {
   settle(): void {}
 
   at(at: number, act: () => void): () => void {
+    const action = { act: act as (() => void) | undefined };
+    this.actions.put(at, action);
+    // System timers for the same or nearby times can fire in any order, so each timer also runs the earlier actions.
+    const cancelTimer = this.setTimer(at, () => {
+      while (this.actions.next <= at && !this.closing.signal.aborted) this.actions.take(at)?.act?.();
+    });
+    return () => {
+      action.act = undefined;
+      cancelTimer();
+    };
+  }
+
+  /** Cancels all timers and rejects all waits with CLOSED. */
+  close(): void {
+    for (const stop of this.timers) stop();
+    this.closing.abort(new PeersterError('CLOSED', 'the network is closing'));
+  }
+
+  /** Calls `act` at network time `at`, and never earlier. Returns a function that cancels the call. */
+  private setTimer(at: number, act: () => void): () => void {
     let cancel: () => void;
     const check = (): void => {
       if (this.now < at) return wait();
@@ -89,12 +112,6 @@ export class RealTime implements Time {
     wait();
     this.timers.add(stop);
     return stop;
-  }
-
-  /** Cancels all timers and rejects all waits with CLOSED. */
-  close(): void {
-    for (const stop of this.timers) stop();
-    this.closing.abort(new PeersterError('CLOSED', 'the network is closing'));
   }
 }
 
