@@ -60,7 +60,7 @@ const DEFINITIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = 
   },
   Start: {
     [GO_PROGRAM]: 'readyTimeout',
-    [`${PYTHON}/_program.py`]: 'wait_until_ready(self, timeout: float',
+    [`${PYTHON}/_program.py`]: '_START_TIMEOUT_SECONDS',
     [TYPESCRIPT_PROGRAM]: 'READY_TIMEOUT_MS',
   },
   Stop: {

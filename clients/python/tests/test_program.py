@@ -6,8 +6,11 @@ import asyncio
 import os
 import subprocess
 import sys
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
+from concurrent.futures import Future, ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -20,7 +23,8 @@ READY = """echo '{"ready":true}'; read -r line"""
 
 def test_process_reads_invalid_utf_8_and_long_lines() -> None:
     process = Process(["sh", "-c", f"printf 'no \\377 text\\n'; head -c 1000000 /dev/zero | tr '\\0' x; echo; {READY}"])
-    assert process.wait_until_ready()["ready"]
+    process.wait_for_start()
+    assert process.ready_message["ready"]
     process.stop()
     assert process.output == ["no \ufffd text", "x" * 1_000_000]
 
@@ -90,7 +94,7 @@ def test_program_that_is_not_executable_is_reported(name: str, tmp_path: Path) -
 
 def test_process_is_killed_without_posix_calls_on_windows(monkeypatch: pytest.MonkeyPatch) -> None:
     process = Process(["sh", "-c", READY])
-    process.wait_until_ready()
+    process.wait_for_start()
     with monkeypatch.context() as windows:
         windows.setattr(sys, "platform", "win32")
         windows.delattr(os, "killpg")
@@ -110,7 +114,7 @@ async def interrupt(start: Coroutine[object, object, object], pid: Path) -> None
 
 def test_stopped_process_leaks_no_file_descriptors() -> None:
     start = f"from peerster._program import Process; process = Process(['sh', '-c', {READY!r}])"
-    script = f"{start}; process.wait_until_ready(); process.stop()"
+    script = f"{start}; process.wait_for_start(); process.stop()"
     run = subprocess.run([sys.executable, "-W", "always", "-c", script], capture_output=True, text=True, timeout=60)
     assert (run.returncode, run.stderr) == (0, "")
 
@@ -140,3 +144,28 @@ def test_a_package_without_the_program_uses_only_the_build_of_its_own_clone(
     build.touch()
     monkeypatch.setattr(peerster_program, "__file__", str(tmp_path / parent / "peerster_program/__init__.py"))
     assert peerster_program.find_bundle() == (build if is_clone else None)
+
+
+def test_threads_of_a_canceled_restart_leave_a_later_restart_alone() -> None:
+    class LateExecutor(ThreadPoolExecutor):
+        """Holds its first function back, as an overloaded machine can."""
+
+        held: list[Callable[[], object]] | None = None
+
+        def submit(self, function: Any, /, *args: Any, **kwargs: Any) -> Future[Any]:
+            if self.held is None:
+                self.held = [partial(function, *args, **kwargs)]
+                return Future()
+            return super().submit(function, *args, **kwargs)
+
+    async def restart_twice() -> None:
+        async with await aio.Node.start() as node:
+            asyncio.get_running_loop().set_default_executor(executor := LateExecutor())
+            with pytest.raises(asyncio.TimeoutError):
+                await asyncio.wait_for(node.restart(), 0.05)
+            await node.restart()
+            for function in executor.held or []:
+                function()
+            await node.send("hello")
+
+    asyncio.run(restart_twice())

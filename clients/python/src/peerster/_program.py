@@ -35,6 +35,7 @@ _MAX_OUTPUT_LINES = 200
 _DRAIN_TIMEOUT_SECONDS = 2.0
 """Maximum wait for the output pipe to close. A descendant of the program can keep the pipe open."""
 _EXIT_POLL_INTERVAL_SECONDS = 0.005
+_START_TIMEOUT_SECONDS = 20.0
 _READY_PREFIX = '{"ready":true'
 
 # Windows ignores start_new_session. A new process group has the same effect on Ctrl-C.
@@ -128,7 +129,7 @@ class Process:
         self._output: deque[str] = deque(maxlen=_MAX_OUTPUT_LINES)
         # The reader holds this lock from reading a chunk until it has stored the chunk's lines.
         self._chunk_stored = threading.Condition()
-        # A canceled call can leave a thread behind that still kills the child, and several clients can share a process.
+        # ``stop`` can run on a worker thread, and several clients can share a process.
         self._child_lock = threading.RLock()
         self._is_stopped = False
         self.respawn(command)
@@ -181,22 +182,27 @@ class Process:
                 message = f"cannot start {command[0]} in {self._directory}: {error}"
                 raise PeersterError(grpc.StatusCode.UNAVAILABLE, message, "NOT_STARTED") from error
 
-    def wait_until_ready(self, timeout: float = 20.0) -> dict[str, str]:
-        """Waits up to ``timeout`` seconds for the ready message and returns it.
+    def wait_for_start(self) -> None:
+        """Waits up to 20 seconds for the program to become ready or to exit.
+
+        This method changes nothing, because it continues on its worker thread after the call that it serves has been
+        canceled.
+        """
+        self._ready_or_exited.wait(_START_TIMEOUT_SECONDS)
+
+    def require_ready(self) -> None:
+        """Checks the outcome of ``wait_for_start``.
 
         Raises:
-            PeersterError: NOT_STARTED if the program exits or the timeout expires. The program is killed.
+            PeersterError: NOT_STARTED if the program has exited or is not ready yet. The program is killed.
         """
-        child = self._child
-        has_timed_out = not self._ready_or_exited.wait(timeout)
-        # After a cancellation, this wait continues on its thread, and must not kill the child of a later restart.
-        if not self._is_ready and child is self._child:
-            self.kill()
-            output = "\n".join(self._startup_output) or "(none)"
-            within = f" within {timeout:g} s" if has_timed_out else ""
-            message = f"the program did not start{within}; output:\n{output}"
-            raise PeersterError(grpc.StatusCode.UNAVAILABLE, message, "NOT_STARTED")
-        return self.ready_message
+        if self._is_ready:
+            return
+        within = "" if self._ready_or_exited.is_set() else f" within {_START_TIMEOUT_SECONDS:g} s"
+        self.kill()
+        output = "\n".join(self._startup_output) or "(none)"
+        message = f"the program did not start{within}; output:\n{output}"
+        raise PeersterError(grpc.StatusCode.UNAVAILABLE, message, "NOT_STARTED")
 
     def stop(self, timeout: float = 5.0) -> None:
         """Closes standard input and waits for the program to exit. Kills it after ``timeout`` seconds.

@@ -18,7 +18,8 @@ async def start_program(
     try:
         with defer_interrupts():
             process = Process(command, directory, private_paths)
-        await run_blocking(process.wait_until_ready)
+        await run_blocking(process.wait_for_start)
+        process.require_ready()
         return process
     except BaseException:
         if process is not None:

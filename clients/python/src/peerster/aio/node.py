@@ -780,7 +780,7 @@ class Node:
             process = self._require_process("kill")
             if not process.is_running:
                 raise invalid_state(f"cannot kill {self!r}: the node is already down; call restart() first")
-            await run_blocking(process.kill)
+            process.kill()  # On a worker thread, a canceled kill could hit the process of a later restart.
 
     @uninterrupted
     async def restart(self, *, keep_memory: bool = False) -> None:
@@ -810,9 +810,10 @@ class Node:
             process = self._require_process("restart")
             if keep_memory:
                 raise _unsupported("a process loses its in-memory state on restart: use Node.start(data=...) instead")
-            await run_blocking(process.kill)
+            process.kill()
             process.respawn(pin_node_flags(process.command, process.ready_message))
-            await run_blocking(process.wait_until_ready)
+            await run_blocking(process.wait_for_start)
+            process.require_ready()
             await self._wait_until_connected()
 
     async def shutdown(self) -> None:

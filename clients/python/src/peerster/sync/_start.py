@@ -19,7 +19,8 @@ def start_program(
     try:
         with defer_interrupts():
             process = Process(command, directory, private_paths)
-        run_blocking(process.wait_until_ready)
+        run_blocking(process.wait_for_start)
+        process.require_ready()
         return process
     except BaseException:
         if process is not None:

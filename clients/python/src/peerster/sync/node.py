@@ -781,7 +781,7 @@ class Node:
             process = self._require_process("kill")
             if not process.is_running:
                 raise invalid_state(f"cannot kill {self!r}: the node is already down; call restart() first")
-            run_blocking(process.kill)
+            process.kill()  # On a worker thread, a canceled kill could hit the process of a later restart.
 
     @uninterrupted
     def restart(self, *, keep_memory: bool = False) -> None:
@@ -811,9 +811,10 @@ class Node:
             process = self._require_process("restart")
             if keep_memory:
                 raise _unsupported("a process loses its in-memory state on restart: use Node.start(data=...) instead")
-            run_blocking(process.kill)
+            process.kill()
             process.respawn(pin_node_flags(process.command, process.ready_message))
-            run_blocking(process.wait_until_ready)
+            run_blocking(process.wait_for_start)
+            process.require_ready()
             self._wait_until_connected()
 
     def shutdown(self) -> None:
