@@ -5,6 +5,7 @@
 //   node scripts/verify/simulation.mjs --only=swarm     runs only one of the simulations
 //   node scripts/verify/simulation.mjs --jobs=1         limits the number of worker processes
 import { availableParallelism } from 'node:os';
+import { listUnappliedChecks, sumChecks } from '../../test/simulation/runner/check-counts.mjs';
 import { formatFailure, runJobs } from '../../test/simulation/runner/pool.mjs';
 import { FIRST_SEED, parseOptions, requireKnownNames, requirePositiveInteger } from '../lib/arguments.mjs';
 
@@ -38,8 +39,9 @@ let endedJobs = 0;
 const progressTimer = isReplay ? undefined : setInterval(printProgress, PROGRESS_INTERVAL_MS);
 const outcomes = await runJobs(jobs, { workers, signal: interruption.signal, onJobEnded });
 clearInterval(progressTimer);
+const unappliedChecks = listUnappliedChecks(outcomes);
 printSummary();
-process.exitCode = failures.length > 0 || interruption.signal.aborted ? 1 : 0;
+process.exitCode = failures.length > 0 || unappliedChecks.length > 0 || interruption.signal.aborted ? 1 : 0;
 
 /** @param {typeof outcomes} ended */
 function onJobEnded(ended) {
@@ -62,6 +64,7 @@ function printSummary() {
   const verb = interruption.signal.aborted ? 'Interrupted after' : 'Ran';
   const duration = formatDuration(process.uptime());
   console.log(`${CLEAR_LINE}\n${verb} ${endedJobs} of ${jobs.length} seeds in ${duration}, starting at ${firstSeed}.`);
+  printChecks();
   printExemptions();
   for (const mode of new Set(outcomes.map((outcome) => outcome.mode).sort((a, b) => b.localeCompare(a)))) {
     const runCount = outcomes.filter((outcome) => outcome.mode === mode).length;
@@ -71,6 +74,17 @@ function printSummary() {
     for (const [group, seeds] of groupByProperty(failed))
       console.log(`  ${group}: ${seeds.size === 1 ? 'seed' : `${seeds.size} seeds:`} ${[...seeds].join(' ')}`);
   }
+  for (const name of unappliedChecks)
+    console.log(`FAIL  the check "${name}" never applied: make the swarm reach its preconditions, or delete it`);
+}
+
+/** Prints how often each check of the swarm has applied. */
+function printChecks() {
+  const checks = sumChecks(outcomes).filter(({ times }) => times > 0 || !isReplay);
+  if (checks.length === 0) return;
+  console.log(`Checks of the swarm that applied:\n${'Runs'.padStart(7)}${'Times'.padStart(10)}`);
+  for (const { name, times, runs } of checks)
+    console.log(`${String(runs).padStart(7)}${String(times).padStart(10)}  ${name}`);
 }
 
 /** Prints the number of runs that have used each exemption of the swarm's checks. */

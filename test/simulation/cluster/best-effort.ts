@@ -62,7 +62,10 @@ export class BestEffortWorkload {
       return;
     }
     if (node !== sent.to) fail(`received a message for n${sent.to}`);
-    if (sent.hasArrived && !this.features.has('duplication')) fail('received a message twice');
+    if (!this.features.has('duplication')) {
+      this.report.count('a best-effort message arrives at most once');
+      if (sent.hasArrived) fail('received a message twice');
+    }
     sent.hasArrived = true;
   }
 }

@@ -196,6 +196,7 @@ export class Oracle {
     const log = Object.assign(this.logOf(node), { live, evictedCount });
     if (live.next > log.entries.length) this.report.fail('history', `${name} restored entries that it never had`);
     const lost = log.entries.splice(live.next);
+    if (log.visibleCount > 0) this.report.count('a restart keeps the durable entries');
     if (live.next < log.visibleCount || (entries === undefined && lost.some(isAcknowledgedOwn)))
       this.report.fail('history', `${name} lost durable entries in a restart`);
     const predecessor = log.entries.findLast(({ message, isOwn }) => isOwn && message !== undefined)?.message;
@@ -352,6 +353,7 @@ export class Oracle {
   private onRead(node: number, { position, origin, id, content, gap }: VisibleEntry): void {
     const entry = this.logOf(node).entries[position] as Entry;
     const { message } = entry;
+    this.report.count('a client reads what the log has stored');
     if (content !== undefined && textOf({ content }) === entry.privateText) return;
     // A private message has no copies from which the node could repair it.
     if (entry.isDamaged && entry.privateText !== undefined && gap !== undefined) return;
@@ -581,6 +583,8 @@ export class Oracle {
     const isSkipped = isOnlyCopy && this.allLogs.some((log) => log.node !== node && hasPassed(log, message));
     // A neighbor that has the earlier rumor with a reused ID acknowledges that ID without receiving the new message.
     this.retention.onDeleted(node, at, isOnlyCopy && !isSkipped && !this.idReuse.isReused(message));
+    if (isOwn && this.reachability.listNeighbors(node, this.network.now).length > 0)
+      this.report.count('a publisher evicts no only copy');
     if (!isOnlyCopy) return;
     this.evictions.push({ message, publisher: node, at: this.network.now });
   }
@@ -597,6 +601,7 @@ export class Oracle {
 
   private checkGap(node: number, gap: IdRange, sources = this.reachability.listSources(node)): void {
     const { now } = this.network;
+    if (sources.length > 0) this.report.count('a gap covers nothing that a source retains');
     for (const source of sources) {
       const retained = this.listRetained(source).find(
         ({ message, at }) => covers(gap, message) && at <= now - MIN_REACHABLE_MS,
@@ -710,7 +715,9 @@ export class Oracle {
   onFailureReport(observer: number, { name, epoch }: Member): void {
     const member = this.network.find(name) as number;
     const isRunning = this.logOf(member).live !== undefined && epochOf(this.network.node(member).origin) === epoch;
-    if (!isRunning || this.reachability.explainsFailure(observer, member)) return;
+    if (!isRunning) return;
+    this.report.count('a failure report has a cause');
+    if (this.reachability.explainsFailure(observer, member)) return;
     this.report.fail('false failure', `n${observer} reported ${name} as failed, although no fault separated them`);
   }
 
@@ -791,6 +798,7 @@ export class Oracle {
     this.poll();
     for (const node of this.reachability.active) {
       const delivered = new Set(this.logOf(node).entries.map(({ message }) => message));
+      report.count('a survivor has a message or a gap', this.logOf(node).entries.filter(({ isOwn }) => !isOwn).length);
       for (const message of this.messages.values())
         if (message.droppedBy !== undefined && !delivered.has(message) && !this.idReuse.isReused(message))
           report.fail('delivery', `the stop of n${message.droppedBy} did not report the loss of ${describe(message)}`);

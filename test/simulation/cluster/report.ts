@@ -1,4 +1,5 @@
-// The timeline and the violations of one run of the swarm simulation, from which a counterexample is printed.
+// The timeline and the violations of one run of the swarm simulation, from which a counterexample is printed. The report
+// also counts the checks that have applied and the exemptions that the run has used.
 
 export type Property =
   | 'delivery'
@@ -68,6 +69,25 @@ export const EVENT_KINDS = [
 ] as const;
 type EventKind = (typeof EVENT_KINDS)[number];
 
+/** The checks that `Report.count` counts. A check that never applies in 1,000 seeds fails the simulation check. */
+export const CHECKS = [
+  'a survivor has a message or a gap',
+  'a publisher evicts no only copy',
+  'a gap covers nothing that a source retains',
+  'a client reads what the log has stored',
+  'a restart keeps the durable entries',
+  'a deletion respects the retention limits',
+  'an age limit takes effect',
+  'a replaced member regains the history',
+  'a route rumor was issued by its origin',
+  'a failure report has a cause',
+  'a member lists exactly the survivors',
+  'a datagram is encrypted',
+  'a best-effort message arrives at most once',
+  'an operation succeeds after healing',
+] as const;
+type Check = (typeof CHECKS)[number];
+
 /** The special cases in which a check accepts what would otherwise be a violation. */
 export const EXEMPTIONS = [
   'late response about earlier runs',
@@ -100,6 +120,8 @@ export type Exemption = (typeof EXEMPTIONS)[number];
 export class Report {
   /** The kinds of events that have occurred, so that a test can check that its seeds exercise all of them. */
   readonly kinds = new Set<EventKind>();
+  /** The number of times that each check has applied. */
+  readonly checkCounts = new Map<Check, number>();
   /** The exemptions that the run has used. An exemption that a long check never uses should be deleted. */
   readonly exemptions = new Set<Exemption>();
   /** The first violation of each property. Later violations are usually consequences of the first. */
@@ -114,6 +136,14 @@ export class Report {
   note(kind: EventKind, description: string): void {
     this.kinds.add(kind);
     this.addLine(description);
+  }
+
+  /**
+   * Counts an application of a check. Call this method only where the check could fail, which is after its
+   * preconditions, and whatever its result is.
+   */
+  count(check: Check, times = 1): void {
+    this.checkCounts.set(check, (this.checkCounts.get(check) ?? 0) + times);
   }
 
   /**

@@ -84,6 +84,7 @@ export class RetentionChecker {
     const age = now - at + (isRestored ? AGE_PRECISION_MS : 0);
     const mayBeFull =
       (this.fullAt[node] ?? Number.NEGATIVE_INFINITY) >= now - RETRY_INTERVAL_MS && Number.isFinite(retentionSize);
+    this.report.count('a deletion respects the retention limits');
     if (age >= retentionAge || bytes >= retentionSize) return;
     if (this.report.exempts('deletion after a missed clock step', age + missedMs >= retentionAge)) return;
     if (this.report.exempts('deletion on a full disk', mayBeFull)) return;
@@ -94,6 +95,9 @@ export class RetentionChecker {
   awaitExpiry(nodes: readonly number[]): () => readonly number[] {
     const limited = nodes.filter((node) => this.machines[node]?.disk.retentionAge !== undefined);
     const ends = limited.map((node) => this.network.node(node).log.end);
-    return () => limited.filter((node, at) => this.network.node(node).log.oldest < (ends[at] as number));
+    const listUnexpired = (): readonly number[] =>
+      limited.filter((node, at) => this.network.node(node).log.oldest < (ends[at] as number));
+    this.report.count('an age limit takes effect', listUnexpired().length);
+    return listUnexpired;
   }
 }

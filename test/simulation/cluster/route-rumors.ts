@@ -19,6 +19,7 @@ export class RouteRumorChecker {
       onEvent: (_at, node, event) => {
         if (event.kind !== 'rumor' || event.rumor.kind !== 'routeRumor') return;
         const key = `${event.rumor.origin} ${event.rumor.id}`;
+        report.count('a route rumor was issued by its origin');
         if (!this.allowed.has(key)) report.fail('route rumors', `n${node} received the made-up route rumor ${key}`);
       },
     });

@@ -260,6 +260,7 @@ class Swarm {
       sent: (at, from, to, datagram) => {
         this.encryptedBytes += datagram.length;
         this.digest?.packet(at, from, to, 0, datagram);
+        this.report.count('a datagram is encrypted');
         if (encryptedKindOf(datagram) === undefined || findLabels(datagram).length > 0)
           this.report.fail('encryption', `n${from} sent a datagram that is not encrypted`);
       },
@@ -618,6 +619,8 @@ class Swarm {
     );
     if (this.pendingCalls > 0) report.fail('progress', `${this.pendingCalls} publications or stops never returned`);
     for (const operation of this.workloads.listOwed()) report.fail(operation.property, operation.describe());
+    if (this.features.has('membership'))
+      report.count('a member lists exactly the survivors', this.reachability.active.length);
     for (const problem of this.listWrongViews()) report.fail('membership', problem);
     for (const { problem, exemption } of oracle.listUndelivered(healedAt))
       if (exemption === undefined) report.fail('delivery', problem);
@@ -651,6 +654,7 @@ class Swarm {
     ]) {
       const goal = workloads.completedCount + 1;
       start(drawFrom(this.random, active));
+      report.count('an operation succeeds after healing');
       await this.waitUntil(() => workloads.completedCount === goal, 100);
       if (workloads.completedCount === goal) continue;
       const [operation] = workloads.listOwed();
@@ -707,6 +711,7 @@ class Swarm {
     if (members.length < 2 || !members.every((node) => this.machineOf(node).keepsAll)) return;
     const owed = [...(intact[0] ?? [])].filter((label) => intact.every((labels) => labels.has(label)));
     for (const node of members) {
+      if (owed.length > 0) report.count('a replaced member regains the history');
       const readable = oracle.listReadable(node);
       const lost = owed.filter((label) => !readable.has(label) && !oracle.hasReusedId(label));
       if (lost.length > 0)

@@ -2,7 +2,7 @@
 
 import { MODE_NAMES, type ModeName } from '../../support/simulator.js';
 import { runUnicastScenario } from '../../testbed/engines/emulated/unicast-scenario.js';
-import { EXEMPTIONS } from '../cluster/report.js';
+import { CHECKS, EXEMPTIONS } from '../cluster/report.js';
 import { setupOf } from '../cluster/seeds.js';
 import { type SwarmOptions, simulateSwarm } from '../cluster/swarm.js';
 import { checkPath, drawScenario } from '../congestion/paths.js';
@@ -20,6 +20,8 @@ export interface RunResult {
   readonly violations: readonly Violation[];
   /** The features and capacities that a run of the swarm has drawn, and the kinds of events that have occurred in it. */
   readonly exercised?: readonly string[];
+  /** For each check of the swarm, the number of times that it has applied in the run. */
+  readonly checks?: Readonly<Record<string, number>>;
   /** For each exemption of the swarm's checks, whether the run has used it. */
   readonly exemptions?: Readonly<Record<string, boolean>>;
   /** A hash that identifies a run of the swarm, if the job has requested it. */
@@ -43,6 +45,7 @@ export const SIMULATIONS: Readonly<Record<string, (seed: number) => readonly Run
         return {
           violations,
           exercised: [...features.drawn, ...Object.keys(features.capacities), ...report.kinds],
+          checks: Object.fromEntries(CHECKS.map((name) => [name, report.checkCounts.get(name) ?? 0])),
           exemptions: Object.fromEntries(EXEMPTIONS.map((name) => [name, report.exemptions.has(name)])),
           digest,
         };
