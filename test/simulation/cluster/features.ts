@@ -100,6 +100,9 @@ const RARE_STATES = {
   'sync errors': [0.3, 'disks'],
   'damaged last writes': [0.25, 'disks'],
   'damaged private messages': [0.5, 'damaged records'],
+  'group stops': [0.7, 'graceful stops'],
+  'isolated stops': [0.6, 'crashes'],
+  'lost replicas': [0.35, 'crashes'],
 } as const;
 export const RARE_STATE_FEATURES = keysOf(RARE_STATES);
 
@@ -157,6 +160,9 @@ const EXTENSION_FEATURES: readonly Feature[] = [
   'damaged private messages',
   'damaged last writes',
   'graceful stops',
+  'group stops',
+  'isolated stops',
+  'lost replicas',
   // A peer that is still returning rumors cannot tell another restart from a delayed Status, and then responds late.
   'crash loops',
   'replica counts',

@@ -24,7 +24,8 @@ export class LinkFaults {
     private readonly report: Report,
   ) {}
 
-  togglePartition(): void {
+  /** Ends the partition, or starts one. `side` is one side of a new partition, and is random by default. */
+  togglePartition(side?: readonly number[]): void {
     const { faults, reachability, report } = this;
     if (this.partitionId !== undefined) {
       faults.remove(this.partitionId);
@@ -32,7 +33,7 @@ export class LinkFaults {
       reachability.side = [];
       report.note('partition', 'the partition heals');
     } else {
-      reachability.side = [...this.network.names.keys()].filter(() => this.random.chance(0.4));
+      reachability.side = side ?? [...this.network.names.keys()].filter(() => this.random.chance(0.4));
       if (reachability.side.length === 0) return;
       const names = reachability.side.map((node) => `n${node}`);
       this.partitionId = faults.add({
@@ -42,6 +43,12 @@ export class LinkFaults {
       report.note('partition', `a partition separates ${names.join(', ')} from the other nodes`);
     }
     reachability.onFault();
+  }
+
+  /** Replaces the partition, if there is one, with one that separates a node from all others. */
+  isolate(node: number): void {
+    if (this.partitionId !== undefined) this.togglePartition();
+    this.togglePartition([node]);
   }
 
   /** Starts or ends a fault that makes links unreliable without cutting them. No node counts as reachable meanwhile. */

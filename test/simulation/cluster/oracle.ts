@@ -2,8 +2,6 @@
 //
 // - `delivery`: every acknowledged message reaches every surviving member, unless all nodes that had it crashed, a stop
 //   reported the loss, or retention removed it and a gap says so.
-// - `handover`: outside the course mode, a graceful stop fails if it discards the only copy of a message although a peer
-//   has not stopped, or the last copy although a neighbor is reachable.
 // - `only copy`: a publisher with a reachable neighbor never evicts the only copy of a message.
 // - `needless gap`: no gap covers a message that a reachable member retained throughout, unless the node declined it.
 // - `false failure`: the load that features.ts draws causes no failure report by itself.
@@ -13,14 +11,14 @@
 // - `reading`: clients can read every entry that a node retains, unchanged. Only a damaged record may turn into a gap.
 //
 // The oracle keeps its own record of every copy of every message. It observes only the entries that a log appends and
-// deletes, which evicted messages a node can still send, what a client of each node reads, the bytes on the disks, and
-// the announcements of stops. It does not read version vectors, acknowledgments or backlogs.
+// deletes, which evicted messages a node can still send, what a client of each node reads, and the bytes on the disks.
+// It does not read version vectors, acknowledgments or backlogs. stops.ts, private-messages.ts and replicas.ts build on
+// this record.
 
-import type { DrainReport } from '../../../src/core/broadcast/drain.js';
 import type { Node } from '../../../src/core/node.js';
 import { epochOf, joinOrigin, nodeNameOf } from '../../../src/core/protocol/epoch.js';
 import type { Member } from '../../../src/core/protocol/member.js';
-import { Capability, type PrivateMessage } from '../../../src/core/protocol/packet.js';
+import type { PrivateMessage } from '../../../src/core/protocol/packet.js';
 import type { MessageLog } from '../../../src/core/rumors/log.js';
 import { type LogEntry, summarize } from '../../../src/core/rumors/log-entry.js';
 import type { VisibleEntry } from '../../../src/node/log-reader.js';
@@ -28,7 +26,7 @@ import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emula
 import { type CheckedGap, type CheckedMessage, type EpochName, HistoryChecker } from '../../support/history-checker.js';
 import { textOf } from '../../support/messages.js';
 import type { Delays } from './delays.js';
-import { type Features, MAX_OFFSET_WITH_EXPIRY_MS, SEED_NODE } from './features.js';
+import { type Features, MAX_OFFSET_WITH_EXPIRY_MS } from './features.js';
 import { IdReuse } from './id-reuse.js';
 import { LogClient } from './log-client.js';
 import { labelOf, listStoredLabels } from './payloads.js';
@@ -38,8 +36,6 @@ import type { RetentionChecker } from './retention.js';
 
 /** Time that an origin must have left before it expires for gaps to be owed for its deleted messages, in milliseconds. */
 const EXPIRY_MARGIN_MS = 10_000 + 2 * MAX_OFFSET_WITH_EXPIRY_MS;
-/** Time for which a stopping node may rely on a confirmation from a neighbor, in milliseconds. */
-const CONFIRMATION_MS = 1_000;
 /** Maximum time for which an outdated Status can be in transit on an idle link with only the base delay, in milliseconds. */
 const MAX_TRANSIT_MS = 100;
 /** Time within which a node that reuses IDs must catch up with a reachable neighbor, in milliseconds. */
@@ -54,17 +50,13 @@ const MAX_RUN_WAIT_MS = 5_000;
 /** The features that can delay the first response of a neighbor beyond `idRecoveryTimeout`. */
 const DELAYING_FEATURES = ['packet loss', 'bandwidth limit', 'slow processors', 'slow disks'] as const;
 
-interface Message extends CheckedMessage {
+export interface Message extends CheckedMessage {
   readonly publishedAt: number;
   /** The time at which each node first received the message. */
   readonly receivedAt: Map<number, number>;
   isAcknowledged: boolean;
   /** The message with the same text that the node has published after an ID conflict. */
   republished?: Message;
-  /** The node whose graceful stop discarded the last copy without reporting it. */
-  droppedBy?: number | undefined;
-  /** Whether a graceful stop of any node has counted the message as not handed over. */
-  isReported?: boolean;
 }
 
 /** One entry of a log. An entry has a message, a gap or the text of a private message, unless it is unidentified. */
@@ -72,13 +64,14 @@ export interface Entry {
   readonly message?: Message;
   readonly gap?: CheckedGap;
   readonly privateText?: string;
+  readonly position: number;
   readonly at: number;
   /** Whether the node published the message, as opposed to fetching it back from its peers. */
   readonly isOwn: boolean;
   /** Number of entries that were saved when this entry was appended. */
   readonly savedBefore: number;
-  /** Whether the message arrived after the announcement of its sender's stop. */
-  readonly isHandover?: boolean;
+  /** The neighbor from which the message has arrived. */
+  readonly from?: number | undefined;
   /** For a message that its origin has fetched back in the course mode, the lower IDs that were still lost. */
   readonly overtakenIds?: readonly IdRange[];
   isDamaged?: boolean;
@@ -88,7 +81,7 @@ export interface Entry {
   isUnrepaired?: boolean;
 }
 
-type Copy = Entry & { readonly message: Message };
+export type Copy = Entry & { readonly message: Message };
 type IdRange = Pick<CheckedGap, 'epoch' | 'firstId' | 'lastId'>;
 
 /** A message that a survivor is missing. */
@@ -97,17 +90,8 @@ interface Undelivered {
   readonly exemption: Exemption | undefined;
 }
 
-/** The situation in which a graceful stop began. */
-export interface Stop {
-  readonly node: number;
-  readonly startedAt: number;
-  readonly peers: readonly number[];
-  /** The neighbors that the node had been able to reach for a while. */
-  readonly reachable: readonly number[];
-}
-
 /** One log, including the entries that it has evicted. A restart continues the log only if the disk is intact. */
-interface Log {
+export interface Log {
   readonly node: number;
   readonly name: string;
   readonly mayDecline: boolean;
@@ -126,8 +110,6 @@ interface Log {
   incarnation?: string | undefined;
   client?: LogClient;
   crashedAt?: number;
-  /** Start of the latest graceful stop that has reported all retained messages that no remaining node had. */
-  reportingStopAt?: number;
 }
 
 export class Oracle {
@@ -142,11 +124,9 @@ export class Oracle {
   private readonly messages = new Map<string, Message>();
   /** The latest log of each node. */
   private readonly logs: Log[] = [];
-  private readonly allLogs: Log[] = [];
+  readonly allLogs: Log[] = [];
   /** The origins of all runs of all nodes. */
   private readonly runs = new Set<string>();
-  /** The nodes that have ever begun a graceful stop. Their peers may not have noticed a later restart. */
-  private readonly announcers = new Set<number>();
   /** The messages that left their publisher's log before any other node had them. */
   private readonly evictions: { readonly message: Message; readonly publisher: number; readonly at: number }[] = [];
 
@@ -361,7 +341,7 @@ export class Oracle {
     if (isUnidentified && this.report.exempts('unidentified damaged record', entry.mayBeUnidentified === true)) {
       // The node has no trace of the message anymore, so it must fetch the message again.
       const { at, savedBefore } = entry;
-      this.logOf(node).entries[position] = { at, savedBefore, isOwn: false, mayBeUnidentified: true };
+      this.logOf(node).entries[position] = { position, at, savedBefore, isOwn: false, mayBeUnidentified: true };
       return;
     }
     const isSameOrigin = toEpochName(origin).epoch === (message ?? entry.gap)?.epoch;
@@ -457,6 +437,7 @@ export class Oracle {
     const { now } = this.network;
     const log = this.logOf(node);
     const { origin, id } = summarize(entry);
+    const common = { position: log.entries.length, at: now, isOwn, savedBefore: log.visibleCount };
     if (entry.kind === 'gap') {
       const { firstId, lastId, reason } = entry.gap;
       const gap = { ...toEpochName(origin), firstId, lastId, isDeclined: reason === 'declined', offeredIds: [] };
@@ -465,13 +446,13 @@ export class Oracle {
         this.checkOnlyCopies(node, gap);
         this.checkGap(node, gap);
       }
-      log.entries.push({ gap, at: now, isOwn, savedBefore: log.visibleCount });
+      log.entries.push({ ...common, gap });
       return;
     }
     if (entry.message.kind === 'private') {
       const privateText = textOf(entry.message);
       if (entry.receivedFrom !== undefined) this.onPrivateReceived(node, privateText);
-      log.entries.push({ privateText, at: now, isOwn, savedBefore: log.visibleCount });
+      log.entries.push({ ...common, privateText });
       return;
     }
     const received = { ...toEpochName(origin), id, text: textOf(entry.message) };
@@ -487,16 +468,12 @@ export class Oracle {
       this.report.note('republication', `n${node} republishes its message ${known.id} under the ID ${id}`);
       known.republished ??= message;
     }
-    // A message can still be in transit, or on the disk, when its node has stopped.
-    message.droppedBy = undefined;
     if (!message.receivedAt.has(node)) message.receivedAt.set(node, now);
-    const { peers } = this.network.node(node)['parts'];
-    const isHandover = entry.receivedFrom !== undefined && peers.hasCapability(entry.receivedFrom, Capability.draining);
     const lostIds = origin === `n${node}` && !isOwn ? this.network.node(node).rumors.lostOwnIds : [];
     const overtakenIds = lostIds
       .filter(({ to }) => to <= id)
       .map(({ from, to }) => ({ epoch: message.epoch, firstId: from, lastId: to - 1 }));
-    log.entries.push({ message, at: now, isOwn, isHandover, overtakenIds, savedBefore: log.visibleCount });
+    log.entries.push({ ...common, message, from: entry.receivedFrom?.port, overtakenIds });
   }
 
   /**
@@ -516,26 +493,18 @@ export class Oracle {
     this.privateRecipients.set(text, core);
   }
 
-  /** Returns the number of nodes other than the publisher that have saved a message at some time. */
-  countSavedCopies(text: string, publisher: number): number {
-    const wanted = this.messages.get(labelOf(text));
-    const logs = this.allLogs.filter(
-      ({ node, entries, visibleCount }) =>
-        node !== publisher && entries.some(({ message }, at) => message === wanted && at < visibleCount),
-    );
-    return new Set(logs.map(({ node }) => node)).size;
+  /** Returns the record of a message that a node has logged. */
+  findMessage(text: string): Message {
+    return this.messages.get(labelOf(text)) as Message;
   }
 
-  /** Returns whether a node may not count as a replica, because it has discarded a message or the ID has been reused. */
-  isDiscardedAnywhere(text: string, publisher: number): boolean {
-    const wanted = this.messages.get(labelOf(text)) as Message;
-    if (this.idReuse.isReused(wanted)) return true;
-    if (!this.listRetained(publisher).some(({ message }) => message === wanted)) return true;
-    return this.logs.some(({ entries, evictedCount }) =>
-      entries.some(({ message, gap, isDamaged }, at) =>
-        gap === undefined ? message === wanted && (at < evictedCount || isDamaged) : covers(gap, wanted),
-      ),
-    );
+  isReused(message: Message): boolean {
+    return this.idReuse.isReused(message);
+  }
+
+  /** Returns whether a message has been acknowledged, keeps its ID, and cannot be declined as expired. */
+  isGuaranteed(message: Message): boolean {
+    return message.isAcknowledged && !this.idReuse.isReused(message) && !this.mayExpire(message);
   }
 
   onAcknowledged(origin: string, id: number, text: string): void {
@@ -619,98 +588,6 @@ export class Oracle {
     }
   }
 
-  /** Records that a node is about to begin a graceful stop. Pass the result to `onStopped`. */
-  onStopping(node: number): Stop {
-    const { now } = this.network;
-    this.announcers.add(node);
-    return { node, startedAt: now, peers: this.listPeers(node), reachable: this.reachability.listNeighbors(node, now) };
-  }
-
-  /** Returns the nodes that a node is configured to contact. */
-  private listPeers(node: number): readonly number[] {
-    return this.features.has('self-organization') ? [SEED_NODE] : [...this.network.neighbors(node)];
-  }
-
-  /** Checks a graceful stop that has just ended. */
-  onStopped(stop: Stop, outcome: DrainReport | undefined): void {
-    this.poll();
-    const { node, startedAt } = stop;
-    const reportedCount = outcome?.remainingMessages ?? 0;
-    const log = this.logOf(node);
-    const { report } = this;
-    const running = this.allLogs.filter((other) => other !== log && other.live !== undefined);
-    // The node cannot notice in time if the neighbor that has taken a message crashes during the stop.
-    const crashed = this.allLogs.filter(
-      (other) => other !== log && (other.crashedAt ?? Number.NEGATIVE_INFINITY) >= startedAt - CONFIRMATION_MS,
-    );
-    // A neighbor that began to stop later is responsible for what it has taken, and its announcement may have been lost.
-    const stopped = this.allLogs.filter(({ reportingStopAt = 0 }) => reportingStopAt > startedAt);
-    const isStranded = (message: Message): boolean => {
-      const isIn = (logs: readonly Log[]): boolean => logs.some((other) => hasPassed(other, message));
-      return (
-        message.isAcknowledged &&
-        !isIn(running) &&
-        !report.exempts('neighbor crashed during a stop', isIn(crashed)) &&
-        !report.exempts('neighbor stopped later', isIn(stopped))
-      );
-    };
-    const retained = this.listRetained(node).map(({ message }) => message);
-    // A drain covers the messages that the node had when it began to stop, and those that stopping neighbors send later.
-    // The sender of any other message must report that message in its own stop, unless it has evicted the message before
-    // any other node had it.
-    const isGivenUp = (message: Message): boolean =>
-      message.isReported === true || this.evictions.some((eviction) => eviction.message === message);
-    // A message can wait in the reorder buffer, unacknowledged, until after every node that logged it has crashed.
-    const isLostInCrashes = (message: Message): boolean =>
-      this.allLogs.every((other) => other === log || !hasPassed(other, message) || other.crashedAt !== undefined);
-    const isLostBySender = ({ message, at, isHandover }: Copy): boolean =>
-      startedAt < at &&
-      !isHandover &&
-      (report.exempts('message given up by its sender', isGivenUp(message)) ||
-        report.exempts('buffered message of crashed nodes', isLostInCrashes(message)));
-    const stranded = this.listRetained(node)
-      .filter((copy) => isStranded(copy.message) && !isLostBySender(copy))
-      .map(({ message }) => message);
-    const hasPeer = this.listPeers(node).some((peer) => stop.peers.includes(peer) && !this.announcers.has(peer));
-    if (outcome?.isFailure === false) this.checkHandover(stop, stranded, hasPeer);
-    const remaining = [...running, ...crashed].filter((other) => !this.reachability.stopping.has(other.node));
-    const unconfirmed = retained.filter((message) => !remaining.some((other) => hasPassed(other, message)));
-    // In the default mode, a node whose peers have all announced their stop reports only the messages that no other
-    // node has had.
-    const isFullReport = hasPeer || this.features.has('course mode') || reportedCount >= unconfirmed.length;
-    const owed = isFullReport ? unconfirmed : unconfirmed.filter(({ receivedAt }) => receivedAt.size === 1);
-    if (reportedCount >= owed.length) {
-      log.reportingStopAt = startedAt;
-      for (const message of owed) message.isReported = true;
-    }
-    // Without a report or a gap, a message that the node evicted while it was cut off would vanish silently. Retention
-    // on a disk has already logged a warning about it.
-    const unseen = (this.features.has('disks') ? [] : log.entries)
-      .flatMap(({ message }) => message ?? [])
-      .filter((message) => message.receivedAt.size === 1 && !this.mayExpire(message) && isStranded(message));
-    // A node whose peers have all stopped does not report the messages that other nodes had. It has no record of
-    // which messages of its earlier runs they had.
-    const ownEpoch = toEpochName(this.network.node(node).origin).epoch;
-    const isExcused = ({ receivedAt, epoch }: Message): boolean =>
-      report.exempts(
-        'all peers have stopped',
-        !hasPeer && (receivedAt.size > 1 || epoch !== ownEpoch) && !this.features.has('course mode'),
-      );
-    const reportable = stranded.filter((message) => !isExcused(message));
-    if (reportedCount < Math.max(reportable.length, Math.min(1, unseen.length)))
-      for (const message of [...reportable, ...unseen]) message.droppedBy = node;
-    log.live = undefined;
-  }
-
-  /** Checks that a stop has a right to succeed although no running node has the `stranded` messages. */
-  private checkHandover({ node, startedAt, reachable }: Stop, stranded: readonly Message[], hasPeer: boolean): void {
-    const { durable } = this.logOf(node).live as MessageLog;
-    if (this.features.has('course mode') || durable !== undefined) return;
-    const hasRecipient = reachable.some((peer) => this.reachability.isUndisturbedSince(node, peer, startedAt));
-    const lost = stranded.find(({ receivedAt }) => hasRecipient || (hasPeer && receivedAt.size === 1));
-    if (lost !== undefined) this.report.fail('handover', `the stop of n${node} succeeded without ${describe(lost)}`);
-  }
-
   /** Checks a report that a member has failed. */
   onFailureReport(observer: number, { name, epoch }: Member): void {
     const member = this.network.find(name) as number;
@@ -723,7 +600,7 @@ export class Oracle {
 
   /**
    * Returns the messages that the survivors are still missing, with neither a copy nor a gap. A survivor's log must
-   * contain a message for it to be owed. Any other message was lost in a crash or a stop, which `finish` checks.
+   * contain a message for it to be owed. Any other message was lost in a crash or a stop, which stops.ts checks.
    *
    * @param healedAt Time at which the last fault ended. A deleted message is not owed if its origin was about to
    *   expire at that time.
@@ -797,11 +674,7 @@ export class Oracle {
     const { report, checker } = this;
     this.poll();
     for (const node of this.reachability.active) {
-      const delivered = new Set(this.logOf(node).entries.map(({ message }) => message));
       report.count('a survivor has a message or a gap', this.logOf(node).entries.filter(({ isOwn }) => !isOwn).length);
-      for (const message of this.messages.values())
-        if (message.droppedBy !== undefined && !delivered.has(message) && !this.idReuse.isReused(message))
-          report.fail('delivery', `the stop of n${message.droppedBy} did not report the loss of ${describe(message)}`);
     }
     for (const message of this.acknowledged) if (!this.idReuse.isReused(message)) checker.onAcknowledged(message);
     checker.checkHistories(
@@ -830,7 +703,7 @@ export class Oracle {
   }
 
   /** Returns the entries of the intact messages that a node retains, except for those with reused IDs. */
-  private listRetained(node: number): readonly Copy[] {
+  listRetained(node: number): readonly Copy[] {
     const { entries, live, unsent } = this.logOf(node);
     return [...unsent, ...entries.slice(live?.oldest)].filter(
       (entry): entry is Copy =>
@@ -839,12 +712,12 @@ export class Oracle {
   }
 
   /** Returns whether a node that has deleted a message may also have removed its origin, and then causes no gap. */
-  private mayExpire({ publishedAt }: Message, now = this.network.now): boolean {
+  mayExpire({ publishedAt }: Message, now = this.network.now): boolean {
     if (this.features.has('course mode')) return false;
     return now + this.agedMs + EXPIRY_MARGIN_MS - publishedAt > this.features.settings.originExpiry;
   }
 
-  private logOf(node: number): Log {
+  logOf(node: number): Log {
     return this.logs[node] as Log;
   }
 }
@@ -871,9 +744,18 @@ function covers({ epoch, firstId, lastId }: IdRange, message: Message): boolean 
   return epoch === message.epoch && firstId <= message.id && message.id <= lastId;
 }
 
-/** Returns whether a log has, or once had, a message or a gap that covers it. */
-function hasPassed({ entries }: Log, wanted: Message): boolean {
-  return entries.some(({ message, gap }) => message === wanted || (gap !== undefined && covers(gap, wanted)));
+/** Returns whether a log has, or once had, a message. */
+export function hasCopy({ entries }: Log, wanted: Message): boolean {
+  return entries.some(({ message }) => message === wanted);
+}
+
+/** Returns whether a log has, or once had, a gap that covers a message. */
+export function hasSkipped({ entries }: Log, message: Message): boolean {
+  return entries.some(({ gap }) => gap !== undefined && covers(gap, message));
+}
+
+export function hasPassed(log: Log, message: Message): boolean {
+  return hasCopy(log, message) || hasSkipped(log, message);
 }
 
 /** In the course mode, a node has a single sequence of IDs, so its name stands for the epoch. */
@@ -885,7 +767,7 @@ function formatRange({ origin, epoch }: EpochName, ...ids: readonly number[]): s
   return `${origin}${epoch === origin ? '' : `@${epoch.slice(0, 4)}`}:${ids.join('-')}`;
 }
 
-function describe(message: Message): string {
+export function describe(message: Message): string {
   const copies = Array.from(message.receivedAt, ([node, at]) => `n${node} at ${formatTime(at)}`);
   return `${formatRange(message, message.id)} (logged by ${copies.join(', ')})`;
 }

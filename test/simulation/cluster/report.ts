@@ -4,6 +4,7 @@
 export type Property =
   | 'delivery'
   | 'handover'
+  | 'needless stop failure'
   | 'only copy'
   | 'needless gap'
   | 'false failure'
@@ -85,6 +86,16 @@ export const CHECKS = [
   'a datagram is encrypted',
   'a best-effort message arrives at most once',
   'an operation succeeds after healing',
+  'a stop reports what it has not handed over',
+  'a stop reports its unacknowledged private messages',
+  'a stop fails if its rule requires it',
+  'a stop fails only if its rule allows it',
+  'a stop waits for a silent peer',
+  'a stop saves the whole log',
+  'a private message is acknowledged, held or given up',
+  'a report about a replica is true',
+  'a confirmation of a replica expires',
+  'a wait for replicas is given up only for a discarded message',
 ] as const;
 type Check = (typeof CHECKS)[number];
 
@@ -103,9 +114,6 @@ export const EXEMPTIONS = [
   'origin removed by all neighbors',
   'unidentified damaged record',
   'neighbor crashed during a stop',
-  'neighbor stopped later',
-  'message given up by its sender',
-  'buffered message of crashed nodes',
   'all peers have stopped',
   'conflict after a clock was set back',
   'slow transfer through small queues',

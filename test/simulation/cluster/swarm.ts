@@ -26,13 +26,16 @@ import { shrinkCapacities } from './capacities.mjs';
 import { Delays } from './delays.js';
 import { drawFrom, type Feature, Features, MAX_STALL_MS, type Machine, SEED_NODE } from './features.js';
 import { LinkFaults } from './link-faults.js';
-import { type Entry, Oracle, type Stop } from './oracle.js';
+import { type Entry, Oracle } from './oracle.js';
 import { createPayload, damageRecord, findLabels } from './payloads.js';
+import { PrivateMessageChecker } from './private-messages.js';
 import { Reachability } from './reachability.js';
+import { ReplicaChecker } from './replicas.js';
 import { formatTime, Report } from './report.js';
 import { RetentionChecker } from './retention.js';
 import { RouteRumorChecker } from './route-rumors.js';
 import { listOmittedFeatures, setupOf } from './seeds.js';
+import { StopChecker } from './stops.js';
 import { Workloads } from './workloads.js';
 
 /** Maximum virtual time from healing until the cluster has converged, in milliseconds. */
@@ -84,6 +87,9 @@ class Swarm {
   private readonly linkFaults: LinkFaults;
   private readonly retention: RetentionChecker;
   private readonly oracle: Oracle;
+  private readonly privateMessages: PrivateMessageChecker;
+  private readonly replicas: ReplicaChecker;
+  private readonly stops: StopChecker;
   private readonly routeRumors: RouteRumorChecker;
   private readonly workloads: Workloads;
   private readonly bestEffort: BestEffortWorkload;
@@ -141,12 +147,24 @@ class Swarm {
     this.linkFaults = new LinkFaults(this.network, this.faults, random, this.reachability, this.report);
     this.retention = new RetentionChecker(this.network, this.machines, this.report);
     this.oracle = new Oracle(this.network, features, this.reachability, this.retention, this.delays, this.report);
+    this.privateMessages = new PrivateMessageChecker(this.network, features, this.oracle, this.report);
+    this.replicas = new ReplicaChecker(this.network, this.oracle, this.report);
+    this.stops = new StopChecker(
+      this.network,
+      features,
+      this.reachability,
+      this.oracle,
+      this.privateMessages,
+      this.report,
+    );
     this.workloads = new Workloads(
       this.network,
       features,
       random.fork('workloads'),
       this.reachability,
       this.oracle,
+      this.privateMessages,
+      this.replicas,
       this.report,
     );
     this.bestEffort = new BestEffortWorkload(this.network, features, new Random(seed).fork('best effort'), this.report);
@@ -181,6 +199,7 @@ class Swarm {
     if (features.has('best-effort messages')) await this.checkBestEffort();
     if (!features.has('no extensions')) await this.checkServices();
     this.oracle.finish();
+    if (!features.has('no extensions')) await this.stopAll();
     if (features.has('encryption') && !features.has('duplication') && this.encryptedBytes !== network.sent.bytes)
       report.fail(
         'encryption',
@@ -202,6 +221,9 @@ class Swarm {
       [(node) => this.publish(node, 1 + this.random.below(3), undefined, true), 3, 'replica counts'],
       [(node) => this.crash(node), 3, 'crashes'],
       [(node) => this.stop(node), 2, 'graceful stops'],
+      [(node) => this.stopWithNeighbors(node), 2, 'group stops'],
+      [(node) => this.stopInIsolation(node), 2, 'isolated stops'],
+      [(node) => this.loseReplica(node), 1, 'lost replicas'],
       [(node) => this.join(node), 2, 'joins'],
       [(node) => this.pause(node), 1, 'pauses'],
       [(node) => this.backUp(node), 2, 'backups'],
@@ -231,9 +253,12 @@ class Swarm {
     await this.network.time.until(() => {
       this.retention.poll();
       this.oracle.poll();
+      this.stops.poll();
+      this.replicas.poll();
       this.workloads.poll();
       return isDone?.() === true;
     }, ms);
+    for (const node of this.reachability.active) this.privateMessages.check(node);
   }
 
   /** Waits until a condition holds, but at most for `HEAL_TIMEOUT_MS`. */
@@ -299,10 +324,30 @@ class Swarm {
   private onStarted(node: number, entries: readonly Entry[] | undefined): void {
     this.retention.onStarted(node, entries === undefined);
     this.oracle.onStarted(node, entries);
+    this.stops.onStarted(node);
+    this.observePackets(node);
     this.routeRumors.onStarted(node);
     this.reachability.onStarted(node);
     this.reachability.update();
     if (this.features.has('best-effort messages')) this.bestEffort.sendToAll(node);
+  }
+
+  /** Shows the checkers what a node sends and receives, after decryption and reassembly. Bundled rumors are left out. */
+  private observePackets(node: number): void {
+    const core = this.network.node(node);
+    const receive = core.receive.bind(core);
+    core.receive = (packet, from, bytes) => {
+      this.stops.onReceived(node, packet, from.port);
+      this.privateMessages.onReceived(node, packet);
+      this.replicas.onReceived(node, packet, from.port);
+      receive(packet, from, bytes);
+    };
+    const { outbox } = core.context;
+    const send = outbox.send.bind(outbox);
+    outbox.send = (packet, to) => {
+      this.replicas.onSent(node, packet);
+      return send(packet, to);
+    };
   }
 
   // Actions.
@@ -419,27 +464,110 @@ class Swarm {
 
   /** Begins a graceful stop. Other actions continue meanwhile, so several nodes can stop at once. */
   private async stop(node: number): Promise<void> {
-    const { reachability, random } = this;
-    if (reachability.active.length <= 2) return;
     await this.maybePublish(node);
-    this.report.note('stop', `n${node} begins a graceful stop`);
-    const stop = this.oracle.onStopping(node);
-    reachability.stopping.add(node);
-    reachability.onFault();
-    this.track(this.awaitStop(stop, random.chance(0.6) && !this.mustReturn(node)));
+    const mayLeave = this.reachability.active.length > 2 && !this.mustReturn(node);
+    this.beginStop(node, this.random.chance(0.6) && mayLeave);
   }
 
-  private async awaitStop(stop: Stop, isPermanent: boolean): Promise<void> {
+  private beginStop(node: number, isPermanent = false): void {
+    this.report.note('stop', `n${node} begins a graceful stop`);
+    this.stops.onStopping(node);
+    this.reachability.stopping.add(node);
+    this.reachability.onFault();
+    this.track(this.finishStop(node, isPermanent));
+  }
+
+  private async finishStop(node: number, isPermanent: boolean): Promise<void> {
     const { network, reachability } = this;
-    const { node } = stop;
     await network.control(node)?.leave();
     const { drainReport } = network.node(node);
     const outcome = `${drainReport?.isFailure ? 'a failure' : 'success'} with ${drainReport?.remainingMessages ?? 0} messages left`;
     this.report.note('stop', `n${node} has stopped${isPermanent ? ' for good' : ''} and reports ${outcome}`);
-    this.oracle.onStopped(stop, drainReport);
+    this.stops.onStopped(node);
     if (isPermanent) await network.remove(node);
     reachability.stopping.delete(node);
     reachability.onFault();
+  }
+
+  private async awaitStops(): Promise<void> {
+    await this.waitUntil(() => this.reachability.stopping.size === 0, 20);
+  }
+
+  /** Stops a node together with one neighbor, with all neighbors or with all nodes, and then restarts them. */
+  private async stopWithNeighbors(node: number): Promise<void> {
+    const neighbors = this.listActiveNeighbors(node);
+    const others = drawFrom(this.random, [neighbors.slice(0, 1), neighbors, this.reachability.active]);
+    const group = [...new Set([node, ...others])];
+    await this.stopGroup(group);
+    for (const each of group) if (this.network.state(each) === 'down') await this.restart(each, 'restart');
+  }
+
+  /** Stops nodes at the same time, in quick succession, one after the other, or as a rolling restart does. */
+  private async stopGroup(group: readonly number[]): Promise<void> {
+    const { random } = this;
+    const pace = drawFrom(random, ['at once', 'overlapping', 'in turn', 'rolling']);
+    if (pace === 'at once') for (const node of group) await this.maybeSend(node);
+    for (const node of group) {
+      if (pace !== 'at once') await this.maybeSend(node);
+      this.beginStop(node);
+      if (pace === 'at once') continue;
+      await (pace === 'overlapping' ? this.wait(random.below(100)) : this.awaitStops());
+      if (pace !== 'rolling') continue;
+      await this.restart(node, 'restart');
+      await this.wait(random.below(1_000));
+    }
+    await this.awaitStops();
+  }
+
+  /**
+   * Stops a node whose neighbors have just been cut off, have crashed or have been replaced. The fault may end during
+   * the stop.
+   */
+  private async stopInIsolation(node: number): Promise<void> {
+    const { random, reachability } = this;
+    const to = drawFrom(random, reachability.active);
+    // The first private message discovers the route, so that the node accepts the second one despite the fault.
+    const sendsPrivately = to !== node && random.chance(0.5);
+    if (sendsPrivately) this.workloads.sendPrivateMessage(node, to);
+    this.publish(node, 1 + random.below(3));
+    await this.wait(random.below(1_500));
+    const fault = drawFrom(random, ['partition', 'crash', 'replacement']);
+    const victims = fault === 'partition' ? [] : this.listActiveNeighbors(node);
+    if (fault === 'partition') this.linkFaults.isolate(node);
+    for (const victim of victims) await this.kill(victim);
+    if (fault === 'replacement') for (const victim of victims) await this.restart(victim, this.drawRestartKind());
+    if (sendsPrivately) this.workloads.sendPrivateMessage(node, to);
+    await this.maybePublish(node);
+    // After the longest time, the node has noticed the fault and has given up its private message.
+    await this.wait(drawFrom(random, [0, 0, 200, 2_000, 15_000]));
+    this.beginStop(node);
+    await this.wait(random.below(10_000), () => !reachability.stopping.has(node));
+    if (fault === 'partition') this.linkFaults.togglePartition();
+    if (fault === 'crash') for (const victim of victims) await this.restart(victim, 'restart');
+    await this.awaitStops();
+    await this.restart(node, 'restart');
+  }
+
+  /** Crashes a neighbor that may have just confirmed a replica, and restarts it before or after the confirmation expires. */
+  private async loseReplica(node: number): Promise<void> {
+    const { random } = this;
+    this.publish(node, 1, undefined, true);
+    await this.wait(random.below(1_000));
+    const [neighbor] = this.listActiveNeighbors(node);
+    if (neighbor === undefined) return;
+    await this.kill(neighbor);
+    await this.wait(drawFrom(random, [10, 2_000]));
+    await this.restart(neighbor, this.drawRestartKind());
+  }
+
+  /** Sometimes lets a node send a private message or publish just before its stop. */
+  private async maybeSend(node: number): Promise<void> {
+    if (this.random.chance(0.3)) this.workloads.sendPrivateMessage(node);
+    await this.maybePublish(node);
+  }
+
+  private drawRestartKind(): RestartKind {
+    return this.features.has('lost disks') && this.random.chance(0.5) ? 'lost disk' : 'restart';
   }
 
   /** Keeps a node down for longer than its age limit. Afterward, a new node may fetch the history from it. */
@@ -460,7 +588,7 @@ class Swarm {
 
   /** Resumes a paused node, or restarts a crashed node. Rarely, the crashed node is removed for good instead. */
   private async recoverNode(): Promise<void> {
-    const { random, features } = this;
+    const { random } = this;
     const nodes = this.listNodes('paused', 'down');
     if (nodes.length === 0) return;
     const node = drawFrom(random, nodes);
@@ -470,7 +598,7 @@ class Swarm {
       return this.network.remove(node);
     }
     if (this.backups.has(node) && random.chance(0.5)) return this.restart(node, 'restored backup');
-    return this.restart(node, features.has('lost disks') && random.chance(0.5) ? 'lost disk' : 'restart');
+    return this.restart(node, this.drawRestartKind());
   }
 
   private async resume(node: number): Promise<void> {
@@ -666,6 +794,17 @@ class Swarm {
       report.fail('replicas', `a retry never ends: ${operation.describe()}`);
   }
 
+  /** Requires every private message to be acknowledged or given up by now, and then stops the last nodes. */
+  private async stopAll(): Promise<void> {
+    const { active } = this.reachability;
+    const findHolder = (): number | undefined => active.find((node) => this.privateMessages.count(node).held > 0);
+    await this.waitUntil(() => findHolder() === undefined, 100);
+    const holder = findHolder();
+    if (holder !== undefined) this.report.fail('private messages', `n${holder} holds a private message forever`);
+    await this.stopGroup(active);
+    for (const node of this.reachability.stopping) this.report.fail('progress', `the stop of n${node} never returned`);
+  }
+
   /** Requires one of a series of best-effort messages to arrive, whatever routes the faults have left behind. */
   private async checkBestEffort(): Promise<void> {
     const { active } = this.reachability;
@@ -773,6 +912,10 @@ class Swarm {
 
   private machineOf(node: number): Machine {
     return this.machines[node] as Machine;
+  }
+
+  private listActiveNeighbors(node: number): readonly number[] {
+    return this.reachability.active.filter((other) => this.network.areLinked(node, other));
   }
 
   private listNodes(...states: readonly NodeState[]): readonly number[] {

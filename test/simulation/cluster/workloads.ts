@@ -2,18 +2,17 @@
 // download files, and wait for replicas. A crash or a partition may defeat such a client, but load alone must only slow it down. The one
 // exception is described at `isStarved`. After `requireSuccess`, nothing excuses a failure.
 
-import { rangeDigest } from '../../../src/core/delivery/progress-reporter.js';
 import type { Download } from '../../../src/core/files/download.js';
-import { createContent } from '../../../src/core/protocol/content.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
-import type { MessageRange } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { DEFAULT_ROUTE_TIMEOUT_MS } from '../../../src/node/control/await-route.js';
 import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import type { MemoryDisk } from '../../../src/testbed/engines/emulated/memory-disk.js';
 import { drawFrom, type Features } from './features.js';
 import type { Oracle } from './oracle.js';
+import type { PrivateMessageChecker } from './private-messages.js';
 import type { Reachability } from './reachability.js';
+import type { ReplicaChecker } from './replicas.js';
 import type { Property, Report } from './report.js';
 
 /** Number of times that a client in the course mode repeats a private message that has failed with NO_ROUTE. */
@@ -47,6 +46,8 @@ export class Workloads {
     private readonly random: Random,
     private readonly reachability: Reachability,
     private readonly oracle: Oracle,
+    private readonly privateMessages: PrivateMessageChecker,
+    private readonly replicas: ReplicaChecker,
     private readonly report: Report,
   ) {}
 
@@ -65,9 +66,8 @@ export class Workloads {
   }
 
   /** Sends one private message as SendMessage does, which first discovers a route if necessary. */
-  sendPrivateMessage(node: number): void {
+  sendPrivateMessage(node: number, to = this.drawOther(node)): void {
     const { network, oracle } = this;
-    const to = this.drawOther(node);
     if (to === undefined) return;
     const text = `<private ${++this.count}>`;
     let problem = 'it has not arrived';
@@ -78,7 +78,7 @@ export class Workloads {
     const send = (): void => {
       if (network.state(node) !== 'up' || network.node(node) !== core) return;
       try {
-        network.act(node, ({ services }) => services.sendPrivate(text, `n${to}`));
+        this.privateMessages.send(node, text, to);
       } catch (error) {
         if (!(error instanceof PeersterError)) throw error;
         problem = error.message;
@@ -113,7 +113,7 @@ export class Workloads {
 
   /** Sends private messages to one node at once, until the sender refuses a message. */
   sendPrivateBurst(node: number): void {
-    const { network, random, oracle } = this;
+    const { random, oracle } = this;
     const to = this.drawOther(node);
     if (to === undefined) return;
     const sent: string[] = [];
@@ -121,7 +121,7 @@ export class Workloads {
     try {
       for (let left = 20 + random.below(80); left > 0; left--) {
         const text = `<private ${++this.count}>`.padEnd(bytes, '.');
-        network.act(node, ({ services }) => services.sendPrivate(text, `n${to}`));
+        this.privateMessages.send(node, text, to);
         sent.push(text);
       }
     } catch (error) {
@@ -193,11 +193,9 @@ export class Workloads {
   /** Waits for replicas of a message that a node has just published. */
   awaitReplicas(node: number, id: number, text: string): void {
     if (!this.reachability.active.includes(node)) return;
-    const content = createContent(text);
     const { origin } = this.network.node(node);
-    const range = { origin, firstId: id, lastId: id, digest: rangeDigest(content, content) };
-    this.replicaRetries.push(() => this.requestReplicas(node, { ...range }, text, false));
-    this.requestReplicas(node, range, text, this.isStrict);
+    this.replicaRetries.push(() => this.requestReplicas(node, origin, id, text, false));
+    this.requestReplicas(node, origin, id, text, this.isStrict);
   }
 
   /** Repeats every wait for replicas, as a client does whose response was lost. The messages may be deleted by now. */
@@ -205,33 +203,26 @@ export class Workloads {
     for (const retry of this.replicaRetries) retry();
   }
 
-  /**
-   * Requires a wait to end with enough replicas or, if a node has discarded the message, with a final error. The count
-   * must never exceed the saved copies.
-   */
-  private requestReplicas(node: number, range: MessageRange, text: string, mustSucceed: boolean): void {
-    const { network, oracle, report } = this;
+  /** Requires a wait to end with a final error, or with as many replicas as it wants and the live neighbors can provide. */
+  private requestReplicas(node: number, origin: string, id: number, text: string, mustSucceed: boolean): void {
+    const { network, replicas, report } = this;
     if (!this.reachability.active.includes(node)) return;
-    const core = network.node(node);
-    const id = range.lastId;
-    const wanted = Math.min(1 + this.random.below(2), core.neighbors.length);
-    const request = network.act(node, ({ progress }) => progress.requestReplicas(range));
+    const wait = replicas.open(node, origin, id, text);
+    const { core, request } = wait;
+    const countLive = (): number =>
+      Array.from(core.neighbors).filter(({ port }) => ['up', 'paused'].includes(network.state(port))).length;
+    const wanted = Math.min(1 + this.random.below(2), countLive());
     report.note('replicas', `n${node} waits for ${wanted} more replicas of its message ${id}`);
-    const isOver = (): boolean => {
-      const count = request.count();
-      if (count > 0 && count > oracle.countSavedCopies(text, node))
-        report.fail('replicas', `n${node} counts ${count} more replicas of its message ${id}, but fewer were saved`);
-      if (count >= (mustSucceed ? Math.max(1, wanted) : Math.min(wanted, core.neighbors.length))) return true;
-      // Even after healing, a neighbor with a tiny size limit can delete the message before confirming it.
-      if (!request.isFutile(wanted)) return false;
-      if (!oracle.isDiscardedAnywhere(text, node))
-        report.fail('replicas', `n${node} gives up on replicas of its message ${id}, which no node has discarded`);
-      return true;
-    };
+    // Even after healing, a neighbor with a tiny size limit can delete the message before confirming it. The node cannot
+    // give up then if a dead neighbor might still return, so the client wants no more than the others can provide.
+    const countPossible = (): number => countLive() - (countLive() < core.neighbors.length ? wait.discarders.size : 0);
+    const isOver = (): boolean =>
+      request.count() >= (mustSucceed && wanted === 0 ? 1 : Math.min(wanted, countPossible())) ||
+      replicas.isFutile(wait, wanted);
     this.add('replicas', {
       poll: () => {
         if (network.state(node) !== 'up' || network.node(node) !== core || !isOver()) return false;
-        request.cancel();
+        replicas.close(wait);
         return true;
       },
       describe: () => `n${node} counts ${request.count()} of ${wanted} more replicas of its message ${id}`,

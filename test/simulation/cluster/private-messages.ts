@@ -1,0 +1,90 @@
+// Accounts for every private message that a node of the swarm simulation has accepted from a client. The message must be
+// acknowledged by its destination, still be held by its sender, or have been reported as given up. No fault excuses a
+// violation.
+//
+// The checker matches acknowledgments with messages by the IDs in the packets. It leaves out the course mode, in which a
+// node sends a message only once if the next hop has not announced its capabilities.
+
+import type { Node } from '../../../src/core/node.js';
+import { type Packet, RouteOutcome } from '../../../src/core/protocol/packet.js';
+import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
+import type { Features } from './features.js';
+import type { Oracle } from './oracle.js';
+import { labelOf } from './payloads.js';
+import type { Report } from './report.js';
+
+/** The private messages of one run of a node. */
+interface Outbox {
+  /** The destination of each accepted message for which no acknowledgment has arrived, by the message's text. */
+  readonly unacknowledged: Map<string, string>;
+  givenUpCount: number;
+}
+
+export class PrivateMessageChecker {
+  private readonly outboxes = new Map<Node, Outbox>();
+  /** The text of the message to which each acknowledgment ID belongs. */
+  private readonly texts = new Map<number, string>();
+
+  constructor(
+    private readonly network: EmulatedEngine,
+    private readonly features: Features,
+    private readonly oracle: Oracle,
+    private readonly report: Report,
+  ) {
+    network.observe({
+      wants: (kind) => kind === 'route-repair',
+      onEvent: (_at, node, event) => {
+        const outbox = this.outboxes.get(network.node(node));
+        if (event.kind !== 'route-repair' || event.step !== 'undelivered' || outbox === undefined) return;
+        outbox.givenUpCount++;
+        report.note('private messages', `n${node} gives up a private message to ${event.destination}`);
+      },
+    });
+  }
+
+  /** Sends a private message. Throws PeersterError if the node refuses the message. */
+  send(node: number, text: string, to: number): void {
+    const core = this.network.node(node);
+    const outbox = this.outboxes.get(core) ?? { unacknowledged: new Map(), givenUpCount: 0 };
+    if (!this.features.has('course mode')) this.outboxes.set(core, outbox);
+    this.network.act(node, ({ services }) => services.sendPrivate(text, `n${to}`));
+    outbox.unacknowledged.set(text, `n${to}`);
+    this.report.count('a private message is acknowledged, held or given up', this.outboxes.has(core) ? 1 : 0);
+  }
+
+  /** Observes a packet just before a node handles it. */
+  onReceived(node: number, packet: Packet): void {
+    if (packet.kind === 'private' && packet.route?.ackId) this.texts.set(packet.route.ackId, packet.text);
+    if (packet.kind !== 'routeAck' || packet.outcome !== RouteOutcome.delivered) return;
+    const text = this.texts.get(packet.id) ?? '';
+    const unacknowledged = this.outboxes.get(this.network.node(node))?.unacknowledged;
+    const destination = unacknowledged?.get(text);
+    if (destination === undefined) return;
+    unacknowledged?.delete(text);
+    if (this.oracle.privateRecipients.get(text)?.name !== destination)
+      this.report.fail('private messages', `${labelOf(text)} was acknowledged, but ${destination} has not logged it`);
+  }
+
+  /** Counts the private messages of a node's current run. `unacknowledged` includes those that were given up. */
+  count(node: number): { readonly unacknowledged: number; readonly held: number; readonly givenUp: number } {
+    const core = this.network.node(node);
+    const outbox = this.outboxes.get(core);
+    return {
+      unacknowledged: outbox?.unacknowledged.size ?? 0,
+      held: core['unicastServices']?.router.heldMessageCount ?? 0,
+      givenUp: outbox?.givenUpCount ?? 0,
+    };
+  }
+
+  /** Checks that a node holds exactly the unacknowledged messages that it has not given up. */
+  check(node: number): void {
+    if (!this.outboxes.has(this.network.node(node))) return;
+    const { unacknowledged, held, givenUp } = this.count(node);
+    // An acknowledgment can still arrive after the node has given up.
+    if (held <= unacknowledged && unacknowledged <= held + givenUp) return;
+    this.report.fail(
+      'private messages',
+      `${unacknowledged} private messages of n${node} are unacknowledged, but it holds ${held} and has given up ${givenUp}`,
+    );
+  }
+}
