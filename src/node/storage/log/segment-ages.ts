@@ -39,11 +39,15 @@ export class SegmentAges {
     { wall, monotonic }: Instant,
   ) {
     const corrections = JSON.parse(stored ?? '[]') as Correction[];
-    const timeOf = ({ lastAt, end }: StoredSegment): number => {
+    const timeOf = ({ lastAt, end, count }: StoredSegment): number => {
       const ms = corrections.find(([position]) => end <= position)?.[1] ?? 0;
       // The clock may have been behind in the previous run, so a plausible timestamp is never moved back.
       if (lastAt <= wall) return lastAt + Math.max(0, ms);
-      // For the same reason, a future timestamp counts as the present if its correction is further from the wall clock.
+      // A segment that has grown since its correction can still have the timestamp from before the clock was set back.
+      // Compared with that timestamp, the corrected segments would look older by the size of the step.
+      if (corrections.some(([position]) => end - count < position && position < end) && ms === 0) return wall;
+      // Because the clock may have been behind, a future timestamp counts as the present if its correction is
+      // further from the wall clock.
       return wall - (lastAt + ms) > lastAt - wall ? wall : lastAt + ms;
     };
     const used = segments.filter(({ count }) => count > 0);

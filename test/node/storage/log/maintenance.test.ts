@@ -209,3 +209,20 @@ test.each([
   });
   expect(areKept).toEqual([true, true, true, false]);
 });
+
+test('an age limit keeps recent messages if the clock is set back before each of two restarts', () => {
+  const HOUR_MS = 3_600_000;
+  let log = new MaintainedLog(new TestLogDisk(), AGE_LIMIT, TODAY);
+  log.append(1);
+  log.wait(11);
+  log.append(1);
+  expect(listSegments(log.disk)).toEqual([1, 2]);
+  // Without an age limit, the second segment grows after its correction has been stored.
+  log = new MaintainedLog(log.disk.afterKill(), {}, TODAY - HOUR_MS);
+  log.append(1);
+  log = new MaintainedLog(log.disk.afterKill(), AGE_LIMIT, TODAY - 2 * HOUR_MS);
+  log.wait(60);
+  expect(listSegments(log.disk)).toContain(1);
+  log.wait(30);
+  expect(listSegments(log.disk)).not.toContain(1);
+});
