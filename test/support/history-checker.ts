@@ -42,8 +42,8 @@ export interface WatchHistory {
   readonly mayDecline?: boolean;
   /** Whether the log had already discarded entries when the watch began, so that the start of the history is unknown. */
   readonly isPartial?: boolean;
-  /** Whether damage has erased the last record of an epoch, which the node must then fetch again after later epochs. */
-  readonly hasForgottenEpoch?: boolean;
+  /** The epochs whose last record damage has erased. The node must fetch that record again, after later epochs. */
+  readonly forgottenEpochs?: readonly EpochName[];
 }
 
 /** Collects the acknowledged messages of a run, and checks watch histories against them. */
@@ -51,6 +51,8 @@ export class HistoryChecker {
   /** Descriptions of the violations that have been found so far. */
   readonly failures = new Set<string>();
   readonly acknowledged: CheckedMessage[] = [];
+  /** Number of times that the order of two epochs has been checked. */
+  orderedEpochCount = 0;
   /** The text of every known message, by epoch and ID. Any other ID may belong to a route rumor. */
   private readonly texts = new Map<string, Map<number, string>>();
   private readonly identities = new Map<string, string>();
@@ -96,7 +98,8 @@ export class HistoryChecker {
   }
 
   private checkOrder(history: WatchHistory): void {
-    const { name, events, mayDecline = false, isPartial = false, hasForgottenEpoch = false } = history;
+    const { name, events, mayDecline = false, isPartial = false, forgottenEpochs = [] } = history;
+    const forgotten = new Set(forgottenEpochs.map(keyOf));
     const lastIds = new Map<string, number>();
     /** For each epoch, the ID up to which the first message of a later epoch has ruled out further events. */
     const closedIds = new Map<string, number>();
@@ -111,7 +114,9 @@ export class HistoryChecker {
       const [passed] = this.listMessageIds(event, reached + 1, firstId - 1);
       if (passed !== undefined) fail(`passed ${format({ ...event, id: passed })} without a gap`);
       const predecessor = 'text' in event && !lastIds.has(key) ? this.predecessors.get(key) : undefined;
-      if (predecessor !== undefined && !hasForgottenEpoch && this.listMessageIds(event, 1, firstId - 1).length === 0) {
+      const isOrdered = predecessor !== undefined && !forgotten.has(keyOf(predecessor));
+      if (isOrdered && this.listMessageIds(event, 1, firstId - 1).length === 0) {
+        this.orderedEpochCount++;
         const previous = keyOf(predecessor);
         if ((lastIds.get(previous) ?? (isPartial ? predecessor.id : 0)) < predecessor.id)
           fail(`received ${first} before ${format(predecessor)} of the previous epoch`);

@@ -7,8 +7,8 @@ import { NO_PEER } from '../../../src/core/protocol/peer.js';
 import type { Random } from '../../../src/core/protocol/random.js';
 import { MAX_ROUTE_WAIT_MS } from '../../../src/core/unicast/unrouted-queue.js';
 import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
-import { drawFrom, type Features } from './features.js';
-import { labelOf } from './payloads.js';
+import { drawFrom } from './features.js';
+import { findLabels, labelOf } from './payloads.js';
 import type { Report } from './report.js';
 
 interface Sent {
@@ -16,6 +16,8 @@ interface Sent {
   /** Time before which the sender must not drop the message for lack of a route. */
   readonly waitsUntil: number;
   hasArrived: boolean;
+  /** Whether the network has duplicated a datagram that contains the message. */
+  isDuplicated?: boolean;
 }
 
 export class BestEffortWorkload {
@@ -23,7 +25,6 @@ export class BestEffortWorkload {
 
   constructor(
     private readonly network: EmulatedEngine,
-    private readonly features: Features,
     private readonly random: Random,
     private readonly report: Report,
   ) {}
@@ -40,7 +41,7 @@ export class BestEffortWorkload {
     const text = `<best-effort ${this.sent.size}>`.padEnd(bytes, '.');
     const waitMs = network.node(node).routes.hasFailedOrLeft(`n${to}`) ? 0 : MAX_ROUTE_WAIT_MS;
     const sent = { to, waitsUntil: network.now + waitMs, hasArrived: false };
-    this.sent.set(text, sent);
+    this.sent.set(labelOf(text), sent);
     try {
       network.act(node, ({ services }) => services.sendBestEffort(text, `n${to}`));
     } catch (error) {
@@ -50,10 +51,19 @@ export class BestEffortWorkload {
     return sent;
   }
 
+  /** Records a datagram that the network has duplicated. An encrypted datagram reveals no label, and excuses nothing. */
+  onDuplicated(datagram: Uint8Array): void {
+    if (this.sent.size === 0) return;
+    for (const label of findLabels(datagram, /<best-effort \d+>/g)) {
+      const sent = this.sent.get(label);
+      if (sent !== undefined) sent.isDuplicated = true;
+    }
+  }
+
   onEvent(node: number, event: NodeEvent): void {
     if (event.kind !== 'private' && event.kind !== 'dropped') return;
     const text = event.message?.text ?? '';
-    const sent = this.sent.get(text);
+    const sent = this.sent.get(labelOf(text));
     if (sent === undefined) return;
     const fail = (problem: string): void => this.report.fail('best effort', `n${node} ${problem}: ${labelOf(text)}`);
     if (event.kind === 'dropped') {
@@ -62,7 +72,7 @@ export class BestEffortWorkload {
       return;
     }
     if (node !== sent.to) fail(`received a message for n${sent.to}`);
-    if (!this.features.has('duplication')) {
+    if (!sent.isDuplicated) {
       this.report.count('a best-effort message arrives at most once');
       if (sent.hasArrived) fail('received a message twice');
     }

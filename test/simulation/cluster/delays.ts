@@ -2,7 +2,7 @@
 //
 // Neither counts as a fault that explains a failure report or an unfinished operation, and neither ends when the other
 // faults are healed. The nodes must keep all guarantees on a path whose delay varies. The exception is jitter
-// together with small queues, which can starve a download (see workloads.ts).
+// together with an overflowing queue, which can starve a download (see workloads.ts).
 
 import type { Random } from '../../../src/core/protocol/random.js';
 import type { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
@@ -23,7 +23,6 @@ const STEP_CHOICES_MS = [0, 25, 75, 150, 300];
 export class Delays {
   private jitterMs = 0;
   private stepMs = 0;
-  private maxStepMs = 0;
   /** The ID of the fault that adds `stepMs`, and the links that it affects. Undefined if `stepMs` is 0. */
   private stepFault: { readonly id: string; readonly on: LinkSelector } | undefined;
 
@@ -33,16 +32,6 @@ export class Delays {
     private readonly faults: ActiveFaults,
     private readonly report: Report,
   ) {}
-
-  /** Upper limit of the delay that jitter and steps have added to any datagram so far, in milliseconds. */
-  get maxAddedMs(): number {
-    return this.jitterMs + this.maxStepMs;
-  }
-
-  /** Upper limit of the round-trip time of any link so far, without queuing, in milliseconds. */
-  get maxRoundTripMs(): number {
-    return 2 * (this.features.maxBaseDelayMs + this.maxAddedMs);
-  }
 
   /** Adds a random delay to each datagram on all or some links for the rest of the run. */
   startJitter(names: readonly string[]): void {
@@ -58,7 +47,6 @@ export class Delays {
     const limitMs = MAX_DELAY_MS - this.features.maxBaseDelayMs - this.jitterMs;
     const choices = STEP_CHOICES_MS.map((ms) => Math.min(ms, limitMs)).filter((ms) => ms !== previousMs);
     const ms = (this.stepMs = drawFrom(this.random, choices));
-    this.maxStepMs = Math.max(this.maxStepMs, ms);
     const on = stepFault?.on ?? this.drawLinks(names);
     if (stepFault !== undefined) faults.remove(stepFault.id);
     this.stepFault =

@@ -96,6 +96,7 @@ const RARE_STATES = {
   searches: [0.25],
   'many nodes': [0.04],
   'other intervals': [0.15],
+  'dead nodes': [0.6, 'crashes'],
   'no extensions': [0.15, 'course mode'],
   'sync errors': [0.3, 'disks'],
   'damaged last writes': [0.25, 'disks'],
@@ -183,6 +184,8 @@ export const MAX_OFFSET_WITH_EXPIRY_MS = 2_000;
 const MAX_OFFSET_MS = 3_600_000;
 /** Maximum duration of a sync on a stalled disk. */
 export const MAX_STALL_MS = 8_000;
+/** Size of the queue of a link with a bandwidth limit, in bytes. Small queues grow to this size at healing. */
+export const QUEUE_BYTES = 65_536;
 /** The settings that limit the cache in runs with long logs. */
 const SMALL_CACHE = { maxLogEntries: 8, maxLogBytes: 10_000 };
 
@@ -198,14 +201,12 @@ export interface Machine {
 
 /** The features that a seed has drawn, and the source of the parameters that depend on them. */
 export class Features {
-  /** Longest time for which the queues of a link and of a processor can delay a packet, in milliseconds. */
-  maxQueueDelayMs = 0;
   readonly drawn = new Set<Feature>();
   readonly settings: Settings;
   /** The values of the capacities that the run shrinks (see capacities.mjs). */
   readonly capacities: Readonly<Record<string, number>>;
   readonly strategy: NamedStrategy;
-  /** The faults that apply to all links for the whole run. */
+  /** The faults that apply to all links for the whole run, except that small queues end at healing. */
   readonly linkFaults: readonly Fault[];
   /** Maximum delay that the delay fault in `linkFaults` adds to a datagram, in milliseconds. */
   readonly maxBaseDelayMs: number;
@@ -341,9 +342,8 @@ export class Features {
     if (this.has('duplication')) faults.push({ kind: 'duplication', probability: 0.1 });
     if (this.has('bandwidth limit')) {
       const bytesPerSecond = drawFrom(random, [16_000, 32_000, 125_000]);
-      const queueBytes = this.has('small queues') ? 4_500 : 65_536;
+      const queueBytes = this.has('small queues') ? 4_500 : QUEUE_BYTES;
       faults.push({ kind: 'bandwidth', bytesPerSecond, queueBytes });
-      this.maxQueueDelayMs += (1_000 * queueBytes) / bytesPerSecond;
     }
     if (this.has('slow processors')) {
       // Best-effort messages cause a route discovery for every pair of nodes. With many nodes, that traffic would
@@ -354,9 +354,7 @@ export class Features {
       const hasSlowCatchUp = this.has('no extensions') && this.has('replacement of every member');
       const rates = hasManyDiscoveries || hasSlowCatchUp ? [500] : [100, 200, 500];
       const packetsPerSecond = drawFrom(random.fork('processors'), rates);
-      const queuePackets = 1_000;
-      faults.push({ kind: 'slow', delay: 0, packetsPerSecond, queuePackets });
-      this.maxQueueDelayMs += (1_000 * queuePackets) / packetsPerSecond;
+      faults.push({ kind: 'slow', delay: 0, packetsPerSecond, queuePackets: 1_000 });
     }
     return faults;
   }

@@ -78,7 +78,6 @@ export class LinkFaults {
     if (neighbors.length > 0) {
       const neighbor = drawFrom(random, neighbors);
       report.note('link move', `n${node} removes its link to n${neighbor}`);
-      reachability.onUnlinked(node, neighbor);
       await network.unlink(node, neighbor);
     }
     if (others.length > 0) {

@@ -4,11 +4,13 @@
 //   reported the loss, or retention removed it and a gap says so.
 // - `only copy`: a publisher with a reachable neighbor never evicts the only copy of a message.
 // - `needless gap`: no gap covers a message that a reachable member retained throughout, unless the node declined it.
+//   gaps.ts also checks each gap against the packets that the node had received.
 // - `false failure`: the load that features.ts draws causes no failure report by itself.
-// - `history`: identity, order and the absence of duplicates (see `HistoryChecker`), and durability.
-// - `run order`: a node without a record on disk fetches its earlier runs from responsive neighbors before it publishes.
+// - `history`: identity, order and the absence of duplicates (see `HistoryChecker`), and durability. The order across
+//   the runs of a node is checked only if the node has kept its disk intact.
 // - `ID recovery`: in the course mode, a node reuses no ID that its neighbors report in time (see also id-reuse.ts).
-// - `reading`: clients can read every entry that a node retains, unchanged. Only a damaged record may turn into a gap.
+// - `reading`: clients can read every entry that a node retains, unchanged. Only a damaged record may turn into a gap,
+//   and only until a neighbor's intact copy has replaced the record.
 //
 // The oracle keeps its own record of every copy of every message. It observes only the entries that a log appends and
 // deletes, which evicted messages a node can still send, what a client of each node reads, and the bytes on the disks.
@@ -25,30 +27,22 @@ import type { VisibleEntry } from '../../../src/node/log-reader.js';
 import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import { type CheckedGap, type CheckedMessage, type EpochName, HistoryChecker } from '../../support/history-checker.js';
 import { textOf } from '../../support/messages.js';
-import type { Delays } from './delays.js';
 import { type Features, MAX_OFFSET_WITH_EXPIRY_MS } from './features.js';
+import type { GapChecker } from './gaps.js';
 import { IdReuse } from './id-reuse.js';
 import { LogClient } from './log-client.js';
 import { labelOf, listStoredLabels } from './payloads.js';
 import { MIN_REACHABLE_MS, type Reachability } from './reachability.js';
 import { type Exemption, formatTime, type Report } from './report.js';
 import type { RetentionChecker } from './retention.js';
+import type { Traffic } from './traffic.js';
 
 /** Time that an origin must have left before it expires for gaps to be owed for its deleted messages, in milliseconds. */
 const EXPIRY_MARGIN_MS = 10_000 + 2 * MAX_OFFSET_WITH_EXPIRY_MS;
-/** Maximum time for which an outdated Status can be in transit on an idle link with only the base delay, in milliseconds. */
-const MAX_TRANSIT_MS = 100;
+/** Time that a neighbor may need to include a message in its Status, apart from the transit time, in milliseconds. */
+const STATUS_MARGIN_MS = 100;
 /** Time within which a node that reuses IDs must catch up with a reachable neighbor, in milliseconds. */
 const MAX_RECOVERY_MS = 20_000;
-/**
- * Round-trip time below which answers arrive before the wait for earlier runs ends, in milliseconds. The wait ends after
- * 500 ms without progress, and a neighbor with a full congestion window can take three round trips to make progress.
- */
-const MAX_TIMELY_ROUND_TRIP_MS = 500 / 3;
-/** Maximum duration of the wait for earlier runs, in milliseconds. */
-const MAX_RUN_WAIT_MS = 5_000;
-/** The features that can delay the first response of a neighbor beyond `idRecoveryTimeout`. */
-const DELAYING_FEATURES = ['packet loss', 'bandwidth limit', 'slow processors', 'slow disks'] as const;
 
 export interface Message extends CheckedMessage {
   readonly publishedAt: number;
@@ -77,6 +71,8 @@ export interface Entry {
   isDamaged?: boolean;
   /** Whether the entry was damaged in a backup, which has no index, and no later record of its epoch reveals its ID. */
   readonly mayBeUnidentified?: boolean;
+  /** For an unidentified entry, the epoch of the message that the damage has erased. */
+  readonly forgottenEpoch?: EpochName | undefined;
   /** Whether a client has received a gap in place of the damaged message. */
   isUnrepaired?: boolean;
 }
@@ -95,8 +91,8 @@ export interface Log {
   readonly node: number;
   readonly name: string;
   readonly mayDecline: boolean;
-  /** Whether the log began as an outdated copy of another log, for example a backup. */
-  readonly isRestored: boolean;
+  /** Number of entries that the log has inherited from another log, for example through a backup. */
+  readonly copiedCount: number;
   readonly entries: Entry[];
   /** The log of the running node, or undefined if the node is not running. */
   live: MessageLog | undefined;
@@ -125,8 +121,6 @@ export class Oracle {
   /** The latest log of each node. */
   private readonly logs: Log[] = [];
   readonly allLogs: Log[] = [];
-  /** The origins of all runs of all nodes. */
-  private readonly runs = new Set<string>();
   /** The messages that left their publisher's log before any other node had them. */
   private readonly evictions: { readonly message: Message; readonly publisher: number; readonly at: number }[] = [];
 
@@ -135,7 +129,8 @@ export class Oracle {
     private readonly features: Features,
     private readonly reachability: Reachability,
     private readonly retention: RetentionChecker,
-    private readonly delays: Delays,
+    private readonly gaps: GapChecker,
+    private readonly traffic: Traffic,
     private readonly report: Report,
   ) {}
 
@@ -156,13 +151,12 @@ export class Oracle {
   onStarted(node: number, entries: readonly Entry[] | undefined): void {
     const { log: live, origin, name, settings } = this.network.node(node);
     this.checkOffsets(node, live);
-    this.runs.add(origin);
     if (entries !== undefined) {
       this.logs[node] = {
         node,
         name: `${name} (log of ${formatTime(this.network.now)})`,
         mayDecline: settings.joinHistory < this.features.settings.joinHistory,
-        isRestored: entries.length > 0,
+        copiedCount: live.next,
         entries: entries.map((entry) => ({ ...entry })),
         live,
         evictedCount: live.oldest,
@@ -179,86 +173,19 @@ export class Oracle {
     if (log.visibleCount > 0) this.report.count('a restart keeps the durable entries');
     if (live.next < log.visibleCount || (entries === undefined && lost.some(isAcknowledgedOwn)))
       this.report.fail('history', `${name} lost durable entries in a restart`);
-    const predecessor = log.entries.findLast(({ message, isOwn }) => isOwn && message !== undefined)?.message;
+    // The order across runs is promised only for the messages that the node has published on this very disk.
+    const predecessor = log.entries.slice(log.copiedCount).findLast(({ message, isOwn }) => isOwn && message)?.message;
     if (this.features.has('course mode')) this.observeIds(node, entries !== undefined);
     else if (predecessor !== undefined) this.checker.onEpochStarted(toEpochName(origin), predecessor);
-    const startedAt = this.network.now;
-    let needsPredecessor = predecessor === undefined && !this.features.has('course mode');
+    this.gaps.onStarted(node, this.listRetained(node).length > 0);
     this.readFromBeginning(node);
     // Intercept the entries, because a log may evict them in the step that appends them.
     const append = live.append.bind(live);
     live.append = (entry) => {
       const isOwn = summarize(entry).origin === origin && entry.receivedFrom === undefined;
-      if (isOwn && needsPredecessor && entry.kind !== 'gap' && entry.message.kind === 'rumor') {
-        needsPredecessor = false;
-        this.checkEarlierRuns(node, startedAt);
-        this.findPredecessor(node, toEpochName(origin), entry.message.cluster?.previous?.epoch);
-      }
       this.onAppended(node, entry, isOwn);
       return append(entry);
     };
-  }
-
-  /** Checks that a node has the messages of its earlier runs that all of its neighbors could have returned in time. */
-  private checkEarlierRuns(node: number, startedAt: number): void {
-    const { network, report } = this;
-    const [first, ...others] = this.reachability.listNeighborsSince(node, startedAt);
-    if (first === undefined || 1 + others.length < [...network.neighbors(node)].length) return;
-    // A neighbor whose link has since been removed may have been unreachable, and may have delayed the fetch.
-    if (this.reachability.hasLostNeighborSince(node, startedAt)) return;
-    const listEarlier = (neighbor: number): readonly Message[] =>
-      this.listRetained(neighbor)
-        .filter(({ message, at }) => message.origin === `n${node}` && at < startedAt && !this.mayExpire(message))
-        .map(({ message }) => message);
-    const missing = listEarlier(first).find(
-      (message) =>
-        !hasPassed(this.logOf(node), message) && others.every((other) => listEarlier(other).includes(message)),
-    );
-    if (missing === undefined) return;
-    if (report.exempts('late response about earlier runs', this.mayRespondAfter(MAX_TIMELY_ROUND_TRIP_MS))) return;
-    // A neighbor sends a run in order, so it cannot continue past a damaged record until the repair has ended.
-    const isObstacle = ({ message, isDamaged }: Entry): boolean =>
-      isDamaged === true && message?.origin === missing.origin && !hasPassed(this.logOf(node), message);
-    const isBlocked = [first, ...others].some((neighbor) => this.logOf(neighbor).entries.some(isObstacle));
-    if (report.exempts('earlier run behind a damaged record', isBlocked)) return;
-    // A reduced reorder window admits only a few rumors per round trip, so a steady fetch can outlast the wait.
-    const isTooLong = 'LIMITS.reorderWindow' in this.features.capacities && network.now - startedAt >= MAX_RUN_WAIT_MS;
-    if (report.exempts('earlier run through a small reorder window', isTooLong)) return;
-    report.fail('run order', `n${node} published before it had fetched ${describe(missing)}`);
-  }
-
-  /** Returns whether the first response of a neighbor can take `ms` milliseconds or longer. */
-  private mayRespondAfter(ms: number): boolean {
-    return DELAYING_FEATURES.some((feature) => this.features.has(feature)) || this.delays.maxRoundTripMs >= ms;
-  }
-
-  /**
-   * Requires a run's first message to follow the newest message of the same node that is in the node's own log.
-   *
-   * @param namedEpoch The epoch that the first message names as its predecessor.
-   */
-  private findPredecessor(node: number, epoch: EpochName, namedEpoch: string | undefined): void {
-    const entries = this.logOf(node).entries.filter(({ message, gap }) => (message ?? gap)?.origin === epoch.origin);
-    const messages = entries.flatMap(({ message }) => message ?? []);
-    const newest = messages.toSorted((a, b) => a.publishedAt - b.publishedAt).at(-1);
-    if (newest === undefined || this.mayExpire(newest)) return;
-    // The node cannot order several runs if a clock has jumped, and the oracle does not know the age of a gap.
-    const hasOneRun = entries.every(({ message, gap }) => (message ?? gap)?.epoch === newest.epoch);
-    if (!hasOneRun && (messages.length < entries.length || this.features.has('clock steps'))) return;
-    // Messages that were published after a backup can follow newer ones. A node cannot tell an evicted route rumor from
-    // an evicted message, so it can name a run that has left only route rumors instead of the run that it fetched back.
-    const namesEmptyRun = namedEpoch !== undefined && this.hasOnlyRouteRumors(node, namedEpoch);
-    const isExcused = namesEmptyRun && this.logOf(node).isRestored && this.features.has('route rumors');
-    if (this.report.exempts('run with only route rumors after a backup', isExcused)) return;
-    this.checker.onEpochStarted(epoch, newest);
-  }
-
-  /** Returns whether an epoch is an earlier run of a node that has left rumors on that node, but no message in any log. */
-  private hasOnlyRouteRumors(node: number, epoch: string): boolean {
-    const core = this.network.node(node);
-    const origin = joinOrigin(core.name, epoch);
-    if (!this.runs.has(origin) || origin === core.origin || core.nextId(origin) <= 1) return false;
-    return this.allLogs.every(({ entries }) => entries.every(({ message }) => message?.epoch !== epoch));
   }
 
   /** Checks that a restarted node assigns an offset that clients have seen only in a new incarnation. */
@@ -276,8 +203,12 @@ export class Oracle {
     const startedAt = this.network.now;
     /** Whether a neighbor has returned an earlier rumor while the node was still waiting. */
     let hasResponse = false;
+    let hasAssigned = false;
     const onAssigned = (id: number): void => {
       for (const range of core.rumors.lostOwnIds) this.idReuse.onPlaceholders(name, range);
+      if (hasLostState && !hasAssigned && this.listWitnesses(node, 1, startedAt).length > 0)
+        this.report.count('a node that has lost its state recovers its IDs');
+      hasAssigned = true;
       if (this.idReuse.onAssigned(name, id)) this.checkReuse(node, id, startedAt, hasResponse);
     };
     this.idReuse.onStarted(name, hasLostState);
@@ -294,33 +225,34 @@ export class Oracle {
 
   /** Checks whether a node reuses an ID that it should have recovered from its neighbors. */
   private checkReuse(node: number, id: number, startedAt: number, hasResponse: boolean): void {
-    const { network, reachability, report } = this;
+    const { network, report, traffic } = this;
     report.note('reused ID', `n${node} reuses its ID ${id}`);
-    const listWitnesses = (since: number): readonly number[] =>
-      reachability
-        .listNeighborsSince(node, since)
-        .filter((other) =>
-          this.logOf(other).entries.some(
-            ({ message, gap, at }) =>
-              (message ?? gap)?.origin === `n${node}` &&
-              (message?.id ?? gap?.lastId ?? 0) >= id &&
-              at < since - MAX_TRANSIT_MS - this.delays.maxAddedMs - this.features.maxQueueDelayMs,
-          ),
-        );
     // Without extensions, a neighbor sends no offers, and the rumors of other origins can delay the node's own. Through a
     // queue, the delay can also outlast the longer wait that follows the first response.
     const { features } = this;
     const isUnordered = features.has('no extensions');
+    const wasQueued = traffic.maxQueuingMs(node, startedAt) > 0;
+    const wasSlow = 2 * traffic.maxTransitMs(node, startedAt) >= features.settings.idRecoveryTimeout;
     const mayBeLate = hasResponse
-      ? isUnordered && features.maxQueueDelayMs > 0
-      : isUnordered || this.mayRespondAfter(features.settings.idRecoveryTimeout);
-    const isKnownToAll = listWitnesses(startedAt).length >= Math.max(1, [...network.neighbors(node)].length);
+      ? isUnordered && wasQueued
+      : isUnordered || wasQueued || wasSlow || traffic.hasLostDatagram(node, startedAt);
+    const isKnownToAll =
+      this.listWitnesses(node, id, startedAt).length >= Math.max(1, [...network.neighbors(node)].length);
     if (isKnownToAll && !report.exempts('late response about used IDs', mayBeLate))
       report.fail('ID recovery', `n${node} reused its ID ${id}, which all of its neighbors had received`);
     // If the link's queue is full, the fetch of the earlier messages can take any amount of time.
-    const isOverdue = listWitnesses(network.now - MAX_RECOVERY_MS).length > 0;
-    if (isOverdue && !report.exempts('slow recovery of used IDs', this.features.maxQueueDelayMs > 0))
+    const isOverdue = this.listWitnesses(node, id, network.now - MAX_RECOVERY_MS).length > 0;
+    const isCongested = traffic.maxQueuingMs(node, network.now - MAX_RECOVERY_MS) > 0;
+    if (isOverdue && !report.exempts('slow recovery of used IDs', isCongested))
       report.fail('ID recovery', `n${node} still reuses its ID ${id}, which a reachable neighbor has long had`);
+  }
+
+  /** Returns the neighbors that have been reachable, and have had a node's ID or a later one, since the time `since`. */
+  private listWitnesses(node: number, id: number, since: number): readonly number[] {
+    const knownBy = since - STATUS_MARGIN_MS - this.traffic.maxTransitMs(node, since);
+    const isProof = ({ message, gap, at }: Entry): boolean =>
+      (message ?? gap)?.origin === `n${node}` && (message?.id ?? gap?.lastId ?? 0) >= id && at < knownBy;
+    return this.reachability.listNeighborsSince(node, since).filter((other) => this.logOf(other).entries.some(isProof));
   }
 
   /** Replaces the client of a node with one that starts at the beginning of the log. */
@@ -340,8 +272,15 @@ export class Oracle {
     const isUnidentified = gap !== undefined && origin === '';
     if (isUnidentified && this.report.exempts('unidentified damaged record', entry.mayBeUnidentified === true)) {
       // The node has no trace of the message anymore, so it must fetch the message again.
-      const { at, savedBefore } = entry;
-      this.logOf(node).entries[position] = { position, at, savedBefore, isOwn: false, mayBeUnidentified: true };
+      const { at, savedBefore, forgottenEpoch = message } = entry;
+      this.logOf(node).entries[position] = {
+        position,
+        at,
+        savedBefore,
+        isOwn: false,
+        mayBeUnidentified: true,
+        forgottenEpoch,
+      };
       return;
     }
     const isSameOrigin = toEpochName(origin).epoch === (message ?? entry.gap)?.epoch;
@@ -433,6 +372,26 @@ export class Oracle {
     });
   }
 
+  /** Describes the damaged messages that a survivor's client has read as gaps, although a neighbor has an intact copy. */
+  listUnrepaired(): readonly string[] {
+    return this.reachability.active.flatMap((node) =>
+      this.listRepairable(node)
+        .filter(({ position }) => this.logOf(node).client?.received.get(position)?.content === undefined)
+        .map(({ message }) => `n${node} has not repaired ${describe(message)}, which a neighbor retains`),
+    );
+  }
+
+  /** Returns the damaged messages that a node retains, and of which a neighbor has an intact copy. */
+  listRepairable(node: number): readonly { readonly position: number; readonly message: Message }[] {
+    const { entries, evictedCount } = this.logOf(node);
+    const neighbors = this.reachability.listNeighborsSince(node, this.network.now);
+    return entries.flatMap(({ message, isDamaged }, position) => {
+      if (!isDamaged || message === undefined || position < evictedCount) return [];
+      const hasCopy = neighbors.some((other) => this.listRetained(other).some((copy) => copy.message === message));
+      return hasCopy ? { position, message } : [];
+    });
+  }
+
   private onAppended(node: number, entry: LogEntry, isOwn: boolean): void {
     const { now } = this.network;
     const log = this.logOf(node);
@@ -446,6 +405,7 @@ export class Oracle {
         this.checkOnlyCopies(node, gap);
         this.checkGap(node, gap);
       }
+      this.gaps.onGap(node, { origin, firstId, lastId, reason }, (source) => this.listRetainedIds(source, gap));
       log.entries.push({ ...common, gap });
       return;
     }
@@ -455,6 +415,7 @@ export class Oracle {
       log.entries.push({ ...common, privateText });
       return;
     }
+    this.gaps.onProgress(node, origin);
     const received = { ...toEpochName(origin), id, text: textOf(entry.message) };
     const label = labelOf(received.text);
     const original = this.messages.get(label);
@@ -577,11 +538,11 @@ export class Oracle {
       );
       if (retained === undefined) continue;
       // The guarantee covers only a source that responds in time. A response can sit in a queue while the source receives
-      // the message. With small queues, the sender's congestion window can also stay closed for seconds.
-      const { maxQueueDelayMs } = this.features;
+      // the message. After a queue has overflowed, the sender's congestion window can also stay closed for seconds.
       const { historyTimeout } = this.network.node(node).settings;
-      const delayMs = maxQueueDelayMs + (this.features.has('small queues') ? historyTimeout : 0);
-      const mayBeLate = maxQueueDelayMs > 0 && retained.at > now - historyTimeout - delayMs;
+      const queuingMs = this.traffic.maxQueuingMs(node, retained.at);
+      const delayMs = queuingMs + (this.traffic.hasOverflowed(node, retained.at - historyTimeout) ? historyTimeout : 0);
+      const mayBeLate = delayMs > 0 && retained.at > now - historyTimeout - delayMs;
       if (this.report.exempts('late response about history', mayBeLate)) continue;
       const problem = `n${node} skipped ${describe(retained.message)}, although n${source} retained it at ${formatTime(now)}`;
       return this.report.fail('needless gap', problem);
@@ -664,9 +625,9 @@ export class Oracle {
     const hasOrigin = (other: number): boolean => network.vector(other).some(({ identifier }) => identifier === origin);
     const missesTombstones = !hasOrigin(node) && (this.logOf(node).mayDecline || network.node(node).nextId(origin) > 1);
     // A neighbor that is missing the message too is checked on its own.
-    return [...network.neighbors(node)].every(
-      (other) => network.node(other).nextId(origin) <= message.id || (missesTombstones && !hasOrigin(other)),
-    );
+    return this.reachability
+      .listNeighborsSince(node, network.now)
+      .every((other) => network.node(other).nextId(origin) <= message.id || (missesTombstones && !hasOrigin(other)));
   }
 
   /** Runs the checks that need the whole run. */
@@ -681,11 +642,16 @@ export class Oracle {
       this.allLogs.map(({ name, mayDecline, entries, visibleCount }) => ({
         name,
         mayDecline,
-        hasForgottenEpoch: entries.some(({ mayBeUnidentified, message }) => mayBeUnidentified && message === undefined),
+        forgottenEpochs: entries.flatMap(({ forgottenEpoch }) => forgottenEpoch ?? []),
         events: orderRecovered(entries.slice(0, visibleCount)).flatMap(
           ({ message, gap }) => (message && this.toChecked(message)) ?? gap ?? [],
         ),
       })),
+    );
+    report.count('a run follows the previous run on the same disk', checker.orderedEpochCount);
+    report.count(
+      'a log is in order and has no duplicates',
+      this.allLogs.filter(({ visibleCount }) => visibleCount > 1).length,
     );
     for (const problem of checker.failures) report.fail('history', problem);
   }
@@ -700,6 +666,11 @@ export class Oracle {
   /** Returns whether a message exists under two IDs, so that its label does not identify a record on a disk. */
   private isRepublished({ text }: Message): boolean {
     return this.messages.get(labelOf(text))?.republished !== undefined;
+  }
+
+  /** Returns the IDs in a range of which a node retains an intact message. */
+  private listRetainedIds(node: number, range: IdRange): readonly number[] {
+    return this.listRetained(node).flatMap(({ message }) => (covers(range, message) ? message.id : []));
   }
 
   /** Returns the entries of the intact messages that a node retains, except for those with reused IDs. */

@@ -17,8 +17,8 @@ export function labelOf(text: string): string {
 }
 
 /** Returns the labels of the payloads that some bytes contain. */
-export function findLabels(bytes: Uint8Array): readonly string[] {
-  return LATIN1.decode(bytes).match(LABEL_PATTERN) ?? [];
+export function findLabels(bytes: Uint8Array, pattern = LABEL_PATTERN): readonly string[] {
+  return LATIN1.decode(bytes).match(pattern) ?? [];
 }
 
 /** Returns the labels of the payloads in the segments of a disk. */

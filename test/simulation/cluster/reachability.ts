@@ -47,8 +47,6 @@ export class Reachability {
   private readonly activeSince = new Map<number, number>();
   /** Time at which each node first had a working link in its current run. */
   private readonly firstLinkAt = new Map<number, number>();
-  /** Time at which the swarm last removed one of each node's links. */
-  private readonly unlinkedAt = new Map<number, number>();
   private lastFaultAt = Number.NEGATIVE_INFINITY;
   /** The latest time at which there was a partition or the links were degraded. */
   private linkFaultAt = Number.NEGATIVE_INFINITY;
@@ -60,15 +58,6 @@ export class Reachability {
 
   onStarted(node: number): void {
     this.firstLinkAt.delete(node);
-  }
-
-  onUnlinked(a: number, b: number): void {
-    for (const node of [a, b]) this.unlinkedAt.set(node, this.network.now);
-  }
-
-  /** Returns whether the swarm has removed one of a node's links since the time `at`. */
-  hasLostNeighborSince(node: number, at: number): boolean {
-    return (this.unlinkedAt.get(node) ?? Number.NEGATIVE_INFINITY) >= at;
   }
 
   /** Records that a fault, such as a crash, a stop, a pause or a partition, has just begun or ended. */
@@ -84,7 +73,7 @@ export class Reachability {
     this.active = [...network.names.keys()].filter((node) => network.state(node) === 'up' && !this.stopping.has(node));
     this.unblocked.update(this.active, now, (node) => this.active.filter((other) => this.canCommunicate(node, other)));
     this.linked.update(this.active, now, (node) => this.listLinked(node));
-    this.connected.update(this.active, now, (node) => this.listConnected(node));
+    this.connected.update(this.active, now, (node) => this.listConnected(node, now));
     for (const node of activeSince.keys()) if (!this.active.includes(node)) activeSince.delete(node);
     for (const node of this.active) {
       if (!activeSince.has(node)) activeSince.set(node, now);
@@ -131,7 +120,9 @@ export class Reachability {
 
   /** Returns whether a recent fault, or a fault that still separates the two nodes, explains a failure report. */
   explainsFailure(observer: number, member: number): boolean {
-    if (this.network.now - this.lastFaultAt <= MAX_DETECTION_MS) return true;
+    const since = this.network.now - MAX_DETECTION_MS;
+    // A fault explains nothing if it has left a whole path between the two nodes untouched.
+    if (this.lastFaultAt >= since) return !this.listConnected(observer, since).includes(member);
     // Load can break the links that members choose, so only fixed links count here.
     return this.features.has('self-organization')
       ? !this.canCommunicate(observer, member)
@@ -174,9 +165,10 @@ export class Reachability {
     return [...this.network.neighbors(node)].filter((other) => this.canCommunicate(node, other));
   }
 
-  private listConnected(node: number): readonly number[] {
+  /** Returns the nodes that a node can reach through links that have worked ever since the time `at`. */
+  private listConnected(node: number, at: number): readonly number[] {
     const found = new Set([node]);
-    for (const next of found) for (const other of this.listLinked(next)) found.add(other);
+    for (const next of found) for (const other of this.listNeighborsSince(next, at)) found.add(other);
     return [...found].slice(1);
   }
 }

@@ -10,7 +10,8 @@ export type Property =
   | 'false failure'
   | 'false conflict'
   | 'history'
-  | 'run order'
+  | 'hasty gap'
+  | 'declined history'
   | 'ID recovery'
   | 'route rumors'
   | 'reading'
@@ -66,6 +67,7 @@ export const EVENT_KINDS = [
   'reused ID',
   'republication',
   'member',
+  'dead node',
   'healing',
 ] as const;
 type EventKind = (typeof EVENT_KINDS)[number];
@@ -75,6 +77,15 @@ export const CHECKS = [
   'a survivor has a message or a gap',
   'a publisher evicts no only copy',
   'a gap covers nothing that a source retains',
+  'a gap follows a report of missing history',
+  'a gap waits for a neighbor that is silent or behind',
+  'a gap waits for the answer of a live neighbor',
+  'a gap covers nothing that a neighbor has just offered',
+  'a node declines only what joinHistory excludes',
+  'a log is in order and has no duplicates',
+  'a run follows the previous run on the same disk',
+  'a node that has lost its state recovers its IDs',
+  'a damaged record is repaired from a neighbor',
   'a client reads what the log has stored',
   'a restart keeps the durable entries',
   'a deletion respects the retention limits',
@@ -83,8 +94,11 @@ export const CHECKS = [
   'a route rumor was issued by its origin',
   'a failure report has a cause',
   'a member lists exactly the survivors',
+  'the survivors converge next to a dead peer',
+  'an earlier run causes no name conflict',
   'a datagram is encrypted',
   'a best-effort message arrives at most once',
+  'an operation succeeds unless a fault disturbs it',
   'an operation succeeds after healing',
   'a stop reports what it has not handed over',
   'a stop reports its unacknowledged private messages',
@@ -101,10 +115,6 @@ type Check = (typeof CHECKS)[number];
 
 /** The special cases in which a check accepts what would otherwise be a violation. */
 export const EXEMPTIONS = [
-  'late response about earlier runs',
-  'earlier run behind a damaged record',
-  'earlier run through a small reorder window',
-  'run with only route rumors after a backup',
   'late response about used IDs',
   'slow recovery of used IDs',
   'late response about history',
@@ -116,10 +126,8 @@ export const EXEMPTIONS = [
   'neighbor crashed during a stop',
   'all peers have stopped',
   'conflict after a clock was set back',
-  'slow transfer through small queues',
   'private message on a full disk',
   'starved download',
-  'competing downloads',
   'deletion after a missed clock step',
   'deletion on a full disk',
 ] as const;

@@ -1,21 +1,21 @@
 // One run of the swarm simulation, with plain nodes, a cluster or nodes in the course mode.
 //
 // The seed determines the features (features.ts), the topology and a sequence of actions that those features allow.
-// Finally, all faults are healed and the network must converge and serve new requests. The oracle (oracle.ts) observes
-// the whole run.
+// Finally, the faults are healed and the network must converge and serve new requests. As in TigerBeetle's simulator, some
+// crashed nodes may stay dead while their peers keep them configured. The oracle (oracle.ts) observes the whole run.
 //
 // The determinism check also runs the swarm in a browser, so its files must not use Node.js APIs.
 
 import { epochOf } from '../../../src/core/protocol/epoch.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
+import type { Rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { findReadinessProblem } from '../../../src/node/control/readiness.js';
 import { Digest } from '../../../src/testbed/engines/digest.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import type { DiskBackup, VirtualLogDisk } from '../../../src/testbed/engines/emulated/log-disks.js';
 import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
-import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
 import type { NodeState } from '../../../src/testbed/scenario/scenario-node.js';
 import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 import { encryptedKindOf } from '../../../src/wire/cluster-header.js';
@@ -25,6 +25,7 @@ import { BestEffortWorkload } from './best-effort.js';
 import { shrinkCapacities } from './capacities.mjs';
 import { Delays } from './delays.js';
 import { drawFrom, type Feature, Features, MAX_STALL_MS, type Machine, SEED_NODE } from './features.js';
+import { GapChecker } from './gaps.js';
 import { LinkFaults } from './link-faults.js';
 import { type Entry, Oracle } from './oracle.js';
 import { createPayload, damageRecord, findLabels } from './payloads.js';
@@ -36,12 +37,13 @@ import { RetentionChecker } from './retention.js';
 import { RouteRumorChecker } from './route-rumors.js';
 import { listOmittedFeatures, setupOf } from './seeds.js';
 import { StopChecker } from './stops.js';
+import { Traffic } from './traffic.js';
 import { Workloads } from './workloads.js';
 
 /** Maximum virtual time from healing until the cluster has converged, in milliseconds. */
 const HEAL_TIMEOUT_MS = 180_000;
-/** Time within which an overdue transfer must make progress, in milliseconds. */
-const MAX_TRANSFER_PAUSE_MS = 30_000;
+/** Interval at which the clients read their logs again while they wait for a repair, in milliseconds. */
+const REREAD_INTERVAL_MS = 20_000;
 /** Number of nodes from which no further node joins. */
 const MAX_NODES = 7;
 const SMALL_TOPOLOGIES = ['line', 'ring', 'star', 'complete'];
@@ -80,12 +82,13 @@ type Action = readonly [run: (node: number) => void | Promise<void>, weight: num
 class Swarm {
   private readonly random: Random;
   private readonly machines: Machine[] = [];
-  private readonly faults: ActiveFaults;
+  private readonly traffic: Traffic;
   private readonly delays: Delays;
   private readonly network: EmulatedEngine;
   private readonly reachability: Reachability;
   private readonly linkFaults: LinkFaults;
   private readonly retention: RetentionChecker;
+  private readonly gaps: GapChecker;
   private readonly oracle: Oracle;
   private readonly privateMessages: PrivateMessageChecker;
   private readonly replicas: ReplicaChecker;
@@ -96,6 +99,8 @@ class Swarm {
   private readonly report: Report;
   private readonly backups = new Map<number, { readonly disk: DiskBackup; readonly entries: readonly Entry[] }>();
   private readonly digest: Digest | undefined;
+  /** The time at which the current run of each node started. */
+  private readonly startedAt: number[] = [];
   /** The nodes whose wall clock was set back. The messages of their earlier runs can look newer than their start. */
   private readonly rewoundNodes = new Set<number>();
   private publishedCount = 0;
@@ -116,12 +121,13 @@ class Swarm {
     const random = (this.random = new Random(seed).fork('actions'));
     for (let count = (features.has('many nodes') ? 8 : 3) + random.below(3); count > 0; count--) this.addMachine();
     const nodes = this.machines.map(({ node }) => node);
-    this.faults = new ActiveFaults(
+    this.traffic = new Traffic(
       random.fork('faults'),
       nodes.map(({ name }) => name),
-      features.linkFaults.map((fault) => ({ on: { links: 'all' }, fault })),
+      features.linkFaults,
     );
-    this.delays = new Delays(new Random(seed).fork('delays'), features, this.faults, this.report);
+    const { faults } = this.traffic;
+    this.delays = new Delays(new Random(seed).fork('delays'), features, faults, this.report);
     const topology = features.has('self-organization')
       ? undefined
       : drawFrom(random, features.has('many nodes') ? LARGE_TOPOLOGIES : SMALL_TOPOLOGIES);
@@ -134,7 +140,7 @@ class Swarm {
       strategy: features.strategy,
       nodes,
       links: topology ? makeLinks(topology, nodes.length, random.fork('topology')) : linksBetween(nodes.length, []),
-      behavior: this.faults,
+      behavior: this.traffic,
       audit: { invariants: false, digest: this.digest },
       storage: features.has('disks') ? RELIABLE_DISK : undefined,
       diskBehaviorOf: (node) => this.machineOf(node).disk,
@@ -144,9 +150,18 @@ class Swarm {
       ),
     });
     this.reachability = new Reachability(this.network, features);
-    this.linkFaults = new LinkFaults(this.network, this.faults, random, this.reachability, this.report);
+    this.linkFaults = new LinkFaults(this.network, faults, random, this.reachability, this.report);
     this.retention = new RetentionChecker(this.network, this.machines, this.report);
-    this.oracle = new Oracle(this.network, features, this.reachability, this.retention, this.delays, this.report);
+    this.gaps = new GapChecker(this.network, features, this.reachability, this.report);
+    this.oracle = new Oracle(
+      this.network,
+      features,
+      this.reachability,
+      this.retention,
+      this.gaps,
+      this.traffic,
+      this.report,
+    );
     this.privateMessages = new PrivateMessageChecker(this.network, features, this.oracle, this.report);
     this.replicas = new ReplicaChecker(this.network, this.oracle, this.report);
     this.stops = new StopChecker(
@@ -165,9 +180,10 @@ class Swarm {
       this.oracle,
       this.privateMessages,
       this.replicas,
+      this.traffic,
       this.report,
     );
-    this.bestEffort = new BestEffortWorkload(this.network, features, new Random(seed).fork('best effort'), this.report);
+    this.bestEffort = new BestEffortWorkload(this.network, new Random(seed).fork('best effort'), this.report);
     this.routeRumors = new RouteRumorChecker(this.network, this.report);
     this.observeNetwork();
     this.report.note('configuration', `seed ${seed} draws ${[...features.drawn].join(', ')}`);
@@ -194,6 +210,7 @@ class Swarm {
     }
     await this.heal();
     await this.checkConvergence();
+    if (features.has('damaged records')) await this.checkRepairs();
     if (features.has('replacement of every member')) await this.replaceEveryMember();
     if (features.has('age limits')) await this.checkAgeLimits();
     if (features.has('best-effort messages')) await this.checkBestEffort();
@@ -278,11 +295,15 @@ class Swarm {
       onNodeChange: (_at, node, change) => this.retention.onNodeChange(node, change),
       onLinkChange: () => this.reachability.update(),
     });
-    // An observer makes the packets pass through the codec, as they do on a socket.
-    if (!this.features.has('encryption')) return network.observeDatagrams({});
+    const isEncrypted = this.features.has('encryption');
     this.encryptedBytes = network.sent.bytes;
+    let lastSent: Uint8Array | undefined;
+    this.traffic.onDuplicated = () => lastSent && this.bestEffort.onDuplicated(lastSent);
+    // An observer makes the packets pass through the codec, as they do on a socket.
     network.observeDatagrams({
       sent: (at, from, to, datagram) => {
+        lastSent = datagram;
+        if (!isEncrypted) return;
         this.encryptedBytes += datagram.length;
         this.digest?.packet(at, from, to, 0, datagram);
         this.report.count('a datagram is encrypted');
@@ -295,13 +316,21 @@ class Swarm {
   private onEvent(node: number, event: NodeEvent): void {
     this.bestEffort.onEvent(node, event);
     if (event.kind === 'private') this.oracle.onPrivatePacket(event.message);
-    const isConflict = event.kind === 'name-conflict' && !this.features.has('course mode');
-    if (isConflict && !this.report.exempts('conflict after a clock was set back', this.rewoundNodes.has(node)))
-      this.report.fail('false conflict', `n${node} reported a name conflict with its own earlier run`);
+    if (event.kind === 'name-conflict' && !this.features.has('course mode')) this.checkConflict(node, event.rumor);
     if (event.kind === 'join-refused') this.report.fail('membership', `n${node} was refused: ${event.reason}`);
     if (event.kind !== 'member' || event.reason === 'joined') return;
     this.report.note('member', `n${node} reports ${event.member.name} as ${event.reason}`);
     if (event.reason === 'unreachable') this.oracle.onFailureReport(node, event.member);
+  }
+
+  /** Accepts a name conflict only for a message of an earlier run that is newer than the start on the node's clock. */
+  private checkConflict(node: number, { origin, cluster }: Rumor): void {
+    const { network, report } = this;
+    const offsetMs = this.machineOf(node).clockOffsetMs + this.agedMs;
+    const wallStart = network.time.toWall(this.startedAt[node] as number) + offsetMs;
+    const looksNewer = origin !== network.node(node).origin && (cluster?.publishedAt ?? 0) >= Math.floor(wallStart);
+    if (!report.exempts('conflict after a clock was set back', this.rewoundNodes.has(node) && looksNewer))
+      report.fail('false conflict', `n${node} reported a name conflict with its own earlier run`);
   }
 
   private onCreated(node: number): void {
@@ -322,6 +351,9 @@ class Swarm {
   }
 
   private onStarted(node: number, entries: readonly Entry[] | undefined): void {
+    if (this.startedAt[node] !== undefined && !this.features.has('course mode'))
+      this.report.count('an earlier run causes no name conflict');
+    this.startedAt[node] = this.network.now;
     this.retention.onStarted(node, entries === undefined);
     this.oracle.onStarted(node, entries);
     this.stops.onStarted(node);
@@ -332,15 +364,21 @@ class Swarm {
     if (this.features.has('best-effort messages')) this.bestEffort.sendToAll(node);
   }
 
-  /** Shows the checkers what a node sends and receives, after decryption and reassembly. Bundled rumors are left out. */
+  /** Shows the checkers what a node sends and receives, after decryption and reassembly. Only the gaps depend on bundled rumors. */
   private observePackets(node: number): void {
     const core = this.network.node(node);
     const receive = core.receive.bind(core);
     core.receive = (packet, from, bytes) => {
+      this.gaps.onReceived(node, packet, from.port);
       this.stops.onReceived(node, packet, from.port);
       this.privateMessages.onReceived(node, packet);
       this.replicas.onReceived(node, packet, from.port);
       receive(packet, from, bytes);
+    };
+    const receiveBundle = core.receiveBundle.bind(core);
+    core.receiveBundle = (rumors, from, bytes) => {
+      for (const rumor of rumors) this.gaps.onReceived(node, rumor, from.port);
+      receiveBundle(rumors, from, bytes);
     };
     const { outbox } = core.context;
     const send = outbox.send.bind(outbox);
@@ -705,7 +743,7 @@ class Swarm {
   private async join(neighbor: number): Promise<void> {
     if (this.machines.length >= MAX_NODES) return;
     const { node: scenarioNode } = this.addMachine();
-    this.faults.addNode(scenarioNode.name);
+    this.traffic.addNode(scenarioNode.name);
     const node = await this.network.add(scenarioNode);
     this.onCreated(node);
     const isFixed = !this.features.has('self-organization');
@@ -722,8 +760,13 @@ class Swarm {
     while (this.reachability.stopping.size > 0 && network.now < deadline) await this.wait(500);
     this.report.note('healing', 'all faults end');
     this.linkFaults.heal();
+    this.traffic.endSmallQueues();
     for (const node of this.listNodes('paused')) await this.resume(node);
-    for (const node of this.listNodes('down')) await this.restart(node, 'restart');
+    const dead = this.features.has('dead nodes') ? await this.chooseDeadNodes() : [];
+    for (const node of this.listNodes('down')) {
+      if (dead.includes(node)) this.report.note('dead node', `n${node} stays down, and its peers keep it configured`);
+      else await this.restart(node, 'restart');
+    }
     const { active } = this.reachability;
     // An origin that has expired in the meantime must come back with its next message.
     if (this.features.has('origin expiry')) for (const node of active) this.publish(node, 1);
@@ -731,6 +774,18 @@ class Swarm {
     if (this.features.has('self-organization') || !mayBeSplit) return;
     for (const [at, node] of active.slice(1).entries())
       if (!network.areLinked(active[at] as number, node)) await network.link(active[at] as number, node);
+  }
+
+  /** Returns the nodes that never restart. Crashes one more node if none is down. At least two nodes survive. */
+  private async chooseDeadNodes(): Promise<readonly number[]> {
+    const mayDie = (node: number): boolean => !this.mustReturn(node);
+    const spareCount = this.listNodes('up', 'down').length - 2;
+    if (spareCount <= 0) return [];
+    if (!this.listNodes('down').some(mayDie))
+      await this.crash(drawFrom(this.random, this.listNodes('up').filter(mayDie)));
+    return this.listNodes('down')
+      .filter(mayDie)
+      .slice(0, 1 + this.random.below(spareCount));
   }
 
   private async checkConvergence(): Promise<void> {
@@ -742,9 +797,7 @@ class Swarm {
       oracle.listUndelivered(healedAt).every(({ exemption }) => exemption !== undefined) &&
       this.listWrongViews().length === 0;
     await this.waitUntil(hasConverged, 2_000);
-    await this.awaitSlowTransfer(hasConverged, () =>
-      this.reachability.active.reduce((sum, node) => sum + oracle.copyEntries(node).length, 0),
-    );
+    if (this.listNodes('down').length > 0) report.count('the survivors converge next to a dead peer');
     if (this.pendingCalls > 0) report.fail('progress', `${this.pendingCalls} publications or stops never returned`);
     for (const operation of this.workloads.listOwed()) report.fail(operation.property, operation.describe());
     if (this.features.has('membership'))
@@ -771,8 +824,6 @@ class Swarm {
       for (const node of active) this.diskOf(node).freeSpace();
       await this.waitUntil(() => active.every((node) => this.network.logDisks?.of(node)?.full === undefined), 100);
     }
-    // The chunks that a canceled download has requested stay in the send queues until they are delivered.
-    if (report.exempts('competing downloads', workloads.cancelCompetingDownloads())) await this.wait(HEAL_TIMEOUT_MS);
     workloads.requireSuccess();
     for (const start of [
       (node: number) => workloads.sendPrivateMessage(node),
@@ -803,6 +854,20 @@ class Swarm {
     if (holder !== undefined) this.report.fail('private messages', `n${holder} holds a private message forever`);
     await this.stopGroup(active);
     for (const node of this.reachability.stopping) this.report.fail('progress', `the stop of n${node} never returned`);
+  }
+
+  /** Requires each damaged message to become readable again if a neighbor has an intact copy. */
+  private async checkRepairs(): Promise<void> {
+    const { oracle, report } = this;
+    const { active } = this.reachability;
+    const deadline = this.network.now + HEAL_TIMEOUT_MS;
+    for (const node of active)
+      report.count('a damaged record is repaired from a neighbor', oracle.listRepairable(node).length);
+    while (oracle.listUnrepaired().length > 0 && this.network.now < deadline) {
+      for (const node of active) oracle.readFromBeginning(node);
+      await this.wait(REREAD_INTERVAL_MS);
+    }
+    for (const problem of oracle.listUnrepaired()) report.fail('reading', problem);
   }
 
   /** Requires one of a series of best-effort messages to arrive, whatever routes the faults have left behind. */
@@ -836,12 +901,6 @@ class Swarm {
       network.control(node)?.command((core) => core.checkStartup(() => true));
       const findProblem = (): string | undefined => findReadinessProblem(network.node(node));
       await this.waitUntil(() => findProblem() === undefined, 100);
-      // To become ready, a member needs the history of its cluster, and a node in the course mode its earlier rumors.
-      const core = network.node(node);
-      await this.awaitSlowTransfer(
-        () => findProblem() === undefined,
-        () => oracle.copyEntries(node).length + core.nextId(core.name) - 1,
-      );
       if (findProblem() !== undefined) report.fail('replacement', `n${node} is not ready: ${findProblem()}`);
       // The only seed and a node without seeds can be ready without the history.
       if (!this.features.has('self-organization') || this.mustReturn(node)) await this.checkConvergence();
@@ -855,20 +914,6 @@ class Swarm {
       const lost = owed.filter((label) => !readable.has(label) && !oracle.hasReusedId(label));
       if (lost.length > 0)
         report.fail('replacement', `n${node} has lost ${lost.length} messages, including ${lost[0]}`);
-    }
-  }
-
-  /**
-   * In a run with small queues, waits for an unfinished transfer as long as messages keep arriving. A message that
-   * overflows a small queue needs several transmissions, so the transfer can exceed `HEAL_TIMEOUT_MS`.
-   */
-  private async awaitSlowTransfer(isDone: () => boolean, countMessages: () => number): Promise<void> {
-    if (!this.features.has('small queues')) return;
-    let count = 0;
-    while (!isDone() && countMessages() > count) {
-      this.report.exemptions.add('slow transfer through small queues');
-      count = countMessages();
-      await this.wait(MAX_TRANSFER_PAUSE_MS);
     }
   }
 

@@ -14,6 +14,7 @@ import type { PrivateMessageChecker } from './private-messages.js';
 import type { Reachability } from './reachability.js';
 import type { ReplicaChecker } from './replicas.js';
 import type { Property, Report } from './report.js';
+import type { Traffic } from './traffic.js';
 
 /** Number of times that a client in the course mode repeats a private message that has failed with NO_ROUTE. */
 const MAX_COURSE_RETRIES = 3;
@@ -24,6 +25,8 @@ interface Operation {
   readonly startedAt: number;
   /** Returns whether the operation has succeeded, and checks its result if so. */
   poll(): boolean;
+  /** Returns whether the operation has ended without success. A later fault then does not excuse the failure. */
+  hasFailed?(): boolean;
   /** Returns whether the operation need not succeed, even without a fault. */
   isExempt?(): boolean;
   describe(): string;
@@ -48,6 +51,7 @@ export class Workloads {
     private readonly oracle: Oracle,
     private readonly privateMessages: PrivateMessageChecker,
     private readonly replicas: ReplicaChecker,
+    private readonly traffic: Traffic,
     private readonly report: Report,
   ) {}
 
@@ -55,14 +59,6 @@ export class Workloads {
   requireSuccess(): void {
     this.pending.clear();
     this.isStrict = true;
-  }
-
-  /** Cancels the running downloads if the path does not support concurrent downloads. Returns whether there were any. */
-  cancelCompetingDownloads(): boolean {
-    const running = this.features.isPathSlow ? this.downloads.filter(({ state }) => state === 'running') : [];
-    for (const node of this.reachability.active)
-      for (const { spec } of running) this.network.act(node, ({ files }) => files.cancel(spec.metahash));
-    return running.length > 0;
   }
 
   /** Sends one private message as SendMessage does, which first discovers a route if necessary. */
@@ -155,6 +151,7 @@ export class Workloads {
         hasEnded = search.endReason !== undefined;
         return hasEnded && (isFound || !needsMatch);
       },
+      hasFailed: () => hasEnded && network.state(node) === 'up',
       describe: () =>
         `the search of n${node} for a file of n${holder} ${hasEnded ? 'missed the file' : 'has not ended'}`,
     });
@@ -166,8 +163,8 @@ export class Workloads {
     const source = this.drawOther(node);
     if (source === undefined) return;
     const name = `file ${++this.count}`;
-    // Each chunk overflows a small queue, so the largest file can need more time than a run allows after healing.
-    const maxBytes = features.isPathSlow || (this.isStrict && features.has('small queues')) ? 20_000 : 150_000;
+    // Each chunk overflows a small queue and then takes seconds on a slow path, until the small queues end at healing.
+    const maxBytes = features.isPathSlow && !this.isStrict ? 20_000 : 150_000;
     const bytes = createFile(drawFrom(this.random, [100, 20_000, maxBytes]), this.count);
     const { metahash } = network.act(source, ({ files }) =>
       files.share((network.fileDisk(source) as MemoryDisk).index(name, bytes)),
@@ -175,6 +172,7 @@ export class Workloads {
     const download = network.act(node, ({ files }) => files.download(metahash, name, [`n${source}`]));
     report.note('download', `n${node} downloads ${name} with ${bytes.length} bytes from n${source}`);
     this.downloads.push(download);
+    const startedAt = network.now;
     const running = this.downloads.filter(({ state }) => state === 'running');
     if (running.length > 1) for (const each of running) this.contended.add(each);
     this.add('download', {
@@ -185,7 +183,8 @@ export class Workloads {
           report.fail('download', `${name} is corrupt`);
         return true;
       },
-      isExempt: () => report.exempts('starved download', this.isStarved(download)),
+      hasFailed: () => download.error !== undefined && network.state(node) === 'up',
+      isExempt: () => report.exempts('starved download', this.isStarved(download, startedAt)),
       describe: () => `n${node} has not downloaded ${name}: ${download.error?.message ?? download.state}`,
     });
   }
@@ -232,25 +231,34 @@ export class Workloads {
   /** Call this method after `Oracle.poll`. */
   poll(): void {
     for (const operation of this.pending) {
-      if (!operation.poll()) continue;
+      const hasSucceeded = operation.poll();
+      if (!hasSucceeded && (this.isStrict || !operation.hasFailed?.())) continue;
       this.pending.delete(operation);
-      this.completedCount++;
+      if (hasSucceeded) this.completedCount++;
+      if (this.isStrict || !this.isUndisturbed(operation)) continue;
+      this.report.count('an operation succeeds unless a fault disturbs it');
+      if (!hasSucceeded && !operation.isExempt?.()) this.report.fail(operation.property, operation.describe());
     }
   }
 
   /** Returns the unfinished operations that no fault excuses. */
   listOwed(): readonly Operation[] {
     if (this.isStrict) return [...this.pending];
-    return [...this.pending].filter((each) => this.reachability.isFaultlessSince(each.startedAt) && !each.isExempt?.());
+    return [...this.pending].filter((each) => this.isUndisturbed(each) && !each.isExempt?.());
   }
 
-  /** Returns whether a download waits or has timed out behind other downloads on a path that is not supported. */
-  private isStarved(download: Download): boolean {
-    const isWaiting = download.state === 'running' || download.error?.code === 'SOURCES_UNRESPONSIVE';
-    return this.features.isPathSlow && isWaiting && this.contended.has(download);
+  /** Returns whether a download has timed out behind other downloads while a full queue was dropping their chunks. */
+  private isStarved(download: Download, startedAt: number): boolean {
+    if (download.error?.code !== 'SOURCES_UNRESPONSIVE' || !this.contended.has(download)) return false;
+    return this.reachability.active.some((node) => this.traffic.hasOverflowed(node, startedAt));
   }
 
-  private add(property: Property, checks: Pick<Operation, 'poll' | 'isExempt' | 'describe'>): void {
+  /** Returns whether an operation must succeed because no fault has had an effect since its start. */
+  private isUndisturbed({ startedAt }: Operation): boolean {
+    return this.reachability.isFaultlessSince(startedAt);
+  }
+
+  private add(property: Property, checks: Pick<Operation, 'poll' | 'hasFailed' | 'isExempt' | 'describe'>): void {
     this.pending.add({ property, startedAt: this.network.now, ...checks });
   }
 
