@@ -130,6 +130,18 @@ describe.each<[string, TestMode, NodeHarnessOptions]>([
     },
   );
 
+  test('a node waits for a silent neighbor although a removed neighbor has answered', () => {
+    const added = peer(4);
+    const node = new Network(mode, defaults).start(b, { peers: [a, c] });
+    const start = historyPacket('start', rangeIn(mode, 8, 11), DEFAULT_CAPABILITIES);
+    node.receive(a, start).wait(100);
+    node.node.removePeer(a);
+    node.node.addPeer(added);
+    for (let round = 0; round < 4; round++) node.receive(added, start).wait(1_000);
+    expect(idsOf(node)).toEqual([]);
+    expect(idsOf(claimStart(node, added, rangeIn(mode, 8, 11)))).toEqual(['1-7 unavailable']);
+  });
+
   test('a joiner catches up with a moving history start although another neighbor never answers', {
     tags: ['slow'],
   }, () => {

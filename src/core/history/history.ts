@@ -475,7 +475,9 @@ export class History implements Timer {
    */
   private haveAllDenied(answers: readonly Answer[], sources: readonly Answer[]): boolean {
     const isSearched = this.node.membership !== undefined && sources.some(({ wantedId }) => wantedId !== undefined);
-    return (isSearched ? answers : sources).length >= this.parts.peers.known.length;
+    const { peers } = this.parts;
+    // The answer of a removed peer must not stand in for the answer of a current one.
+    return (isSearched ? answers : sources).filter(({ peer }) => peers.has(peer)).length >= peers.known.length;
   }
 
   /** Starts or continues a wait's search among the other members. Returns whether the search is over. */
