@@ -276,7 +276,7 @@ export const MUTANTS = [
   {
     name: 'hasty-gap-silent-neighbors-are-not-awaited',
     file: 'src/core/history/history.ts',
-    find: '.length >= this.parts.peers.known.length;',
+    find: '.length >= peers.known.length;',
     replace: '.length >= 1;',
     testFile: 'test/simulation/swarm.test.ts',
   },

@@ -9,7 +9,6 @@
 // - `declined history`: a node declines history only if it has started empty, and no more than `joinHistory` allows.
 
 import { joinOrigin, nodeNameOf } from '../../../src/core/protocol/epoch.js';
-import type { GapReason } from '../../../src/core/protocol/events.js';
 import {
   type HistoryRange,
   isStatusPacket,
@@ -32,7 +31,7 @@ interface Gap {
   readonly origin: string;
   readonly firstId: number;
   readonly lastId: number;
-  readonly reason: GapReason;
+  readonly isDeclined: boolean;
 }
 
 /** A neighbor's statement about its history of one origin. The reply to a poll has no range. */
@@ -130,7 +129,7 @@ export class GapChecker {
 
   /** @param listRetainedIds Returns the IDs in the gap of which another node retains an intact message. */
   onGap(node: number, gap: Gap, listRetainedIds: (source: number) => readonly number[]): void {
-    if (gap.reason === 'declined') this.checkDeclined(node, gap);
+    if (gap.isDeclined) this.checkDeclined(node, gap);
     // In the course mode, a wait for the node's own IDs continues across the node's publications.
     else if (gap.origin !== this.network.node(node).origin) this.checkSkipped(node, gap, listRetainedIds);
     this.onProgress(node, gap.origin);

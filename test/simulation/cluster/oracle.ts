@@ -405,7 +405,7 @@ export class Oracle {
         this.checkOnlyCopies(node, gap);
         this.checkGap(node, gap);
       }
-      this.gaps.onGap(node, { origin, firstId, lastId, reason }, (source) => this.listRetainedIds(source, gap));
+      this.gaps.onGap(node, { ...gap, origin }, (source) => this.listRetainedIds(source, gap));
       log.entries.push({ ...common, gap });
       return;
     }

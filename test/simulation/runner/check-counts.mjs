@@ -11,7 +11,7 @@ export const MIN_RUNS_FOR_ALL_CHECKS = 1_000;
  * @param {readonly RunResult[]} results The results of all workers. The results of other simulations are ignored.
  */
 export function sumChecks(results) {
-  const runs = results.flatMap(({ checks }) => checks ?? []);
+  const runs = results.map(({ checks }) => checks).filter((checks) => checks !== undefined);
   return Object.keys(runs[0] ?? {}).map((name) => {
     const counts = runs.map((run) => run[name] ?? 0).filter((count) => count > 0);
     return { name, times: counts.reduce((sum, count) => sum + count, 0), runs: counts.length };
