@@ -233,10 +233,13 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
   if (options.hasMembership) parseAddress(formatAddress(advertised), 'peer');
   const storedPeers = new Map<string, UdpPeer>();
   let pinned: () => Iterable<UdpPeer> = () => storedPeers.values();
-  // The address of an interface can pass to another machine, so only a configured address is permanently this node's.
-  const book = makeAddressBook(socket.address, options.advertised === undefined ? socket.address : advertised, () =>
-    pinned(),
-  );
+  // The address of an interface can pass to another machine, so only a configured address counts as advertised.
+  const ownAddresses = new OwnAddresses(socket.address, options.advertised === undefined ? socket.address : advertised);
+  const book = new AddressBook({
+    family: socket.address.family === 6 ? 6 : 4,
+    isSelf: (host, port) => ownAddresses.has(host, port),
+    pinned: () => pinned(),
+  });
   const { storedFiles, storage, logDisk } =
     directories.data === undefined ? {} : await openData(directories.data, options, book, storedPeers);
   try {
@@ -278,6 +281,7 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
       choosesInterface,
       socket,
       book,
+      ownAddresses,
       connections,
       hasCustomAddresses: options.connections !== undefined,
       seeds,
@@ -394,9 +398,4 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
 function closeVolume({ journal, fd }: Volume): void {
   journal?.close();
   closeSync(fd); // Closing the file also releases the lock on the data directory.
-}
-
-function makeAddressBook(bound: Address, advertised: Address, pinned: () => Iterable<UdpPeer>): AddressBook {
-  const own = new OwnAddresses(bound, advertised);
-  return new AddressBook({ family: bound.family === 6 ? 6 : 4, isSelf: (host, port) => own.has(host, port), pinned });
 }

@@ -45,7 +45,7 @@ import { watchAddress, watchInterfaces } from './address-monitor.js';
 import { type Address, invalidAddress, isLoopback, parseAddress } from './addresses/address.js';
 import type { AddressBook, UdpPeer } from './addresses/address-book.js';
 import { ConfiguredPeers } from './addresses/configured-peers.js';
-import { parseNumericAddress, resolvePeers } from './addresses/hosts.js';
+import { type OwnAddresses, parseNumericAddress, resolvePeers } from './addresses/hosts.js';
 import type { ResolvedAddress, SeedList } from './addresses/seeds.js';
 import { monitorMembership } from './membership-monitor.js';
 import { ProbePeer, probeSeeds } from './seed-prober.js';
@@ -407,6 +407,8 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       listPeers: () => [...seeds.peers, ...this.configuredPeers.peers()],
       onChange: (address) => {
         this.info.gossipAddress = address;
+        // The former address of a host name in --advertise may pass to another machine.
+        if (this.parts.advertised?.family === 0) this.parts.ownAddresses.advertised = parseAddress(address, 'bind');
       },
     });
   }
@@ -493,6 +495,8 @@ interface UdpNodeParts {
   readonly advertised: Address | undefined;
   /** The numeric host that the user chose to advertise, if any. */
   readonly advertisedHost: string | undefined;
+  /** The addresses that `book` treats as this node's own. */
+  readonly ownAddresses: OwnAddresses;
   /** Whether the node reports the address of the interface that leads to its seeds or peers. */
   readonly choosesInterface: boolean;
   readonly socket: UdpSocket;

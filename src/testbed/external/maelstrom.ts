@@ -271,7 +271,7 @@ export class MaelstromInstance extends SupervisedInstance {
       return;
     }
     const address = links.addressOf(to, this.index);
-    if (address !== undefined) this.socket.send(bytes, new UdpPeer(address.host, address.port, address.host, false));
+    if (address !== undefined) this.socket.send(bytes, new UdpPeer(address.host, address.port, address.host));
   }
 
   /**

@@ -6,7 +6,7 @@ import { NodeHarness, vector } from '../../core/node-harness.js';
 
 const NAME = parseAddress('gossip:5000', 'peer');
 const [SELF, A, B] = [
-  createPeer('10.0.0.9', 5000, 4, true),
+  createPeer('10.0.0.9', 5000, 4, () => true),
   createPeer('10.0.0.1', 5000, 4),
   createPeer('10.0.0.2', 5000, 4),
 ];
@@ -19,8 +19,8 @@ function open(records: (typeof A)[] | Error) {
   const harness = new NodeHarness();
   const logs: string[] = [];
   const configured = new ConfiguredPeers({
-    resolve: async ({ family }) => {
-      if (family !== 0) return [A];
+    resolve: async ({ family, host }) => {
+      if (family !== 0) return host === A.host ? [A] : (dns.records as (typeof A)[]);
       if (dns.records instanceof Error) throw dns.records;
       return dns.records;
     },
@@ -102,6 +102,17 @@ describe('ConfiguredPeers', () => {
     await configured.remove(ADDRESS_OF_A);
     expect(await wait()).toEqual([B]);
   });
+
+  test.each(['gossip:5000', '10.0.0.3:5000'])(
+    'has %s as a peer only while it belongs to another node',
+    async (text) => {
+      let isOwn = true;
+      const peer = createPeer('10.0.0.3', 5000, 4, () => isOwn);
+      const { configured, wait } = open([peer]);
+      configured.track(parseAddress(text, 'peer'), [peer]);
+      for (isOwn of [true, false, true, false]) expect(await wait()).toEqual(isOwn ? [] : [peer]);
+    },
+  );
 
   test('warns once about a peer that has never responded', async () => {
     const { configured, logs, wait } = open([A, B]);

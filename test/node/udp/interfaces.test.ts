@@ -26,6 +26,23 @@ test('a node starts without the interface list and recommends --advertise', asyn
   expect((await node.resolve(`192.0.2.1:${port}`)).isSelf).toBe(false);
 });
 
+test('a node that has moved no longer treats its former address as its own', async () => {
+  const moveTo = (address: string): void => {
+    const eth0 = [{ address, family: 'IPv4' as const, internal: false, netmask: '', mac: '', cidr: null }];
+    vi.mocked(os.networkInterfaces).mockReturnValue({ eth0 });
+  };
+  moveTo('192.0.2.1');
+  const node = await openUdpNode({ gossipAddress: '0.0.0.0:0', onDiagnostic: () => {} });
+  onTestFinished(() => node.close());
+  const port = node.info.gossipAddress.split(':')[1];
+  const findOwn = () =>
+    Promise.all(['192.0.2.1', '192.0.2.2'].map(async (host) => (await node.resolve(`${host}:${port}`)).isSelf));
+  expect(await findOwn()).toEqual([true, false]);
+  moveTo('192.0.2.2');
+  vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 11_000); // The interface list is cached for 10 s.
+  expect(await findOwn()).toEqual([false, true]);
+});
+
 test('a new certificate covers the loopback addresses if the interface list is unavailable', () => {
   expect(listLocalHosts()).toEqual(expect.arrayContaining(['localhost', '127.0.0.1', '::1']));
 });

@@ -6,7 +6,11 @@ import { SeedList } from '../../../src/node/udp/addresses/seeds.js';
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] }));
 afterEach(() => void vi.useRealTimers());
 
-const [SELF, A, B] = [1, 2, 3].map((n) => createPeer(`10.0.0.${n}`, 5000, 4, n === 1)) as [UdpPeer, UdpPeer, UdpPeer];
+const [SELF, A, B] = [1, 2, 3].map((n) => createPeer(`10.0.0.${n}`, 5000, 4, () => n === 1)) as [
+  UdpPeer,
+  UdpPeer,
+  UdpPeer,
+];
 
 test('the seed list follows DNS, survives an outage and recognizes the node itself', async () => {
   let response: readonly UdpPeer[] | Error = new Error('DNS is down');

@@ -20,7 +20,7 @@ function socketAt(address: string, report: (message: string) => void = () => {})
 }
 
 const peerOf = (socket: UdpSocket): UdpPeer =>
-  new UdpPeer(socket.address.host, socket.address.port, socket.address.host, false);
+  new UdpPeer(socket.address.host, socket.address.port, socket.address.host);
 
 describe('UdpSocket', () => {
   for (const [address, options] of [
@@ -71,7 +71,7 @@ describe('UdpSocket', () => {
       expect(await nextSource()).toBe('127.0.0.2');
       node.receive((bytes) => node.send(bytes, peerOf(peer)));
       for (const host of ['127.0.0.1', '127.0.0.2']) {
-        peer.send(new Uint8Array(1), new UdpPeer(host, port, host, false));
+        peer.send(new Uint8Array(1), new UdpPeer(host, port, host));
         expect(await nextSource()).toBe(host);
       }
       expect(() => socketAt(`0.0.0.0:${port}`)).toThrow('the port is in use');
@@ -91,7 +91,7 @@ describe('UdpSocket', () => {
     let onReport: (message: string) => void = () => {};
     const message = new Promise<string>((resolve) => (onReport = resolve));
     const socket = socketAt('127.0.0.1:0', (text) => onReport(text));
-    socket.send(new Uint8Array(1), new UdpPeer('192.0.2.77', 5000, '192.0.2.77', false));
+    socket.send(new Uint8Array(1), new UdpPeer('192.0.2.77', 5000, '192.0.2.77'));
     expect(await message).toBe(
       `cannot send to 192.0.2.77:5000: 127.0.0.1 is a loopback address; to reach peers on other machines, start the node with --gossip-addr=0.0.0.0:${socket.address.port} (failed sends so far: 1)`,
     );

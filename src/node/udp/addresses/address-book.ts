@@ -33,7 +33,7 @@ export class AddressBook {
     const canonical = canonicalHost(host);
     const { family, isSelf } = this.options;
     const known = this.young.get(port)?.get(canonical) ?? this.old.get(port)?.get(canonical);
-    const peer = known ?? createPeer(canonical, port, family, isSelf(canonical, port));
+    const peer = known ?? createPeer(canonical, port, family, isSelf);
     if (this.count >= GENERATION_SIZE) this.startGeneration();
     this.insert(canonical, peer);
     // Also cache the non-canonical spelling so that the next lookup takes the fast path.
@@ -59,10 +59,12 @@ export class AddressBook {
 /** Maximum number of addresses in one generation. Each address uses about 200 bytes. */
 const GENERATION_SIZE = 4_096;
 
+type AddressPredicate = (host: string, port: number) => boolean;
+
 interface AddressBookOptions {
   /** Address family of the node's socket. */
   readonly family: 4 | 6;
-  readonly isSelf: (host: string, port: number) => boolean;
+  readonly isSelf: AddressPredicate;
   /** Returns the peers that are in use and must not be evicted from the cache. Called before each eviction. */
   readonly pinned: () => Iterable<UdpPeer>;
 }
@@ -82,12 +84,16 @@ export class UdpPeer implements Peer {
      * The host in the form that the node's socket requires. An IPv6 socket addresses IPv4 hosts as `::ffff:a.b.c.d`.
      */
     readonly target: string,
-    /** Whether the address belongs to this node. */
-    readonly isSelf: boolean,
+    private readonly isOwnAddress?: AddressPredicate,
   ) {}
+
+  /** Whether the address belongs to this node at the moment. An address can pass from one machine to another. */
+  get isSelf(): boolean {
+    return this.isOwnAddress?.(this.host, this.port) === true;
+  }
 }
 
 /** Creates a peer for a canonical numeric host, to be reached through a socket of the given address family. */
-export function createPeer(host: string, port: number, family: 4 | 6, isSelf = false): UdpPeer {
+export function createPeer(host: string, port: number, family: 4 | 6, isSelf?: AddressPredicate): UdpPeer {
   return new UdpPeer(host, port, family === 6 && !host.includes(':') ? `::ffff:${host}` : host, isSelf);
 }

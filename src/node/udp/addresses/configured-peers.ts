@@ -72,7 +72,7 @@ export class ConfiguredPeers {
     const entry: Entry = { address, peers, excluded: new Set(), resolvedAt: performance.now(), problem: undefined };
     this.entries.set(name, entry);
     if (!(resolved instanceof Error)) for (const peer of resolved) if (!peer.isSelf) this.attach(entry, peer);
-    if (address.family === 0) this.reportProblem(entry, resolved);
+    this.reportProblem(entry, resolved);
     this.timer ??= setInterval(() => this.check(), CHECK_INTERVAL_MS).unref();
   }
 
@@ -137,17 +137,30 @@ export class ConfiguredPeers {
     // The testbed removes peers directly from the core.
     for (const { peers } of this.entries.values())
       for (const peer of peers) if (!known.get(peer)?.configured) this.exclude(peer);
+    this.removeOwnAddresses();
     this.reportUnanswered(known);
     const now = performance.now();
     const isSilent = (peer: Peer): boolean =>
       now - (known.get(peer)?.heardAt ?? Number.NEGATIVE_INFINITY) >= SILENCE_TIMEOUT_MS;
     for (const entry of this.entries.values()) {
       const { address, peers, resolvedAt } = entry;
-      if (address.family !== 0 || resolvedAt === undefined) continue;
+      // A numeric address has no peer while it belongs to this node.
+      if ((address.family !== 0 && peers.size > 0) || resolvedAt === undefined) continue;
       const silent = [...peers].filter(isSilent);
       if (peers.size === 0 || silent.length > 0 || now - resolvedAt >= REFRESH_INTERVAL_MS)
         void this.refresh(entry, silent);
     }
+  }
+
+  /** Removes the peers whose addresses have passed to this node. `refresh` adds them again if the node moves on. */
+  private removeOwnAddresses(): void {
+    for (const { peers } of this.entries.values())
+      for (const peer of peers) {
+        if (!peer.isSelf) continue;
+        peers.delete(peer);
+        this.unanswered.delete(peer);
+        this.options.command((node) => node.removePeer(peer));
+      }
   }
 
   private async refresh(entry: Entry, silent: readonly UdpPeer[]): Promise<void> {
@@ -178,12 +191,15 @@ export class ConfiguredPeers {
       if (peer.isSelf || entry.peers.has(peer) || entry.excluded.has(peer)) continue;
       command((node) => node.addPeer(peer));
       this.attach(entry, peer);
-      report('info', `${name} now resolves to ${formatAddress(peer)}`);
+      const change =
+        entry.address.family === 0 ? `now resolves to ${formatAddress(peer)}` : 'no longer belongs to this node';
+      report('info', `${name} ${change}`);
     }
   }
 
   /** Logs when a name starts or stops yielding peers. */
   private reportProblem(entry: Entry, resolved: readonly UdpPeer[] | Error): void {
+    if (entry.address.family !== 0) return;
     const address = formatAddress(entry.address);
     let problem: string | undefined;
     if (resolved instanceof Error) problem = resolved.message;

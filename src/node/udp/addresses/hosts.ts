@@ -94,16 +94,21 @@ const REFRESH_INTERVAL_MS = 10_000;
 export class OwnAddresses {
   private interfaces: ReadonlySet<string> = new Set();
   private readAt = Number.NEGATIVE_INFINITY;
+  /** The canonical host of the socket, or undefined for a wildcard address. */
+  private readonly boundHost: string | undefined;
 
   constructor(
     private readonly bound: Address,
-    private readonly advertised: Address,
-  ) {}
+    public advertised: Address,
+  ) {
+    this.boundHost = isUnspecified(bound.host) ? undefined : canonicalHost(bound.host);
+  }
 
+  /** Returns whether an address currently belongs to this node. The node calls this method for every datagram. */
   has(host: string, port: number): boolean {
     if (port === this.advertised.port && host === this.advertised.host) return true;
     if (port !== this.bound.port) return false;
-    return isUnspecified(this.bound.host) ? this.isLocal(host) : host === canonicalHost(this.bound.host);
+    return this.boundHost === undefined ? this.isLocal(host) : host === this.boundHost;
   }
 
   private isLocal(host: string): boolean {

@@ -146,7 +146,7 @@ export class OutboundLinks {
     const probe = decodeProbe(bytes);
     // Respond to probes from non-neighbors too. If a sender was configured with a wrong address, the response lets it
     // report which node it actually reached.
-    if (probe?.kind === 'request') this.sendProbe('response', new UdpPeer(host, port, host, false));
+    if (probe?.kind === 'request') this.sendProbe('response', new UdpPeer(host, port, host));
     const link = this.links.get(address);
     if (link !== undefined && probe !== undefined) link.reportedName = probe.name;
     const datagram = probe === undefined ? this.tag.remove(bytes) : undefined;

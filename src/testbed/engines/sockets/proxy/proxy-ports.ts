@@ -79,7 +79,7 @@ export class ProxyPort {
 
   /** Sets the address of `seenBy` and forwards the buffered datagrams, or clears the address and discards them. */
   attach(address: SocketAddress | undefined): void {
-    this.target = address && new UdpPeer(address.host, address.port, address.host, false);
+    this.target = address && new UdpPeer(address.host, address.port, address.host);
     const { early } = this;
     this.early = [];
     if (address !== undefined) for (const datagram of early) this.receive(datagram);

@@ -64,7 +64,7 @@ export class SwitchProxy {
       return;
     }
     this.addressOf(node);
-    this.targets.set(node, new UdpPeer(address.host, address.port, address.host, false));
+    this.targets.set(node, new UdpPeer(address.host, address.port, address.host));
     this.nodeBySourcePort.set(address.port, node);
     for (const { port, to, bytes } of this.early.splice(0)) this.receive(port, to, bytes);
   }
