@@ -444,6 +444,13 @@ test("a restarted node does not accept the replies to its previous run's polls a
   expect([ann(1), node.node.origin].map(replyTwice)).toEqual([true, false]);
 });
 
+test('a restarted node does not poll a peer again while a recent poll is unanswered', () => {
+  const node = createNode({ name: 'Ann', peers: [a] }).clear();
+  node.run((core) => core.addPeer(a));
+  node.run((core) => core.fetchEarlierRuns());
+  expect([49, 1].map((ms) => node.wait(ms).takePackets('poll').length)).toEqual([0, 1]);
+});
+
 test('a restarted node fetches its earlier runs again if a responsive peer has sent none of them for 150 ms', () => {
   const node = createNode({ name: 'Ann', peers: [a] });
   const runs = status(

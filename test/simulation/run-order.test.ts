@@ -1,4 +1,4 @@
-// Checks that the messages of a node without a disk stay in order across its restarts, and what the order costs.
+// Checks the best-effort wait that orders the messages of a node without a disk across its restarts, and what it costs.
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
@@ -139,6 +139,30 @@ describe('a node that restarts without a disk', () => {
     await restart(0);
     await run(2_000);
     heal();
+    await send('v2');
+    expect(listLogs()).toEqual(everywhere('v1', 'v2'));
+  });
+
+  test('repeats a lost poll while its first message waits', async () => {
+    const { network, isolate, restart, send, run, listLogs } = openRing();
+    await send('v1');
+    const heal = isolate();
+    await restart(0);
+    const sent = network.publish(0, 'v2');
+    network.time.at(network.now + ROUND_TRIP_MS, heal);
+    await sent;
+    expect(network.now - 3_000).toBeLessThanOrEqual(50 + 3 * ROUND_TRIP_MS);
+    await run(3_000);
+    expect(listLogs()).toEqual(everywhere('v1', 'v2'));
+  });
+
+  test('waits for a last message that its first poll has overtaken', async () => {
+    const { network, rules, restart, send, run, listLogs } = openRing();
+    const endDelay = rules.add(() => DELAY_MS);
+    await network.publish(0, 'v1');
+    await run(1);
+    endDelay();
+    await restart(0);
     await send('v2');
     expect(listLogs()).toEqual(everywhere('v1', 'v2'));
   });

@@ -38,6 +38,8 @@ export interface EarlierRunsHost {
 /** The exchange with one peer. */
 interface Inquiry {
   answerCount: number;
+  /** Time of the last poll in monotonic milliseconds, or undefined if the peer has responded since. */
+  polledAt: number | undefined;
   /** The runs in the peer's last answer. */
   runs: readonly Want[];
 }
@@ -117,12 +119,14 @@ export class EarlierRuns implements Timer {
     // The peer's amplification limit may have blocked its answer. This node has just responded to the challenge.
     if (packet.kind === 'challenge' && inquiry.answerCount === 0) {
       this.recordProgress();
+      inquiry.polledAt = undefined;
       return this.poll(from);
     }
     if (packet.kind !== 'pollReply') return;
     const { name, origin } = this.parts.context;
     const [first, second, ...listed] = packet.status.want;
     if (first?.identifier !== name || second?.identifier !== origin) return;
+    inquiry.polledAt = undefined;
     inquiry.runs = listed.slice(0, MAX_LISTED_RUNS).filter(({ identifier }) => nodeNameOf(identifier) === name);
     if (++inquiry.answerCount <= 2) this.recordProgress();
     if (inquiry.answerCount === 1) return this.poll(from);
@@ -147,9 +151,13 @@ export class EarlierRuns implements Timer {
       this.poll(validated.at(this.nextPeer++ % validated.length) as Peer);
   }
 
+  /** Polls a peer unless a recent poll is unanswered. The answers to overlapping polls would count as two round trips. */
   private poll(peer: Peer): void {
     const { context, vector } = this.parts;
-    if (!this.inquiries.has(peer)) this.inquiries.set(peer, { answerCount: 0, runs: [] });
+    const inquiry = this.inquiries.get(peer) ?? { answerCount: 0, polledAt: undefined, runs: [] };
+    if (inquiry.polledAt !== undefined && context.now < inquiry.polledAt + this.timeoutOf(RETRY_FACTOR)) return;
+    inquiry.polledAt = context.now;
+    this.inquiries.set(peer, inquiry);
     // The reply repeats this run's origin, which distinguishes it from a late reply to the previous run.
     const status = vector.withEntries([want(context.name, 1), want(context.origin, 1)]);
     context.outbox.send({ kind: 'poll', status }, peer);
