@@ -94,6 +94,13 @@ export class Broadcast {
     this.onSettled();
   }
 
+  /** A node without rumors may have restarted, so it asks its first peer for the history, as in `start`. */
+  onPeerAdded(peer: Peer): void {
+    const { peers, rumors, settings } = this.parts;
+    if (rumors.origins.length === 0 && peers.count === 1 && settings.startupStatusPeers > 0)
+      this.antiEntropy?.sendVector(peer);
+  }
+
   // Publishing.
 
   get hasFullBacklog(): boolean {
@@ -175,6 +182,9 @@ export class Broadcast {
     if (deferred) this.passStatus(deferred, from);
     peers.updateFromStatus(received, from);
     respondToStatus(this.parts, packet, from);
+    // The checkpoint is delayed, because the peer would drop it if it overtook the response to the challenge.
+    if (packet.kind === 'challenge')
+      this.delivery.links.find(from)?.onPossibleRestart?.(context.now + settings.minRetransmitTimeout);
     this.join?.onStatus(packet, from);
     this.catchUps?.[0]?.onStatus(statusOf(packet), from);
     if (settings.extensions && packet.kind === 'history') return this.history.receive(packet.history, from);

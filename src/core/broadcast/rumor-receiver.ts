@@ -12,6 +12,7 @@ import type { DropReason } from '../protocol/events.js';
 import type { Rumor } from '../protocol/packet.js';
 import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
 import { type MemberGraph, RoutingTable } from '../unicast/routing-table.js';
+import { challengeIfUnvalidated } from './status-responder.js';
 
 /** Processes the incoming rumors of one node and owns its routing table. */
 export class RumorReceiver {
@@ -59,7 +60,9 @@ export class RumorReceiver {
     this.ignore(rumor, from);
     if (result === 'collision') mode.onReceived(run, from, true);
     if (result === 'recovered') return this.node.delivery.offerToAll(rumor, from);
-    if (result === 'known' || result === 'buffered') return;
+    // A restarted node may not know the sender, and accepts checkpoints about the gap only from a validated peer.
+    if (result === 'buffered') return challengeIfUnvalidated(this.parts, from);
+    if (result === 'known') return;
     stalls?.onDropped(rumor, result);
     context.outbox.emit({ kind: 'dropped', reason: result, from, bytes: 0 });
   }

@@ -211,7 +211,7 @@ export class Delivery {
 
   private repair(status: Status, neighbor: Neighbor, policy: StatusPolicy | undefined): readonly Rumor[] {
     const { peer } = neighbor;
-    const needsSync = neighbor.is(NeighborFlag.new | NeighborFlag.returned);
+    const isFirst = neighbor.is(NeighborFlag.new);
     const hasReturned = neighbor.is(NeighborFlag.returned);
     this.parts.peers.markSynced(peer);
     const isOpen = this.links.find(peer) !== undefined;
@@ -226,8 +226,11 @@ export class Delivery {
     if (!isOpen && comparison.isEqual) return comparison.isSampled ? [] : this.emitInSync(peer);
     const link = this.links.open(peer) as Link;
     const acknowledged = isOpen ? link.onStatus(comparison) : [];
-    if (hasReturned || (needsSync && acknowledged.length === 0))
+    if (hasReturned || (isFirst && acknowledged.length === 0))
       link.onReturned(this.needsCatchUp(comparison, hasReturned));
+    // An empty version vector suggests a restart, unless it is the neighbor's first Status.
+    if (!isFirst && status.scope.kind === 'all' && status.want.length === 0)
+      link.onPossibleRestart?.(this.parts.context.now);
     link.isSilent = false;
     this.reply(link, comparison, policy);
     return acknowledged;

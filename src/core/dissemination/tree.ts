@@ -385,7 +385,11 @@ export class Tree implements Dissemination, StatusPolicy {
     // A restarted publisher asks only one neighbor for the rumors that it published before the restart, and that
     // neighbor may have missed the latest rumor.
     if (mayAwaitIds && peer === branch.publisher) return false;
-    this.announcements.add(this.linkTo(peer) as TreeLink, origin.name, false);
+    const link = this.linkTo(peer) as TreeLink;
+    // If this node supplies the peer, only the rumors in flight are in transit. A restart may have erased the others.
+    const isOwn = origin.name === this.parts.context.origin;
+    if (link.subscriptions[origin.slot] ?? (isOwn || this.delivery.links.find(peer)?.awaits(origin))) return false;
+    this.announcements.add(link, origin.name, false);
     return true;
   }
 

@@ -151,7 +151,7 @@ export class EarlierRuns implements Timer {
       this.poll(validated.at(this.nextPeer++ % validated.length) as Peer);
   }
 
-  /** Polls a peer unless a recent poll is unanswered. The answers to overlapping polls would count as two round trips. */
+  /** Polls a peer unless a recent poll is unanswered. Answers to overlapping polls would count as two round trips. */
   private poll(peer: Peer): void {
     const { context, vector } = this.parts;
     const inquiry = this.inquiries.get(peer) ?? { answerCount: 0, polledAt: undefined, runs: [] };
