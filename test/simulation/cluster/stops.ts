@@ -280,8 +280,8 @@ export class StopChecker {
   private listStranded({ node, entryCount, onlyCopies, candidates, responders }: Stop): readonly Copy[] {
     const { oracle, report } = this;
     const { announcements } = this.inboxOf(node);
-    const isOwed = ({ position, from = node }: Copy): boolean =>
-      position < entryCount || position >= (announcements.get(from) ?? Number.POSITIVE_INFINITY);
+    const isOwed = ({ position, from }: Copy): boolean =>
+      position < entryCount || from === undefined || position >= (announcements.get(from) ?? Number.POSITIVE_INFINITY);
     const remaining = [...candidates].filter((log) => responders.has(log.node));
     return [...new Set([...onlyCopies, ...oracle.listRetained(node).filter(isOwed)])].filter(({ message }) => {
       if (!oracle.isGuaranteed(message)) return false;

@@ -513,6 +513,8 @@ class Swarm {
     this.reachability.stopping.add(node);
     this.reachability.onFault();
     this.track(this.finishStop(node, isPermanent));
+    // The node should refuse this message. If it accepts the message, its stop must account for it.
+    this.publish(node, 1, 0);
   }
 
   private async finishStop(node: number, isPermanent: boolean): Promise<void> {
@@ -565,7 +567,7 @@ class Swarm {
     const { random, reachability } = this;
     const to = drawFrom(random, reachability.active);
     // The first private message discovers the route, so that the node accepts the second one despite the fault.
-    const sendsPrivately = to !== node && random.chance(0.5);
+    const sendsPrivately = to !== node && random.chance(0.7);
     if (sendsPrivately) this.workloads.sendPrivateMessage(node, to);
     this.publish(node, 1 + random.below(3));
     await this.wait(random.below(1_500));
@@ -577,7 +579,7 @@ class Swarm {
     if (sendsPrivately) this.workloads.sendPrivateMessage(node, to);
     await this.maybePublish(node);
     // After the longest time, the node has noticed the fault and has given up its private message.
-    await this.wait(drawFrom(random, [0, 0, 200, 2_000, 15_000]));
+    await this.wait(drawFrom(random, [0, 200, 2_000, sendsPrivately ? 45_000 : 15_000]));
     this.beginStop(node);
     await this.wait(random.below(10_000), () => !reachability.stopping.has(node));
     if (fault === 'partition') this.linkFaults.togglePartition();
@@ -845,9 +847,15 @@ class Swarm {
       report.fail('replicas', `a retry never ends: ${operation.describe()}`);
   }
 
-  /** Requires every private message to be acknowledged or given up by now, and then stops the last nodes. */
+  /**
+   * Ends a run with the faults that the checks of replicas, stops and private messages need, and then stops the last
+   * nodes. These faults come last so that they excuse nothing in the other checks.
+   */
   private async stopAll(): Promise<void> {
+    const { random } = this;
     const { active } = this.reachability;
+    if (random.chance(0.5)) await this.loseReplica(drawFrom(random, active));
+    if (random.chance(0.8)) await this.stopInIsolation(drawFrom(random, active));
     const findHolder = (): number | undefined => active.find((node) => this.privateMessages.count(node).held > 0);
     await this.waitUntil(() => findHolder() === undefined, 100);
     const holder = findHolder();
