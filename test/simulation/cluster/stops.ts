@@ -32,6 +32,8 @@ import { formatTime, type Report } from './report.js';
 const MIN_STALL_MS = 5_000;
 /** Time after its last packet for which a peer certainly counts as reachable, in milliseconds. */
 const MIN_SILENCE_MS = 10_000;
+/** Maximum time by which a packet can overtake another, in milliseconds. */
+const MAX_REORDERING_MS = 1_000;
 
 /** What one run of a node has received from its peers. */
 interface Inbox {
@@ -277,18 +279,24 @@ export class StopChecker {
    * Returns the copies that a stop must hand over, and that no remaining neighbor has. The stop does not owe a message
    * that arrives from a running neighbor after the stop has begun.
    */
-  private listStranded({ node, entryCount, onlyCopies, candidates, responders }: Stop): readonly Copy[] {
+  private listStranded({ node, startedAt, entryCount, onlyCopies, candidates, responders }: Stop): readonly Copy[] {
     const { oracle, report } = this;
     const { announcements } = this.inboxOf(node);
     const isOwed = ({ position, from }: Copy): boolean =>
       position < entryCount || from === undefined || position >= (announcements.get(from) ?? Number.POSITIVE_INFINITY);
     const remaining = [...candidates].filter((log) => responders.has(log.node));
+    // The node cannot notice in time if the neighbor that has taken a message crashes during the stop. The same holds for a
+    // crash just before the stop, if the packets of the neighbor's next run overtake the last confirmation.
+    const crashed = oracle.allLogs.filter(
+      (log) => responders.has(log.node) && (log.crashedAt ?? Number.NEGATIVE_INFINITY) >= startedAt - MAX_REORDERING_MS,
+    );
     return [...new Set([...onlyCopies, ...oracle.listRetained(node).filter(isOwed)])].filter(({ message }) => {
       if (!oracle.isGuaranteed(message)) return false;
-      const keepers = remaining.filter((log) => hasCopy(log, message));
-      if (keepers.some(({ live, crashedAt }) => live !== undefined || crashedAt === undefined)) return false;
-      // The node cannot notice in time if the neighbor that has taken a message crashes during the stop.
-      return !report.exempts('neighbor crashed during a stop', keepers.length > 0);
+      const isKeeper = (log: Log): boolean =>
+        hasCopy(log, message) && (log.live !== undefined || !crashed.includes(log));
+      if (remaining.some(isKeeper)) return false;
+      const isLostInCrash = crashed.some((log) => message.receivedAt.has(log.node));
+      return !report.exempts('neighbor crashed during a stop', isLostInCrash);
     });
   }
 
