@@ -35,7 +35,7 @@ export interface ReplicaWait {
   /** The arrival time of each neighbor's latest confirmation, unless the neighbor has revoked it. */
   readonly confirmedAt: Map<number, number>;
   /** The neighbors that have reported the message as discarded. */
-  readonly discarders: Set<number>;
+  readonly discardedBy: Set<number>;
   closesAt: number;
 }
 
@@ -64,7 +64,7 @@ export class ReplicaChecker {
       request: network.act(node, ({ progress }) => progress.requestReplicas(range)),
       startedAt: network.now,
       confirmedAt: new Map(),
-      discarders: new Set(),
+      discardedBy: new Set(),
       closesAt: Number.POSITIVE_INFINITY,
     };
     this.waits.add(wait);
@@ -96,7 +96,7 @@ export class ReplicaChecker {
   onReceived(node: number, packet: Packet, from: number): void {
     if (this.waits.size === 0) return;
     const claims = this.listClaims(packet);
-    for (const { node: publisher, core, message, confirmedAt, discarders } of this.waits) {
+    for (const { node: publisher, core, message, confirmedAt, discardedBy } of this.waits) {
       if (publisher !== node) continue;
       const isCurrent = core.origin.endsWith(message.epoch);
       if (isCurrent && (findNextId(packet, core.origin) || Number.POSITIVE_INFINITY) <= message.id)
@@ -105,10 +105,10 @@ export class ReplicaChecker {
       if (claim === undefined) continue;
       if (claim.isSaved) {
         confirmedAt.set(from, this.network.now);
-        discarders.delete(from);
+        discardedBy.delete(from);
       } else {
         confirmedAt.delete(from);
-        discarders.add(from);
+        discardedBy.add(from);
       }
     }
   }
@@ -137,10 +137,10 @@ export class ReplicaChecker {
   }
 
   /** Returns whether a node gives up waiting for `wanted` more replicas, and checks that it has a reason. */
-  isFutile({ node, core, message, request, startedAt, discarders }: ReplicaWait, wanted: number): boolean {
+  isFutile({ node, core, message, request, startedAt, discardedBy }: ReplicaWait, wanted: number): boolean {
     if (!request.isFutile(wanted)) return false;
     this.report.count('a wait for replicas is given up only for a discarded message');
-    const isOutOfReach = discarders.size > 0 && core.neighbors.length - discarders.size < wanted;
+    const isOutOfReach = discardedBy.size > 0 && core.neighbors.length - discardedBy.size < wanted;
     const isOverdue = this.network.now - startedAt >= DISCARDED_WAIT_MS && !this.isRetained(node, message);
     if (!isOutOfReach && !isOverdue)
       this.report.fail('replicas', `n${node} gives up on ${wanted} more replicas of ${describe(message)} too soon`);

@@ -214,7 +214,7 @@ export class Workloads {
     report.note('replicas', `n${node} waits for ${wanted} more replicas of its message ${id}`);
     // Even after healing, a neighbor with a tiny size limit can delete the message before confirming it. The node cannot
     // give up then if a dead neighbor might still return, so the client wants no more than the others can provide.
-    const countPossible = (): number => countLive() - (countLive() < core.neighbors.length ? wait.discarders.size : 0);
+    const countPossible = (): number => countLive() - (countLive() < core.neighbors.length ? wait.discardedBy.size : 0);
     const isOver = (): boolean =>
       request.count() >= (mustSucceed && wanted === 0 ? 1 : Math.min(wanted, countPossible())) ||
       replicas.isFutile(wait, wanted);
