@@ -265,7 +265,7 @@ export interface MachineReport {
   readonly overloadReasons: readonly string[];
 }
 
-/** Number of iterations of the CPU benchmark. They take about 0.5 ms on an idle modern machine. */
+/** Number of iterations of the CPU benchmark. They take about 0.3 ms on an idle machine. */
 const BENCHMARK_ITERATIONS = 200_000;
 
 /** Fastest run of the CPU benchmark in this process, in milliseconds, or Infinity before the first run. */
@@ -281,7 +281,8 @@ function measureSlowdown(): number {
   for (let runs = bestTime === Number.POSITIVE_INFINITY ? 20 : 1; runs > 0; runs--) {
     const startedAt = performance.now();
     let value = 1;
-    for (let iteration = 0; iteration < BENCHMARK_ITERATIONS; iteration++) value = (value * 48_271) % 2_147_483_647;
+    // The arithmetic stays within 32 bits, because a floating-point remainder is over ten times as slow on some CPUs.
+    for (let iteration = 0; iteration < BENCHMARK_ITERATIONS; iteration++) value = Math.imul(value, 48_271);
     elapsed = value === 0 ? 0 : performance.now() - startedAt;
     bestTime = Math.min(bestTime, elapsed);
   }
