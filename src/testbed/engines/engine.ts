@@ -131,6 +131,12 @@ export interface Engine {
   vector(node: number): readonly Want[];
   nextId(node: number, origin: string): number;
   /**
+   * Updates the version vectors of the nodes in other processes with the rumors that appear in no log: route rumors and
+   * retried messages. Reading a vector causes an update shortly afterward, which is enough for a wait. Call this method
+   * before a check that is not repeated. It skips nodes that hang, and never rejects.
+   */
+  refreshVectors?(): Promise<void>;
+  /**
    * Returns the `NodeControl` of a built-in node in this process, and undefined for other nodes. Use `uiAddress` to
    * reach a node in another process.
    */

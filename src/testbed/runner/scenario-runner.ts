@@ -230,6 +230,8 @@ export class ScenarioRunner {
       signal?.throwIfAborted();
     }
     this.stop();
+    // Only the version vectors show that a node has a route rumor under a reused ID.
+    if (!engine.time.isVirtual && this.reusedIds.isReusePossible) await engine.refreshVectors?.();
   }
 
   /**

@@ -20,7 +20,7 @@ import { VERSION } from '../../../version.js';
 import { createConnections } from '../connections.js';
 import type { EngineOptions } from '../options.js';
 import { checkCapacity, readSystemLimits } from '../sockets/capacity.js';
-import { type NodeInit, type NodeInstance, startOnGossipPort } from '../sockets/node-instance.js';
+import { type NodeInit, type NodeInstance, PEER_CHANGE_KINDS, startOnGossipPort } from '../sockets/node-instance.js';
 import { SocketEngine } from '../sockets/socket-engine.js';
 
 /**
@@ -104,6 +104,8 @@ class LocalInstance implements NodeInstance {
     this.follower = control.query(({ log }) => new LogFollower(log, log.oldest, (entry) => this.reportEntry(entry)));
     control.onChange(() => this.reportAccepted());
     control.closing.addEventListener('abort', init.onEnd, { once: true });
+    if (init.onPeerChange !== undefined)
+      control.onEvent(PEER_CHANGE_KINDS, (event) => 'peer' in event && init.onPeerChange?.(event.peer));
     if (init.membership === undefined) return;
     for (const member of control.query((node) => node.membership?.list() ?? [])) init.onMember(member, member.reason);
     control.onEvent(

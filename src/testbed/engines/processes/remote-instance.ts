@@ -48,7 +48,7 @@ import {
 import { parseAddress } from '../../../node/udp/addresses/address.js';
 import { timeoutSignal } from '../../../node/udp/system-clock.js';
 import { originOf } from '../../../text/origin.js';
-import type { NodeInit, NodeInstance } from '../sockets/node-instance.js';
+import { type NodeInit, type NodeInstance, PEER_CHANGE_KINDS } from '../sockets/node-instance.js';
 
 /**
  * An instance of a node in another process, controlled through its API. Subclasses implement pausing, crashing and
@@ -77,6 +77,7 @@ export abstract class RemoteInstance implements NodeInstance {
     setMaxListeners(0, signal);
     this.vectorMirror = new VectorMirror(connection, signal, init, clockOffset);
     if (init.membership !== undefined) void this.watchMembers(signal);
+    if (init.onPeerChange !== undefined) void this.watchPeers(init.onPeerChange, signal);
   }
 
   abstract pause(): Promise<void>;
@@ -90,6 +91,10 @@ export abstract class RemoteInstance implements NodeInstance {
 
   nextId(origin: string): number {
     return this.vectorMirror.nextId(origin);
+  }
+
+  refreshVector(): Promise<void> {
+    return this.vectorMirror.refresh();
   }
 
   async publish(text: string): Promise<number> {
@@ -163,7 +168,7 @@ export abstract class RemoteInstance implements NodeInstance {
     let timer: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve) => {
       timer = setTimeout(resolve, SUBSCRIBE_TIMEOUT_MS);
-      void this.watchEvents(kinds, signal, resolve).finally(resolve);
+      void this.watchEvents(kinds, signal, resolve, this.init.onEvent).finally(resolve);
     });
     clearTimeout(timer);
   }
@@ -172,6 +177,7 @@ export abstract class RemoteInstance implements NodeInstance {
     kinds: ReadonlySet<EventKind>,
     signal: AbortSignal,
     onSubscribed: () => void,
+    onEvent: (event: NodeEvent) => void,
   ): Promise<void> {
     try {
       for await (const { payload } of this.connection.node.watchEvents(
@@ -180,10 +186,23 @@ export abstract class RemoteInstance implements NodeInstance {
       )) {
         if (payload?.$case === 'subscribed') onSubscribed();
         const event = payload?.$case === 'event' ? fromApiEvent(payload.value) : undefined;
-        if (event !== undefined && !signal.aborted) this.init.onEvent(event);
+        if (event !== undefined && !signal.aborted) onEvent(event);
       }
     } catch {
       // The watch was canceled or the process has exited.
+    }
+  }
+
+  /** Reports changes to the node's peers until the instance ends. Each subscription covers the changes before it. */
+  private async watchPeers(onPeerChange: (peer?: Peer) => void, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      await this.watchEvents(
+        PEER_CHANGE_KINDS,
+        signal,
+        onPeerChange,
+        (event) => 'peer' in event && onPeerChange(event.peer),
+      );
+      await sleep(RETRY_DELAY_MS, undefined, { ref: false });
     }
   }
 
@@ -346,16 +365,17 @@ function fromApiMember({ name, epoch, address, state, reason, tags, neighbors }:
 /** Delay between attempts to watch a node that is not responding yet, in milliseconds. */
 const RETRY_DELAY_MS = 100;
 
-/** Interval between version vector polls in networks with route rumors, in milliseconds. */
-const POLL_INTERVAL_MS = 200;
+/** Maximum time to wait for a node's version vector, in milliseconds. A node that hangs must not delay a wait for long. */
+const REFRESH_TIMEOUT_MS = 500;
 
 /**
  * A local copy of a remote node's version vector. The mirror follows the node's log from the first entry and resumes
- * after reconnecting.
+ * after reconnecting. Route rumors and retried messages appear in no log, so only `refresh` adds them.
  */
 class VectorMirror {
   private readonly nextIds = new Map<string, number>();
-  private isPolling = false;
+  /** The pending request for the node's version vector. A node that hangs gets no further requests. */
+  private request: Promise<void> | undefined;
   /** Emits `read` after each log entry is processed. */
   private readonly log = new EventEmitter().setMaxListeners(0);
 
@@ -367,8 +387,6 @@ class VectorMirror {
     private readonly clockOffset: () => number,
   ) {
     void this.follow();
-    const polling = setInterval(() => void this.poll(), POLL_INTERVAL_MS);
-    signal.addEventListener('abort', () => clearInterval(polling), { once: true });
   }
 
   vector(): readonly Want[] {
@@ -419,16 +437,19 @@ class VectorMirror {
     this.log.emit('read');
   }
 
-  /** Fetches the version vector to account for route rumors and retried messages, which the watch does not report. */
-  private async poll(): Promise<void> {
-    if (this.isPolling || (this.init.mode.kind === 'course' && !this.init.mayHaveRouteRumors())) return;
-    this.isPolling = true;
+  /** Fetches the node's version vector. If the response takes longer than `REFRESH_TIMEOUT_MS`, it is applied later. */
+  async refresh(): Promise<void> {
+    if (this.init.mode.kind === 'course' && !this.init.mayHaveRouteRumors()) return;
+    this.request ??= this.fetch().finally(() => (this.request = undefined));
+    await Promise.race([this.request, sleep(REFRESH_TIMEOUT_MS, undefined, { ref: false })]);
+  }
+
+  private async fetch(): Promise<void> {
     const { connection, signal } = this;
     const { versionVector } = await connection.node
       .getVersionVector({}, { signal })
       .catch(() => ({ versionVector: [] }));
     for (const each of versionVector) this.advance(originOf(each), each.lastId + 1);
-    this.isPolling = false;
   }
 
   private advance(origin: string, nextId: number): void {

@@ -19,6 +19,9 @@ import type { NodeConfig } from '../options.js';
 import type { UdpProxy } from './proxy/udp-proxy.js';
 import type { RealTime } from './real-time.js';
 
+/** The events for which an instance calls `NodeInit.onPeerChange`. */
+export const PEER_CHANGE_KINDS: ReadonlySet<EventKind> = new Set(['peer-discovered', 'peer-removed']);
+
 /** The configuration and callbacks for starting one instance of a node on a real socket. */
 export interface NodeInit extends NodeConfig {
   /** Addresses (ip:port) of the initial peers. */
@@ -42,6 +45,11 @@ export interface NodeInit extends NodeConfig {
    * `subscribe` is not used for this, because it would miss the changes during startup.
    */
   readonly onMember: (member: Member, reason: MemberChangeReason) => void;
+  /**
+   * In a self-organizing cluster, called when the node's peers may have changed, with the affected peer if it is known.
+   * Undefined in other networks.
+   */
+  readonly onPeerChange: ((peer?: Peer) => void) | undefined;
   /** Path of the cluster key file, if the network is encrypted. */
   readonly clusterKey: string | undefined;
   /** The node's index in the network. */
@@ -79,6 +87,8 @@ export interface NodeInstance {
   readonly external?: ExternalNode;
   vector(): readonly Want[];
   nextId(origin: string): number;
+  /** See `Engine.refreshVectors`. Present only for built-in nodes in other processes. */
+  refreshVector?(): Promise<void>;
   /** Publishes a message as soon as the node can assign an ID, and returns the ID. */
   publish(text: string): Promise<number>;
   /** Publishes a file for other nodes to download. See `Engine.publishFile`. */

@@ -19,6 +19,8 @@ export class RealTime implements Time {
   private readonly timers = new Set<() => void>();
   /** The scheduled actions. A canceled action has no `act`. */
   private readonly actions = new TimeQueue<{ act: (() => void) | undefined }>();
+  /** For each pending wait, a function that makes the wait check its condition again. */
+  private readonly waits = new Set<() => void>();
 
   constructor(private readonly observers: NetworkObservers) {}
 
@@ -56,6 +58,7 @@ export class RealTime implements Time {
     ];
     // Poll as well, because some changes do not notify the observers. For example, a program can reject an action.
     const poll = setInterval(wake, 1_000);
+    this.waits.add(wake);
     try {
       for (;;) {
         this.closing.signal.throwIfAborted();
@@ -67,7 +70,13 @@ export class RealTime implements Time {
     } finally {
       for (const stop of stops) stop();
       clearInterval(poll);
+      this.waits.delete(wake);
     }
+  }
+
+  /** Makes the pending waits check their conditions, after a change that the observers are not notified of. */
+  wakeWaits(): void {
+    for (const wake of this.waits) wake();
   }
 
   setSpeed(): never {

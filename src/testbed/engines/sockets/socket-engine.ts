@@ -3,12 +3,14 @@
 // `SocketEngine` implements the node lifecycle and the link commands. Subclasses start the node instances, and a
 // `SocketLinks` implementation (by default the UDP proxy) carries the datagrams and applies the faults. Commands that
 // involve the same node run in submission order. Closing the engine releases all nodes and temporary files.
+//
+// The engine sends no periodic requests to its nodes, so an idle network uses about as much CPU time as its nodes alone.
 
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate } from 'node:timers/promises';
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
@@ -89,8 +91,11 @@ export interface LinksContext extends UdpProxyOptions {
   readonly names: readonly string[];
 }
 
-/** Interval at which the nodes of a self-organizing cluster are asked for their peers, in milliseconds. */
-const PEER_POLL_INTERVAL_MS = 250;
+/**
+ * Delay between a read of a version vector and the refresh that it causes, in milliseconds. The delay limits the request
+ * rate during a wait, and lets the nodes' logs report recent messages before the vectors include them.
+ */
+const VECTOR_REFRESH_DELAY_MS = 200;
 
 /**
  * An engine whose nodes use real sockets. Datagrams pass through links that apply the faults, by default a `UdpProxy`.
@@ -123,6 +128,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   /** Resolves when all running nodes have confirmed the current event subscription. */
   private subscribed: Promise<unknown> = Promise.resolve();
   private mayHaveRouteRumors = false;
+  private isRefreshScheduled = false;
   private closing: Promise<void> | undefined;
 
   protected constructor(
@@ -239,6 +245,8 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   pause(node: number): Promise<void> {
     return this.command([node], async (slot) => {
       await this.refreshUnlisted(node);
+      // A paused node counts toward convergence, but cannot report its version vector.
+      await slot.requireUp().refreshVector?.();
       const instance = slot.requireUp();
       slot.state = 'paused';
       try {
@@ -364,11 +372,32 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   }
 
   vector(node: number): readonly Want[] {
-    return this.slotOf(node).instance?.vector() ?? [];
+    return this.instanceToRead(node)?.vector() ?? [];
   }
 
   nextId(node: number, origin: string): number {
-    return this.slotOf(node).instance?.nextId(origin) ?? 1;
+    return this.instanceToRead(node)?.nextId(origin) ?? 1;
+  }
+
+  async refreshVectors(): Promise<void> {
+    const running = this.slots.filter(({ state }) => state === 'up');
+    await Promise.all(running.map(async ({ instance }) => instance?.refreshVector?.()));
+    this.time.wakeWaits();
+  }
+
+  /**
+   * Returns the instance whose version vector is about to be read, and schedules a refresh if that vector is a copy. The
+   * refresh wakes the waits, which read again, so refreshes continue exactly as long as a wait depends on the vectors.
+   */
+  private instanceToRead(node: number): NodeInstance | undefined {
+    const { instance } = this.slotOf(node);
+    if (instance?.refreshVector === undefined || this.isRefreshScheduled || this.closing !== undefined) return instance;
+    this.isRefreshScheduled = true;
+    this.time.at(this.time.now + VECTOR_REFRESH_DELAY_MS, () => {
+      this.isRefreshScheduled = false;
+      void this.refreshVectors();
+    });
+    return instance;
   }
 
   control(node: number): NodeControl | undefined {
@@ -494,7 +523,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       for (const report of held ?? []) report();
       held = undefined;
       await this.attach(node, instance);
-      if (this.chosenLinks !== undefined) void this.followPeers(node, instance);
+      void this.refreshChosenLinks(node);
     } catch (error) {
       if (slot.instance === undefined) slot.state = 'removed';
       this.checkOpen(); // Closing the network stops the programs that are starting, which is not their failure.
@@ -543,6 +572,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       onSkipped: (origin, firstId, lastId) => observers.onSkipped(time.now, node, origin, firstId, lastId),
       onEvent: (event) => observers.onEvent(time.now, node, event),
       onMember: (member, reason) => observers.onEvent(time.now, node, { kind: 'member', member, reason }),
+      onPeerChange: this.chosenLinks && ((peer) => this.onPeerChange(node, peer)),
       traffic,
       mayHaveRouteRumors: () => this.mayHaveRouteRumors,
       onEnd: () => this.onEnd(node, slot, instance),
@@ -560,21 +590,28 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   private reportChange(node: number, change: NodeStateChange): void {
     if (change === 'crashed') this.chosenLinks?.update(node, []);
+    else void this.refreshChosenLinks(node);
     this.observers.onNodeChange(this.time.now, node, change);
   }
 
-  /** Polls an instance for its peers until it is replaced or removed. No event reports a change of neighbors. */
-  private async followPeers(node: number, instance: NodeInstance): Promise<void> {
+  private onPeerChange(node: number, peer: Peer | undefined): void {
+    void this.refreshChosenLinks(node);
+    // A node reports no event for a peer that a client adds through its UIPort, but that peer then discovers the node.
+    const other = peer && this.nodeOf(peer);
+    if (other !== undefined) void this.refreshChosenLinks(other);
+  }
+
+  /** Updates the links of a self-organizing cluster from the current peers of a node, if the node is up. */
+  private async refreshChosenLinks(node: number): Promise<void> {
+    if (this.chosenLinks === undefined) return;
+    await setImmediate(); // A node in this process may be in the middle of changing its peers.
     const slot = this.slotOf(node);
-    const isCurrent = (): boolean => this.closing === undefined && slot.instance === instance;
-    const isUp = (): boolean => isCurrent() && slot.state === 'up';
-    while (isCurrent() && slot.state !== 'removed') {
-      // A node that does not respond keeps its last known peers.
-      const addresses = isUp() ? await instance.listPeers?.().catch(() => undefined) : undefined;
-      const peers = addresses?.flatMap((address) => this.nodeOf(parseAddress(address, 'peer')) ?? []);
-      if (peers !== undefined && isUp()) this.chosenLinks?.update(node, peers);
-      await sleep(PEER_POLL_INTERVAL_MS, undefined, { ref: false });
-    }
+    const { instance } = slot;
+    const isUp = (): boolean => this.closing === undefined && slot.instance === instance && slot.state === 'up';
+    // A node that does not respond keeps its last known peers.
+    const addresses = isUp() ? await instance?.listPeers?.().catch(() => undefined) : undefined;
+    const peers = addresses?.flatMap((address) => this.nodeOf(parseAddress(address, 'peer')) ?? []);
+    if (peers !== undefined && isUp()) this.chosenLinks.update(node, peers);
   }
 
   private onChosenLink(a: number, b: number, isUp: boolean): void {
@@ -589,6 +626,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     if (change === 'add') checkNewPeer(this, node, other);
     const address = this.addressOf(other, node);
     await (change === 'add' ? instance.addPeer(address) : instance.removePeer(address));
+    await this.refreshChosenLinks(node);
     return address;
   }
 

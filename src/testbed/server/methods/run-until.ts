@@ -54,11 +54,11 @@ export const advance: NetworkHandler<'advance'> = async (hosted, { duration }, {
 export const runUntil: NetworkHandler<'runUntil'> = async (hosted, request, { signal }) => {
   const timeoutMs = request.timeout === undefined ? DEFAULT_TIMEOUT_MS : toMilliseconds(request.timeout, 'timeout');
   const { condition } = request;
-  if (condition?.$case === 'delivered' && !hosted.engine.time.isVirtual)
-    await waitForPublications(hosted, condition.value.versionVector, signal);
   const isMet = await (condition?.$case === 'converged'
     ? waitUntilConverged(hosted, new Settlement(hosted), timeoutMs, signal)
-    : wait(hosted, conditionOf(hosted, condition), timeoutMs, signal));
+    : condition?.$case === 'delivered'
+      ? waitUntilDelivered(hosted, condition.value, timeoutMs, signal)
+      : wait(hosted, condition === undefined ? NEVER : eventCondition(hosted, condition.value), timeoutMs, signal));
   return { conditionMet: isMet, time: toDuration(hosted.engine.time.now) };
 };
 
@@ -141,18 +141,21 @@ function checkNoNodeHasFailed({ network }: HostedNetwork): void {
   if (failure !== undefined) throw new PeersterError('PROGRAM_FAILED', failure);
 }
 
-function conditionOf(
+/** Waits until the selected nodes have the rumors of a version vector. Returns false on a timeout. */
+async function waitUntilDelivered(
   hosted: HostedNetwork,
-  condition: Exclude<api.RunUntilRequest['condition'], { $case: 'converged' }>,
-): WaitCondition {
-  switch (condition?.$case) {
-    case 'delivered':
-      return vectorCondition(hosted, condition.value);
-    case 'event':
-      return eventCondition(hosted, condition.value);
-    case undefined:
-      return NEVER;
-  }
+  delivered: api.DeliveredCondition,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { engine } = hosted;
+  if (engine.time.isVirtual) return wait(hosted, vectorCondition(hosted, delivered), timeoutMs, signal);
+  await waitForPublications(hosted, delivered.versionVector, signal);
+  const condition = vectorCondition(hosted, delivered);
+  if (await wait(hosted, condition, timeoutMs, signal)) return true;
+  // A short wait can end before the engine has refreshed the version vectors.
+  await engine.refreshVectors?.();
+  return wait(hosted, condition, 0, signal);
 }
 
 /** Interval between checks of whether a network on real sockets has settled, in milliseconds. */

@@ -87,7 +87,7 @@ export class OutboundLinks {
   /** JSON form of each active fault by fault ID, used to detect changes. */
   private readonly appliedFaults = new Map<string, string>();
   private readonly tag: RunDatagramPrefix;
-  private readonly probing: NodeJS.Timeout;
+  private nextProbe: NodeJS.Timeout | undefined;
 
   constructor(private readonly options: OutboundLinksOptions) {
     this.faults = new ActiveFaults(new Random(options.seed).fork('faults'));
@@ -98,7 +98,6 @@ export class OutboundLinks {
       onSent: (now, link, bytes, delay) => this.report(now, link, bytes, delay),
       deliver: ({ peer }, arriving) => options.send(this.tag.add(arriving), peer),
     });
-    this.probing = setInterval(() => this.probe(), PROBE_INTERVAL_MS).unref();
   }
 
   /** The node's neighbors, in the order of the most recent view. */
@@ -159,7 +158,7 @@ export class OutboundLinks {
   }
 
   close(): void {
-    clearInterval(this.probing);
+    clearTimeout(this.nextProbe);
     this.emulator.stop();
   }
 
@@ -217,7 +216,10 @@ export class OutboundLinks {
 
   /** Probes the neighbors that have not responded yet. Probes bypass the faults. */
   private probe(): void {
-    for (const { reportedName, peer } of this.links.values()) if (reportedName === '') this.sendProbe('request', peer);
+    clearTimeout(this.nextProbe);
+    const silent = [...this.links.values()].filter(({ reportedName }) => reportedName === '');
+    for (const { peer } of silent) this.sendProbe('request', peer);
+    if (silent.length > 0) this.nextProbe = setTimeout(() => this.probe(), PROBE_INTERVAL_MS).unref();
   }
 
   private sendProbe(kind: 'request' | 'response' | 'greeting', to: UdpPeer): void {
