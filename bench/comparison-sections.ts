@@ -15,7 +15,7 @@ import type { Results } from './harness/results.js';
 import { NATS_VERSION, NODE_VERSION, SERF_VERSION } from './measurements/comparison-driver.js';
 import { FIRST_BURSTS, MEASURED_TURNS, PAUSE_MS, WARM_UP_SINGLES, WARM_UP_TURNS } from './measurements/jetstream.js';
 import { BATCHED_MESSAGES, CALL_COUNT, LATENCY_SAMPLES, SERF_LATENCY_SAMPLES } from './measurements/new-cluster.js';
-import { LATER_TESTS } from './measurements/whole-test.js';
+import { WARM_TESTS, WARM_UP_TESTS } from './measurements/whole-test.js';
 
 export function formatComparisonSections(results: Results): string {
   return [formatWholeTest, formatNewCluster, formatFailures, formatHealthyCluster, formatFloor]
@@ -32,13 +32,18 @@ node, and stops. Peerster runs with its default settings on Node.js ${NODE_VERSI
 
 ${formatWholeTestTable((id) => formatRow(results, id))}
 
-**The fixture is not comparable with the other columns.** It is \`peerstertest.StartNetwork\` with the \`local\` engine, which
-runs all nodes in one process with real UDP sockets and only simulates the crash. The first test starts that process, and
-later tests reuse it. Each round reports the median of ${LATER_TESTS} later tests. The other columns start five servers per test and
-kill one with SIGKILL. A Go test could also embed NATS in its own process, which is not measured here.
+**The first four rows do the same work.** Each test starts five servers concurrently, kills one with SIGKILL, and stops all
+of them concurrently. The [floor](#a-healthy-cluster-beside-a-minimal-nodejs-program) is a gRPC server on Node.js without a
+protocol, so it shows how much of Peerster's time comes from the platform. Peerster takes
+${formatRow(results, 'whole-test.total.peerster.floor-ratio')} times as long as the floor. A Go test could also embed NATS in its own process, which is not measured here.
 
-- **Start five nodes** ends when a watcher on each node has received a first message. Peerster's processes start one after
-  another, because \`peerstertest.StartNode\` waits until its node is ready. The other systems' servers start concurrently.
+**The fixture does less work.** It is \`peerstertest.StartNetwork\`, which runs all nodes in one process and only simulates
+the crash. The default engine, \`emulated\`, also simulates the network and the clock, whereas \`local\` uses real UDP sockets.
+The first test starts the process, and later tests reuse it. They get faster while Node.js compiles the server's code, so the
+*warm* rows show the median of ${WARM_TESTS} tests that follow ${WARM_UP_TESTS} earlier tests. A warm emulated test takes
+${formatRow(results, 'whole-test.total.warm-emulated.nats-ratio')} times as long as the test with core NATS.
+
+- **Start five nodes** ends when a watcher on each node has received a first message.
 - **Deliver 100 messages** publishes 100-byte messages at one node with one call each, and ends when all five watchers have
   all of them.
 - **Kill and restart a node** ends when one more message has reached all five watchers. The killed JetStream server does not

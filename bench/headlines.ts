@@ -123,6 +123,25 @@ the test, such as a send, and none for deliveries or timers.`,
     ],
   },
   {
+    heading: 'Idle networks',
+    text: `Ten nodes run without any messages, each in its own process. The cluster is encrypted and self-organizing. The
+figures cover the main threads of the nodes and of the network server. The \`processes\` engine forwards all datagrams and
+monitors the machine for overload. Attached nodes report each datagram, and the testbed renews their leases.`,
+    charts: [
+      {
+        name: 'idle',
+        title: 'CPU usage of ten idle nodes, in percent of one core',
+        bars: {
+          'line (baseline)': 'idle.standalone-line.cpu',
+          'line, processes': 'idle.line.cpu',
+          'line, attached': 'idle.attached.cpu',
+          'cluster (baseline)': 'idle.standalone-cluster.cpu',
+          'cluster, processes': 'idle.cluster.cpu',
+        },
+      },
+    ],
+  },
+  {
     heading: 'Startup',
     text: '`peerster node` is timed until it is ready, and the other commands until they exit.',
     charts: [

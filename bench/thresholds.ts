@@ -8,10 +8,13 @@ export type Threshold = { readonly atLeast: number } | { readonly atMost: number
 
 /** Thresholds by row ID. A row without a threshold is informational. */
 export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
-  // Without a shared process, every test of the fixture would take as long as the first. Keep the last guard below that.
-  'whole-test.total.peerster.nats-ratio': { atMost: 18 },
-  'whole-test.total.first-fixture.nats-ratio': { atMost: 10 },
-  'whole-test.total.later-fixture.nats-ratio': { atMost: 3.5 },
+  // Each guard for the whole test is about 50% above the measured median.
+  'whole-test.total.peerster.nats-ratio': { atMost: 13 },
+  'whole-test.total.peerster.floor-ratio': { atMost: 3 },
+  'whole-test.total.first-emulated.nats-ratio': { atMost: 7.2 },
+  'whole-test.total.warm-emulated.nats-ratio': { atMost: 1.6 }, // The target is 1.
+  'whole-test.total.first-local.nats-ratio': { atMost: 9.2 },
+  'whole-test.total.warm-local.nats-ratio': { atMost: 2.3 },
 
   // The floor runs on the same Node.js version, so its ratios isolate Peerster's own cost. JetStream's first delivery
   // is no baseline, because it depends on an election.
@@ -123,6 +126,11 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'start.ready.memory': { atMost: 29 },
   // This guard is an absolute time, because it separates a few round trips from the 50 ms after which a node asks again.
   'first-message.default': { atMost: 25 },
+
+  // If the testbed polls each node five times per second, these ratios are about 8, 5 and 10.
+  'idle.line.ratio': { atMost: 3.8 },
+  'idle.cluster.ratio': { atMost: 2 },
+  'idle.attached.ratio': { atMost: 6 },
 
   // The web UI has no baseline. These limits are what a user would notice.
   'page.script.p95': { atMost: 8 },

@@ -21,6 +21,8 @@ type peersterCluster struct {
 	apiAddresses    []string
 	publishers      []pb.NodeServiceClient
 	gossipAddresses []string
+	// stopWatch ends the latest watch of each server, so that killing the server is not an error.
+	stopWatch [serverCount]context.CancelFunc
 }
 
 // startPeerster starts nodes that have the default settings.
@@ -117,14 +119,16 @@ func (c *peersterCluster) connect(server int) pb.NodeServiceClient {
 }
 
 func (c *peersterCluster) watch(server int, receive func([]byte)) {
-	stream, err := c.connect(server).WatchRumors(context.Background(), &pb.WatchRumorsRequest{}, grpc.WaitForReady(true))
+	ctx, cancel := context.WithCancel(context.Background())
+	c.stopWatch[server] = cancel
+	stream, err := c.connect(server).WatchRumors(ctx, &pb.WatchRumorsRequest{}, grpc.WaitForReady(true))
 	check(err)
 	_, err = stream.Recv() // The first response confirms the subscription.
 	check(err)
 	go func() {
 		for {
 			response, err := stream.Recv()
-			if stopping.Load() {
+			if stopping.Load() || ctx.Err() != nil {
 				return
 			}
 			check(err)

@@ -8,9 +8,12 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -26,12 +29,18 @@ const (
 	deliveryTimeout = time.Minute
 )
 
-var useFixture = flag.Bool("fixture", false, "run Peerster's nodes in one shared process, with the local engine")
+var engine = flag.String("engine", "", "run Peerster's nodes in the fixture's shared process: emulated or local")
 
-type restartableCluster interface {
-	cluster
-	// restart kills restartedServer, starts it again, and watches it. The watcher may receive old messages again.
-	restart(receive func(payload []byte))
+// A receiver waits for the next payload of a watch.
+type receiver func(ctx context.Context) (string, error)
+
+// A testCluster is a set of five running servers.
+type testCluster interface {
+	send(ctx context.Context, server int, payload []byte) (uint64, error)
+	// subscribe starts watching the new messages of a server.
+	subscribe(server int) receiver
+	// restart kills restartedServer, starts it again, and watches it. The watch may receive old messages again.
+	restart() receiver
 }
 
 // TestWhole prints one line of JSON with the duration of each step in milliseconds, and the servers' memory in MB.
@@ -50,10 +59,9 @@ func TestWhole(t *testing.T) {
 	t.Run(*system, func(t *testing.T) {
 		*directory, servers = t.TempDir(), nil
 		t.Cleanup(stopServers)
-		c := startRestartable(t)
-		p := &publisher{cluster: c, deliveries: make(chan delivery, serverCount*messageCount)}
+		p := &publisher{cluster: startTestCluster(t)}
 		for server := range serverCount {
-			c.watch(server, p.receiver(server))
+			p.receivers[server] = p.cluster.subscribe(server)
 		}
 		p.deliver(t, 1)
 		endStep("start")
@@ -64,7 +72,7 @@ func TestWhole(t *testing.T) {
 			t.Fatal("cannot read the memory of the servers from /proc")
 		}
 		stepStartedAt = time.Now()
-		c.restart(p.receiver(restartedServer))
+		p.receivers[restartedServer] = p.cluster.restart()
 		p.deliver(t, 1)
 		endStep("restart")
 	})
@@ -72,56 +80,52 @@ func TestWhole(t *testing.T) {
 	check(json.NewEncoder(os.Stdout).Encode(metrics))
 }
 
-func startRestartable(t *testing.T) restartableCluster {
+func startTestCluster(t *testing.T) testCluster {
 	switch *system {
 	case "peerster":
-		return startTestNodes(t)
+		if *engine != "" {
+			return startFixture(t)
+		}
+		return startProcesses(t)
+	case "floor":
+		return bufferedCluster{startFloor().(restartableCluster)}
 	case "jetstream":
-		return startRestartableJetStream()
+		return bufferedCluster{startRestartableJetStream()}
 	case "nats":
-		return startCoreNATS().(restartableCluster)
+		return bufferedCluster{startCoreNATS().(restartableCluster)}
 	}
-	t.Fatalf("invalid -system value %q: must be peerster, jetstream or nats", *system)
+	t.Fatalf("invalid -system value %q: must be peerster, floor, jetstream or nats", *system)
 	return nil
-}
-
-type delivery struct {
-	server  int
-	payload string
 }
 
 // A publisher sends numbered messages and waits for their delivery. Unlike a workload, it accepts repeated
 // messages, because a restarted server delivers old messages again.
 type publisher struct {
-	cluster    cluster
-	deliveries chan delivery
-	sent       int
-}
-
-func (p *publisher) receiver(server int) func([]byte) {
-	return func(payload []byte) { p.deliveries <- delivery{server, string(payload)} }
+	cluster   testCluster
+	receivers [serverCount]receiver
+	sent      int
 }
 
 // deliver publishes count messages at the first server with one call each, and waits until all watchers have them.
+// It reads the watches only after the last call, because a waiting reader advances an emulated network's clock.
 func (p *publisher) deliver(t *testing.T, count int) {
 	ctx, cancel := context.WithTimeout(t.Context(), deliveryTimeout)
 	defer cancel()
-	pending := map[delivery]bool{}
+	payloads := map[string]bool{}
 	for range count {
 		p.sent++
 		payload := fmt.Sprintf("%0*d", *size, p.sent)
-		for server := range serverCount {
-			pending[delivery{server, payload}] = true
-		}
+		payloads[payload] = true
 		_, err := p.cluster.send(ctx, 0, []byte(payload))
 		check(err)
 	}
-	for len(pending) > 0 {
-		select {
-		case received := <-p.deliveries:
-			delete(pending, received)
-		case <-ctx.Done():
-			t.Fatalf("%d of %d deliveries are missing after %v", len(pending), count*serverCount, deliveryTimeout)
+	for server, receive := range p.receivers {
+		for pending := maps.Clone(payloads); len(pending) > 0; {
+			payload, err := receive(ctx)
+			if err != nil {
+				t.Fatalf("server %d has not delivered %d of %d messages: %v", server, len(pending), count, err)
+			}
+			delete(pending, payload)
 		}
 	}
 }
@@ -133,34 +137,50 @@ type testNodes struct {
 	watches [serverCount]*peerster.Watch
 }
 
-func startTestNodes(t *testing.T) *testNodes {
+func startFixture(t *testing.T) *testNodes {
 	c := &testNodes{t: t}
-	if *useFixture {
-		topology := peerstertest.Topology("complete", serverCount)
-		network := peerstertest.StartNetwork(t, topology, peerster.WithEngine(peerster.EngineLocal))
-		for i := range c.nodes {
-			c.nodes[i] = network.Node(serverName(i + 1))
-		}
-		return c
+	selected, ok := map[string]peerster.Engine{"emulated": peerster.EngineEmulated, "local": peerster.EngineLocal}[*engine]
+	if !ok {
+		t.Fatalf("invalid -engine value %q: must be emulated or local", *engine)
 	}
-	var peers []string
+	network := peerstertest.StartNetwork(t, peerstertest.Topology("complete", serverCount), peerster.WithEngine(selected))
 	for i := range c.nodes {
-		c.nodes[i] = peerstertest.StartNode(t, serverName(i), peers...)
-		peers = append(peers, "--peers="+c.nodes[i].GossipAddress())
+		c.nodes[i] = network.Node(serverName(i + 1))
 	}
 	return c
 }
 
-func (c *testNodes) watch(server int, receive func([]byte)) {
+// startProcesses starts and later stops the nodes concurrently, with addresses that are chosen in advance, as for the
+// other systems.
+func startProcesses(t *testing.T) *testNodes {
+	c := &testNodes{t: t}
+	addresses := freeAddresses(serverCount)
+	forEachServer(func(i int) (err error) {
+		peers := strings.Join(slices.Concat(addresses[:i], addresses[i+1:]), ",")
+		c.nodes[i], err = peerster.StartNode(t.Context(), serverName(i), "--gossip-addr="+addresses[i], "--peers="+peers)
+		return err
+	})
+	t.Cleanup(func() { forEachServer(func(i int) error { return c.nodes[i].Close() }) })
+	return c
+}
+
+// forEachServer calls action concurrently for all servers, and waits for the calls to return.
+func forEachServer(action func(server int) error) {
+	var group sync.WaitGroup
+	for server := range serverCount {
+		group.Go(func() { check(action(server)) })
+	}
+	group.Wait()
+}
+
+func (c *testNodes) subscribe(server int) receiver {
 	watch, err := c.nodes[server].Watch(c.t.Context())
 	check(err)
 	c.watches[server] = watch
-	go func() {
-		for message, err := range watch.All() {
-			check(err)
-			receive([]byte(message.GetText()))
-		}
-	}()
+	return func(context.Context) (string, error) {
+		message, err := watch.Next() // The watch has its own timeout.
+		return message.GetText(), err
+	}
 }
 
 func (c *testNodes) send(ctx context.Context, server int, payload []byte) (uint64, error) {
@@ -168,10 +188,38 @@ func (c *testNodes) send(ctx context.Context, server int, payload []byte) (uint6
 	return uint64(response.GetId()), err
 }
 
-func (c *testNodes) restart(receive func([]byte)) {
+func (c *testNodes) restart() receiver {
 	c.watches[restartedServer].Close()
 	check(c.nodes[restartedServer].Restart(c.t.Context()))
-	c.watch(restartedServer, receive)
+	return c.subscribe(restartedServer)
+}
+
+type restartableCluster interface {
+	cluster
+	// restartAndWatch kills restartedServer, starts it again, and calls receive with each payload that it delivers.
+	restartAndWatch(receive func(payload []byte))
+}
+
+// bufferedCluster keeps the payloads of a cluster's watches until the test reads them, as Peerster's client does.
+type bufferedCluster struct{ restartableCluster }
+
+func (c bufferedCluster) subscribe(server int) receiver {
+	return buffer(func(receive func([]byte)) { c.watch(server, receive) })
+}
+
+func (c bufferedCluster) restart() receiver { return buffer(c.restartAndWatch) }
+
+func buffer(watch func(receive func([]byte))) receiver {
+	payloads := make(chan string, 2*messageCount)
+	watch(func(payload []byte) { payloads <- string(payload) })
+	return func(ctx context.Context) (string, error) {
+		select {
+		case payload := <-payloads:
+			return payload, nil
+		case <-ctx.Done():
+			return "", ctx.Err()
+		}
+	}
 }
 
 func killAndRestartServer() {
@@ -179,7 +227,13 @@ func killAndRestartServer() {
 	restartServer(restartedServer)
 }
 
-func (c *coreNATSCluster) restart(receive func([]byte)) {
+func (c *peersterCluster) restartAndWatch(receive func([]byte)) {
+	c.stopWatch[restartedServer]()
+	killAndRestartServer()
+	c.watch(restartedServer, receive)
+}
+
+func (c *coreNATSCluster) restartAndWatch(receive func([]byte)) {
 	killAndRestartServer()
 	c.watch(restartedServer, receive)
 }
@@ -200,7 +254,7 @@ func startRestartableJetStream() *restartableJetStream {
 	return c
 }
 
-func (c *restartableJetStream) restart(receive func([]byte)) {
+func (c *restartableJetStream) restartAndWatch(receive func([]byte)) {
 	killAndRestartServer()
 	connection := connectNATS(c.addresses[restartedServer])
 	pull := jetstream.DefaultAPIPrefix + "CONSUMER.MSG.NEXT." + streamName + "." + c.spareConsumer.CachedInfo().Name

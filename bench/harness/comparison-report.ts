@@ -10,7 +10,7 @@ import { SYSTEM_NAMES, SYSTEMS, type System } from '../measurements/comparison-d
 import { FAILURE_METRICS, SCENARIOS } from '../measurements/failures.js';
 import { METRICS, metricsOf, WORKLOADS } from '../measurements/jetstream.js';
 import { NEW_CLUSTER_METRICS, NEW_CLUSTER_SYSTEMS } from '../measurements/new-cluster.js';
-import { WHOLE_TEST_COLUMNS, WHOLE_TEST_METRICS } from '../measurements/whole-test.js';
+import { WARM_UP_TESTS, WHOLE_TEST_METRICS, WHOLE_TEST_SETUPS } from '../measurements/whole-test.js';
 import type { Distribution } from './distribution.js';
 import type { Results } from './results.js';
 
@@ -19,6 +19,8 @@ export const FAILURE_CHART_TITLE = "Messages delivered when Peerster's relay or 
 const RESTART_SECONDS = 10;
 const CHART_END_SECONDS = 13;
 const MIN_README_ROUNDS = 5;
+/** To stay short, the README shows the fixture's first test only for the default engine. */
+const README_SETUPS = WHOLE_TEST_SETUPS.filter(({ name }) => name !== 'first-local');
 
 /** Matches the rows that have no winner, because the two values come with different guarantees. */
 const INCOMPARABLE_ROWS = /^failures\.(freeze-local\.|freeze\.(pause|longest-pause|failed))/;
@@ -35,19 +37,21 @@ export function formatReadmeResults(results: Results): string {
   };
   return `A whole Go test takes longer and needs more memory with five Peerster processes than with NATS. These are medians of ${results['whole-test']?.rounds} runs on one machine, with Node.js ${IMAGE_NODE_MAJOR} ([all benchmarks](docs/studies/benchmarks.md)).
 
-${formatWholeTestTable(median)}
+${formatWholeTestTable(median, README_SETUPS)}
 
-The fixture (the \`local\` engine) reuses one process and simulates the crash, so it is not comparable with the other columns, which start five servers per test.
-With batches of 250, five new nodes deliver ${median('new-cluster.batch-rate.peerster')} messages per second instead of ${median('new-cluster.rate.peerster')} with single calls, and JetStream delivers ${median('new-cluster.batch-rate.jetstream')}.`;
+The floor is a gRPC server without a protocol. The fixture (\`emulated\` by default) reuses one process, which is warm after ${WARM_UP_TESTS} tests, and only simulates the crash. With batches of 250, five new nodes deliver ${median('new-cluster.batch-rate.peerster')} messages per second instead of ${median('new-cluster.rate.peerster')} with single calls, and JetStream delivers ${median('new-cluster.batch-rate.jetstream')}.`;
 }
 
 /** Returns the table of the whole test. `formatCell` receives the ID of a row of the results. */
-export function formatWholeTestTable(formatCell: (id: string) => string): string {
-  const rows = WHOLE_TEST_METRICS.map((metric) => [
-    metric.name === 'total' ? `**${formatMetric(metric)}**` : formatMetric(metric),
-    ...WHOLE_TEST_COLUMNS.map(({ name }) => formatCell(`whole-test.${metric.name}.${name}`)),
+export function formatWholeTestTable(formatCell: (id: string) => string, setups = [...WHOLE_TEST_SETUPS]): string {
+  const rows = setups.map(({ name: setup, label }) => [
+    label,
+    ...WHOLE_TEST_METRICS.map(({ name }) => {
+      const cell = formatCell(`whole-test.${name}.${setup}`);
+      return name === 'total' ? `**${cell}**` : cell;
+    }),
   ]);
-  return formatMarkdownTable(['Lower is better', ...WHOLE_TEST_COLUMNS.map(({ label }) => label)], rows);
+  return formatMarkdownTable(['Lower is better', ...WHOLE_TEST_METRICS.map(formatMetric)], rows);
 }
 
 /** Returns the range of the factors by which the current Node.js version delivers more messages per second than Node.js 20. */

@@ -18,7 +18,7 @@ export async function timeToExit(args: readonly string[]): Promise<number> {
 
 export const programArgs = (...args: string[]): string[] => [PROGRAM_PATH, ...args];
 
-interface RunningNode {
+export interface RunningNode {
   readonly uiPort: string;
   readonly gossipAddress: string;
   readonly pid: number;
@@ -58,8 +58,10 @@ export async function startNode(...flags: readonly string[]): Promise<RunningNod
 }
 
 /** Starts `peerster network serve` on a free port and waits for its ready line. */
-export async function startNetworkServer(): Promise<{ readonly url: string; stop(): Promise<void> }> {
-  const child = spawn(process.execPath, programArgs('network', 'serve', '--port=0', '--ready'), {
+export async function startNetworkServer(
+  ...flags: readonly string[]
+): Promise<{ readonly url: string; stop(): Promise<void> }> {
+  const child = spawn(process.execPath, programArgs('network', 'serve', '--port=0', '--ready', ...flags), {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const { webUrl } = JSON.parse(await firstLine(child, child.stdout)) as { readonly webUrl: string };

@@ -9,6 +9,7 @@ import { files } from './files.js';
 import { firstMessage } from './first-message.js';
 import { fixtures, fixturesMemory } from './fixtures.js';
 import { gossip } from './gossip.js';
+import { idle } from './idle.js';
 import { jetstream } from './jetstream.js';
 import { latency } from './latency.js';
 import { links } from './links.js';
@@ -38,6 +39,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   log,
   start,
   firstMessage,
+  idle,
   emulated,
   fixtures,
   fixturesMemory,

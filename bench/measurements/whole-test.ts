@@ -3,18 +3,23 @@
 
 import { distribution } from '../harness/distribution.js';
 import { type Measurement, type Metrics, metricRow, type Row, readMetric } from '../harness/measurement.js';
-import { buildPrograms, NODE_VERSION, runWholeTests } from './comparison-driver.js';
+import { buildPrograms, NODE_VERSION, runWholeTests, SYSTEMS, type System } from './comparison-driver.js';
 
-/** Number of tests that reuse the fixture's process after the first test. */
-export const LATER_TESTS = 5;
+/** Number of tests after which V8 has compiled most of the fixture's server. */
+export const WARM_UP_TESTS = 8;
+/** Number of tests that are measured after the warm-up. */
+export const WARM_TESTS = 5;
 
-/** The columns of the table. A job reports the metrics of each of its columns as `COLUMN.METRIC`. */
-export const WHOLE_TEST_COLUMNS = [
+/** The setups in the table. A job reports the metrics of each of its setups as `SETUP.METRIC`. */
+export const WHOLE_TEST_SETUPS = [
   { name: 'peerster', job: 'peerster', label: 'Peerster, five processes' },
-  { name: 'first-fixture', job: 'fixture', label: 'Peerster fixture, first test' },
-  { name: 'later-fixture', job: 'fixture', label: 'Peerster fixture, later tests' },
-  { name: 'jetstream', job: 'jetstream', label: 'JetStream' },
-  { name: 'nats', job: 'nats', label: 'Core NATS' },
+  { name: 'floor', job: 'floor', label: 'Node.js floor, five processes' },
+  { name: 'jetstream', job: 'jetstream', label: 'JetStream, five processes' },
+  { name: 'nats', job: 'nats', label: 'Core NATS, five processes' },
+  { name: 'first-emulated', job: 'emulated', label: '`emulated` fixture, first test' },
+  { name: 'warm-emulated', job: 'emulated', label: '`emulated` fixture, warm' },
+  { name: 'first-local', job: 'local', label: '`local` fixture, first test' },
+  { name: 'warm-local', job: 'local', label: '`local` fixture, warm' },
 ] as const;
 
 export const WHOLE_TEST_METRICS = [
@@ -26,31 +31,35 @@ export const WHOLE_TEST_METRICS = [
   { name: 'memory', label: 'Total memory', unit: 'MB' },
 ] as const;
 
-function mediansOf(column: string, tests: readonly Metrics[]): Metrics {
+function mediansOf(setup: string, tests: readonly Metrics[]): Metrics {
   return Object.fromEntries(
     WHOLE_TEST_METRICS.map(({ name }) => [
-      `${column}.${name}`,
+      `${setup}.${name}`,
       distribution(tests.map((test) => test[name] as number)).median,
     ]),
   );
 }
 
-async function runFixture(): Promise<Metrics> {
-  const tests = runWholeTests({ system: 'peerster', fixture: true, 'test.count': 1 + LATER_TESTS });
-  return { ...mediansOf('first-fixture', tests.slice(0, 1)), ...mediansOf('later-fixture', tests.slice(1)) };
+async function runFixture(engine: string): Promise<Metrics> {
+  const tests = runWholeTests({ system: 'peerster', engine, 'test.count': WARM_UP_TESTS + WARM_TESTS });
+  return {
+    ...mediansOf(`first-${engine}`, tests.slice(0, 1)),
+    ...mediansOf(`warm-${engine}`, tests.slice(WARM_UP_TESTS)),
+  };
 }
 
-function rowsOf({ name: column, job, label }: (typeof WHOLE_TEST_COLUMNS)[number]): Row[] {
+function rowsOf({ name: setup, job, label }: (typeof WHOLE_TEST_SETUPS)[number]): Row[] {
   const rows = WHOLE_TEST_METRICS.map(({ name, label: step, unit }) =>
-    metricRow(`whole-test.${name}.${column}`, `${step}: ${label}`, unit, [job, `${column}.${name}`]),
+    metricRow(`whole-test.${name}.${setup}`, `${step}: ${label}`, unit, [job, `${setup}.${name}`]),
   );
-  if (job !== 'peerster' && job !== 'fixture') return rows;
-  return rows.concat({
-    id: `whole-test.total.${column}.nats-ratio`,
-    description: `Whole test: ${label} ÷ core NATS`,
+  const ratioTo = (baseline: System): Row => ({
+    id: `whole-test.total.${setup}.${baseline}-ratio`,
+    description: `Whole test: ${label} ÷ ${SYSTEMS[baseline].label}`,
     unit: '×',
-    value: (round) => readMetric(round, job, `${column}.total`) / readMetric(round, 'nats', 'nats.total'),
+    value: (round) => readMetric(round, job, `${setup}.total`) / readMetric(round, baseline, `${baseline}.total`),
   });
+  if (job === 'peerster') return rows.concat(ratioTo('nats'), ratioTo('floor'));
+  return job === 'emulated' || job === 'local' ? rows.concat(ratioTo('nats')) : rows;
 }
 
 export const wholeTest: Measurement = {
@@ -60,11 +69,11 @@ export const wholeTest: Measurement = {
   nodeVersion: NODE_VERSION,
   checkPrerequisites: buildPrograms,
   jobs: [
-    { name: 'fixture', run: runFixture },
-    ...(['peerster', 'nats', 'jetstream'] as const).map((system) => ({
+    ...['emulated', 'local'].map((engine) => ({ name: engine, run: () => runFixture(engine) })),
+    ...(['peerster', 'floor', 'nats', 'jetstream'] as const).map((system) => ({
       name: system,
       run: async () => mediansOf(system, runWholeTests({ system })),
     })),
   ],
-  rows: WHOLE_TEST_COLUMNS.flatMap(rowsOf),
+  rows: WHOLE_TEST_SETUPS.flatMap(rowsOf),
 };
