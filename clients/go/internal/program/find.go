@@ -121,6 +121,9 @@ func projectDirectories() []string {
 // verified contains the programs that passed checkVersion, so that each program is checked once per process.
 var verified sync.Map
 
+// checkTurn lets one check run at a time, so that concurrent starts share the result of the first check.
+var checkTurn = make(chan struct{}, 1)
+
 // checkVersion returns an error unless "peerster --version" succeeds and reports the given version.
 func checkVersion(ctx context.Context, path, version string) error {
 	key := [2]string{path, version}
@@ -129,6 +132,14 @@ func checkVersion(ctx context.Context, path, version string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
+	select {
+	case checkTurn <- struct{}{}:
+		defer func() { <-checkTurn }()
+	case <-ctx.Done(): // The command below then fails with the context's error.
+	}
+	if _, ok := verified.Load(key); ok {
+		return nil
+	}
 	program := commandFor(path)
 	command := exec.CommandContext(ctx, program[0], append(program[1:], "--version")...)
 	var stderr bytes.Buffer
