@@ -46,7 +46,7 @@ export class ProbePeer extends UdpPeer {
     id: number,
     private readonly socket: Socket,
   ) {
-    super(`${seed.host}%probe${id}`, seed.port, seed.target, false);
+    super(`${seed.host}%probe${id}`, seed.port, seed.target);
   }
 
   send(datagram: Uint8Array): void {
