@@ -62,6 +62,16 @@ test('an idle network gets no requests, but waits and explanations see the rumor
   expect(await isDelivered(5, 0)).toBe(true);
 });
 
+test('a timeout does not claim that no node has a rumor that appears in no log', async () => {
+  const { server, awaitIdle } = await startNetwork({ nodes: 2, loss: 1 });
+  const origin = server.node({ node: 'n1' });
+  await awaitIdle();
+  await origin.announceRoute({});
+  const { versionVector } = await origin.getVersionVector({});
+  const wait = server.node({ node: 'n2' }).awaitRumors({ versionVector, timeout: toDuration(1) });
+  await expect(wait).rejects.toThrow(/^(?!.*no running node has).*n1/s);
+});
+
 test('an idle encrypted, self-organizing cluster gets no requests, but its links follow the peers', async () => {
   const { server, awaitIdle } = await startNetwork({ nodes: 3, join: ['n1'], encrypted: true });
   const countLinks = async () => (await server.networks.listLinks({})).links.length;

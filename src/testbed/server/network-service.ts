@@ -365,7 +365,7 @@ async function awaitRoute({ hosted, node }: FoundNode, destination: string, call
   const { engine, nodeRoutes } = hosted;
   const to = engine.find(destination);
   if (to === undefined || to === node || engine.state(to) !== 'up' || engine.state(node) !== 'up') return;
-  if (engine.nextId(node, destination) > 1 || canDiscoverRoutes(hosted)) return;
+  if (canDiscoverRoutes(hosted) || engine.nextId(node, destination) > 1) return;
   const deadline = new AbortController();
   const cancelTimer = scheduleBeforeDeadline(call, () => deadline.abort());
   const signal = AbortSignal.any([call.signal, deadline.signal, hosted.closing]);

@@ -138,6 +138,7 @@ async function explainTimeout(
   call: CallContext,
 ): Promise<unknown> {
   if (!hasReason(error, 'TIMED_OUT', call)) return error;
+  if (!hosted.engine.time.isVirtual) await hosted.engine.refreshVectors?.();
   const entry = vector.find((each) => each.epoch && highestStoredId(hosted.engine, originOf(each)) < each.lastId);
   if (entry === undefined) return error;
   const { message, metadata } =

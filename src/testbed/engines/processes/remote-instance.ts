@@ -374,8 +374,10 @@ const REFRESH_TIMEOUT_MS = 500;
  */
 class VectorMirror {
   private readonly nextIds = new Map<string, number>();
-  /** The pending request for the node's version vector. A node that hangs gets no further requests. */
-  private request: Promise<void> | undefined;
+  /** The latest request for the node's version vector. Requests take turns, so a node that hangs gets only one. */
+  private latestRequest = Promise.resolve();
+  /** The request that has not been sent yet, which all callers share. */
+  private nextRequest: Promise<void> | undefined;
   /** Emits `read` after each log entry is processed. */
   private readonly log = new EventEmitter().setMaxListeners(0);
 
@@ -440,8 +442,13 @@ class VectorMirror {
   /** Fetches the node's version vector. If the response takes longer than `REFRESH_TIMEOUT_MS`, it is applied later. */
   async refresh(): Promise<void> {
     if (this.init.mode.kind === 'course' && !this.init.mayHaveRouteRumors()) return;
-    this.request ??= this.fetch().finally(() => (this.request = undefined));
-    await Promise.race([this.request, sleep(REFRESH_TIMEOUT_MS, undefined, { ref: false })]);
+    // The node may have answered the pending request before this call, so the call needs the next request.
+    this.nextRequest ??= this.latestRequest.then(() => {
+      this.nextRequest = undefined;
+      return this.fetch();
+    });
+    this.latestRequest = this.nextRequest;
+    await Promise.race([this.nextRequest, sleep(REFRESH_TIMEOUT_MS, undefined, { ref: false })]);
   }
 
   private async fetch(): Promise<void> {

@@ -4,7 +4,7 @@
 // `SocketLinks` implementation (by default the UDP proxy) carries the datagrams and applies the faults. Commands that
 // involve the same node run in submission order. Closing the engine releases all nodes and temporary files.
 //
-// The engine sends no periodic requests to its nodes, so an idle network uses about as much CPU time as its nodes alone.
+// The engine does not poll its nodes. It requests version vectors after they are read, and peer lists after they change.
 
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -93,9 +93,12 @@ export interface LinksContext extends UdpProxyOptions {
 
 /**
  * Delay between a read of a version vector and the refresh that it causes, in milliseconds. The delay limits the request
- * rate during a wait, and lets the nodes' logs report recent messages before the vectors include them.
+ * rate during a wait.
  */
 const VECTOR_REFRESH_DELAY_MS = 200;
+
+/** Delay before a failed request for a node's peers is repeated, in milliseconds. */
+const PEER_RETRY_DELAY_MS = 1_000;
 
 /**
  * An engine whose nodes use real sockets. Datagrams pass through links that apply the faults, by default a `UdpProxy`.
@@ -608,8 +611,10 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     const slot = this.slotOf(node);
     const { instance } = slot;
     const isUp = (): boolean => this.closing === undefined && slot.instance === instance && slot.state === 'up';
-    // A node that does not respond keeps its last known peers.
-    const addresses = isUp() ? await instance?.listPeers?.().catch(() => undefined) : undefined;
+    // A node that does not respond keeps its last known peers until a later attempt succeeds.
+    const retry = () =>
+      void this.time.at(this.time.now + PEER_RETRY_DELAY_MS, () => void this.refreshChosenLinks(node));
+    const addresses = isUp() ? await instance?.listPeers?.().catch(() => (isUp() ? retry() : undefined)) : undefined;
     const peers = addresses?.flatMap((address) => this.nodeOf(parseAddress(address, 'peer')) ?? []);
     if (peers !== undefined && isUp()) this.chosenLinks.update(node, peers);
   }

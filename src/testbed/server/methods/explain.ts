@@ -290,6 +290,8 @@ async function* explainEmptyWait(
     else {
       const undelivered = findUndeliveredMessages(hosted, call, isAwaited, MAX_LISTED_ON_TIMEOUT);
       const nodes = node === undefined ? undefined : [resolveNodeIndex(hosted.engine, node)];
+      if (!hosted.engine.time.isVirtual && hosted.network.reusedIds.isReusePossible)
+        await hosted.engine.refreshVectors?.();
       const conflicts = describeConflicts(hosted.network.reusedIds.find({ nodes }));
       const lines = undelivered.map(descriptionOf).concat(conflicts ?? []);
       yield ListMessagesResponse.encode({ ...page, explanation: lines.join('\n') }).finish();

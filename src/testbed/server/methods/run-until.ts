@@ -228,6 +228,9 @@ function eventCondition({ engine, eventLog }: HostedNetwork, { filter, count }: 
 /** Bounds on the time to wait for remote nodes to report their version vectors, in milliseconds. */
 const [MIN_REPORT_TIMEOUT_MS, MAX_REPORT_TIMEOUT_MS] = [1_000, 5_000];
 
+/** Time within which a node's log normally reports a message to the engine, in milliseconds. */
+const LOG_REPORT_DELAY_MS = 25;
+
 /**
  * Waits until the engine has caught up with the current version vectors of nodes in other processes, so that a
  * convergence check does not miss a message that was just published. Nodes that do not respond in time are skipped,
@@ -256,6 +259,9 @@ async function waitForReportedVectors(
       ({ node, origins }) =>
         engine.state(node) !== 'up' || origins.every((each) => engine.nextId(node, originOf(each)) > each.lastId),
     );
+  if (await engine.time.until(isReported, LOG_REPORT_DELAY_MS, signal)) return;
+  // The missing rumors probably appear in no log.
+  void engine.refreshVectors?.();
   await engine.time.until(isReported, MAX_REPORT_TIMEOUT_MS, signal);
 }
 
