@@ -49,7 +49,6 @@ export class PrivateMessageChecker {
     if (!this.features.has('course mode')) this.outboxes.set(core, outbox);
     this.network.act(node, ({ services }) => services.sendPrivate(text, `n${to}`));
     outbox.unacknowledged.set(text, `n${to}`);
-    this.report.count('a private message is acknowledged, held or given up', this.outboxes.has(core) ? 1 : 0);
   }
 
   /** Observes a packet just before a node handles it. */
@@ -80,6 +79,7 @@ export class PrivateMessageChecker {
   check(node: number): void {
     if (!this.outboxes.has(this.network.node(node))) return;
     const { unacknowledged, held, givenUp } = this.count(node);
+    if (unacknowledged > 0) this.report.count('a private message is acknowledged, held or given up');
     // An acknowledgment can still arrive after the node has given up.
     if (held <= unacknowledged && unacknowledged <= held + givenUp) return;
     this.report.fail(

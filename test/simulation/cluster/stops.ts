@@ -322,9 +322,9 @@ export class StopChecker {
     return known.filter((peer) => {
       const stoppedAt = this.stoppedAt.get(peer);
       if (stoppedAt === undefined) return true;
-      const heardAt = statuses.get(peer)?.at;
-      if (peer === node || heardAt === undefined || announcements.has(peer)) return false;
+      if (peer === node || announcements.has(peer)) return false;
       // A member also learns of a stop from member records. It then takes the next packets for delayed ones.
+      const heardAt = statuses.get(peer)?.at ?? Number.NEGATIVE_INFINITY;
       return !features.has('membership') || heardAt > stoppedAt + 2 * network.node(node).settings.linkTimeout;
     });
   }

@@ -799,7 +799,9 @@ class Swarm {
       oracle.listUndelivered(healedAt).every(({ exemption }) => exemption !== undefined) &&
       this.listWrongViews().length === 0;
     await this.waitUntil(hasConverged, 2_000);
-    if (this.listNodes('down').length > 0) report.count('the survivors converge next to a dead peer');
+    const isPeerOfSurvivor = (dead: number): boolean =>
+      this.reachability.active.some((node) => this.network.areLinked(node, dead));
+    if (this.listNodes('down').some(isPeerOfSurvivor)) report.count('the survivors converge next to a dead peer');
     if (this.pendingCalls > 0) report.fail('progress', `${this.pendingCalls} publications or stops never returned`);
     for (const operation of this.workloads.listOwed()) report.fail(operation.property, operation.describe());
     if (this.features.has('membership'))
