@@ -386,7 +386,8 @@ export class Tree implements Dissemination, StatusPolicy {
     // neighbor may have missed the latest rumor.
     if (mayAwaitIds && peer === branch.publisher) return false;
     const link = this.linkTo(peer) as TreeLink;
-    // If this node supplies the peer, only the rumors in flight are in transit. A restart may have erased the others.
+    // If this node supplies the peer, the link skips the rumors in flight and resends the others, which a restart may
+    // have erased. Without a subscription, the supplier is the publisher or a node with rumors in flight to the peer.
     const isOwn = origin.name === this.parts.context.origin;
     if (link.subscriptions[origin.slot] ?? (isOwn || this.delivery.links.find(peer)?.awaits(origin))) return false;
     this.announcements.add(link, origin.name, false);
