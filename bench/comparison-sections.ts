@@ -32,7 +32,7 @@ node, and stops. Peerster runs with its default settings on Node.js ${NODE_VERSI
 
 ${formatWholeTestTable((id) => formatRow(results, id))}
 
-**The first four rows do the same work.** Each test starts five servers concurrently, kills one with SIGKILL, and stops all
+**The first four rows run the same steps.** Each test starts five servers concurrently, kills one with SIGKILL, and stops all
 of them concurrently. The [floor](#a-healthy-cluster-beside-a-minimal-nodejs-program) is a gRPC server on Node.js without a
 protocol, so it shows how much of Peerster's time comes from the platform. Peerster takes
 ${formatRow(results, 'whole-test.total.peerster.floor-ratio')} times as long as the floor. A Go test could also embed NATS in its own process, which is not measured here.
@@ -43,7 +43,8 @@ The first test starts the process, and later tests reuse it. They get faster whi
 *warm* rows show the median of ${WARM_TESTS} tests that follow ${WARM_UP_TESTS} earlier tests. A warm emulated test takes
 ${formatRow(results, 'whole-test.total.warm-emulated.nats-ratio')} times as long as the test with core NATS. The target is a ratio of at most 1.
 
-- **Start five nodes** ends when a watcher on each node has received a first message.
+- **Start five nodes** ends when a watcher on each node has received a first message. Peerster's time includes one run of
+  \`peerster --version\` by the Go client.
 - **Deliver 100 messages** publishes 100-byte messages at one node with one call each, and ends when all five watchers have
   all of them.
 - **Kill and restart a node** ends when one more message has reached all five watchers. The killed JetStream server does not

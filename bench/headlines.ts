@@ -124,8 +124,8 @@ the test, such as a send, and none for deliveries or timers.`,
   },
   {
     heading: 'Idle networks',
-    text: `Ten nodes run without any messages, each in its own process. The cluster is encrypted and self-organizing. The
-figures cover the main threads of the nodes and of the network server. The \`processes\` engine forwards all datagrams and
+    text: `Ten nodes run without any messages, each in its own process. They form either a line or an encrypted, self-organizing
+cluster, and the baselines are standalone nodes without the testbed. The figures cover the main threads of the nodes and of the network server. The \`processes\` engine forwards all datagrams and
 monitors the machine for overload. Attached nodes report each datagram, and the testbed renews their leases.`,
     charts: [
       {
