@@ -103,16 +103,24 @@ describe('ConfiguredPeers', () => {
     expect(await wait()).toEqual([B]);
   });
 
-  test.each(['gossip:5000', '10.0.0.3:5000'])(
-    'has %s as a peer only while it belongs to another node',
-    async (text) => {
-      let isOwn = true;
-      const peer = createPeer('10.0.0.3', 5000, 4, () => isOwn);
-      const { configured, wait } = open([peer]);
-      configured.track(parseAddress(text, 'peer'), [peer]);
-      for (isOwn of [true, false, true, false]) expect(await wait()).toEqual(isOwn ? [] : [peer]);
-    },
-  );
+  test('has the address of a host name as a peer only while the address belongs to another node', async () => {
+    let isOwn = true;
+    const peer = createPeer('10.0.0.3', 5000, 4, () => isOwn);
+    const { configured, wait } = open([peer]);
+    configured.track(NAME, [peer]);
+    for (isOwn of [true, false, true, false]) expect(await wait()).toEqual(isOwn ? [] : [peer]);
+  });
+
+  test.each([true, false])('neither adds nor removes a numeric peer that changes hands (own: %s)', async (wasOwn) => {
+    let isOwn = wasOwn;
+    const peer = createPeer('10.0.0.3', 5000, 4, () => isOwn);
+    const { configured, wait } = open([peer]);
+    const address = parseAddress('10.0.0.3:5000', 'peer');
+    if (wasOwn) configured.track(address, [peer]);
+    else await configured.add(address);
+    isOwn = !wasOwn;
+    expect(await wait()).toEqual(wasOwn ? [] : [peer]);
+  });
 
   test('warns once about a peer that has never responded', async () => {
     const { configured, logs, wait } = open([A, B]);

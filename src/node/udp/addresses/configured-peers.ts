@@ -72,7 +72,7 @@ export class ConfiguredPeers {
     const entry: Entry = { address, peers, excluded: new Set(), resolvedAt: performance.now(), problem: undefined };
     this.entries.set(name, entry);
     if (!(resolved instanceof Error)) for (const peer of resolved) if (!peer.isSelf) this.attach(entry, peer);
-    this.reportProblem(entry, resolved);
+    if (address.family === 0) this.reportProblem(entry, resolved);
     this.timer ??= setInterval(() => this.check(), CHECK_INTERVAL_MS).unref();
   }
 
@@ -144,19 +144,21 @@ export class ConfiguredPeers {
       now - (known.get(peer)?.heardAt ?? Number.NEGATIVE_INFINITY) >= SILENCE_TIMEOUT_MS;
     for (const entry of this.entries.values()) {
       const { address, peers, resolvedAt } = entry;
-      // A numeric address has no peer while it belongs to this node.
-      if ((address.family !== 0 && peers.size > 0) || resolvedAt === undefined) continue;
+      if (address.family !== 0 || resolvedAt === undefined) continue;
       const silent = [...peers].filter(isSilent);
       if (peers.size === 0 || silent.length > 0 || now - resolvedAt >= REFRESH_INTERVAL_MS)
         void this.refresh(entry, silent);
     }
   }
 
-  /** Removes the peers whose addresses have passed to this node. `refresh` adds them again if the node moves on. */
+  /**
+   * Removes the peers of host names whose addresses have passed to this node. `refresh` adds them again if the node moves
+   * on. A numeric peer stays, because removing it would also delete it from the data directory.
+   */
   private removeOwnAddresses(): void {
-    for (const { peers } of this.entries.values())
+    for (const { address, peers } of this.entries.values())
       for (const peer of peers) {
-        if (!peer.isSelf) continue;
+        if (address.family !== 0 || !peer.isSelf) continue;
         peers.delete(peer);
         this.unanswered.delete(peer);
         this.options.command((node) => node.removePeer(peer));
@@ -191,15 +193,12 @@ export class ConfiguredPeers {
       if (peer.isSelf || entry.peers.has(peer) || entry.excluded.has(peer)) continue;
       command((node) => node.addPeer(peer));
       this.attach(entry, peer);
-      const change =
-        entry.address.family === 0 ? `now resolves to ${formatAddress(peer)}` : 'no longer belongs to this node';
-      report('info', `${name} ${change}`);
+      report('info', `${name} now resolves to ${formatAddress(peer)}`);
     }
   }
 
   /** Logs when a name starts or stops yielding peers. */
   private reportProblem(entry: Entry, resolved: readonly UdpPeer[] | Error): void {
-    if (entry.address.family !== 0) return;
     const address = formatAddress(entry.address);
     let problem: string | undefined;
     if (resolved instanceof Error) problem = resolved.message;
