@@ -9,12 +9,12 @@ export type Threshold = { readonly atLeast: number } | { readonly atMost: number
 /** Thresholds by row ID. A row without a threshold is informational. */
 export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   // Each guard for the whole test is about 50% above the measured median.
-  'whole-test.total.peerster.nats-ratio': { atMost: 13 },
-  'whole-test.total.peerster.floor-ratio': { atMost: 3 },
-  'whole-test.total.first-emulated.nats-ratio': { atMost: 7.2 },
-  'whole-test.total.warm-emulated.nats-ratio': { atMost: 1.6 }, // The target is 1.
-  'whole-test.total.first-local.nats-ratio': { atMost: 9.2 },
-  'whole-test.total.warm-local.nats-ratio': { atMost: 2.3 },
+  'whole-test.total.peerster.nats-ratio': { atMost: 12 },
+  'whole-test.total.peerster.floor-ratio': { atMost: 2.7 },
+  'whole-test.total.first-emulated.nats-ratio': { atMost: 7 },
+  'whole-test.total.warm-emulated.nats-ratio': { atMost: 1.4 }, // The target is 1.
+  'whole-test.total.first-local.nats-ratio': { atMost: 8.4 },
+  'whole-test.total.warm-local.nats-ratio': { atMost: 2.1 },
 
   // The floor runs on the same Node.js version, so its ratios isolate Peerster's own cost. JetStream's first delivery
   // is no baseline, because it depends on an election.
