@@ -63,7 +63,8 @@ for (const measurement of selected) {
     incomplete.push(measurement.name);
   }
 }
-if (shouldSave) console.log(`Wrote ${writePages(results).join(' and ')}.`);
+// The saved results are rounded, and the pages must show exactly those values.
+if (shouldSave) console.log(`Wrote ${writePages(loadResults()).join(' and ')}.`);
 else if (!values.check)
   console.log('Saved no results, because the run omitted jobs or rounds, or used BENCH_BASELINE.');
 
