@@ -41,7 +41,7 @@ interface Answer {
   readonly range?: HistoryRange;
 }
 
-/** What one run of a node has received about one origin. Times are in milliseconds. */
+/** The packets about one origin that one run of a node has received. Times are in milliseconds. */
 class OriginRecord {
   /** Time at which the node last logged a message or a gap of the origin. */
   progressedAt = 0;
@@ -59,7 +59,7 @@ class OriginRecord {
   }
 }
 
-/** What one run of a node has received. */
+/** The record of the packets that one run of a node has received. */
 class Inbox {
   /** The time of the latest Status from each node. */
   readonly heardAt = new Map<number, number>();

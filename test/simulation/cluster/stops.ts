@@ -35,7 +35,7 @@ const MIN_SILENCE_MS = 10_000;
 /** Maximum time by which a packet can overtake another, in milliseconds. */
 const MAX_REORDERING_MS = 1_000;
 
-/** What one run of a node has received from its peers. */
+/** The Statuses, announcements and confirmations that one run of a node has received. */
 interface Inbox {
   /** For each peer, the arrival time and the capabilities of its latest Status. */
   readonly statuses: Map<number, { readonly at: number; readonly capabilities: number }>;
@@ -43,7 +43,7 @@ interface Inbox {
   readonly announcements: Map<number, number>;
   /** The epochs of the members that the node has reported as having left. */
   readonly leftEpochs: Set<string>;
-  /** The ID below which a peer without gaps has confirmed the messages of this run. */
+  /** One more than the highest ID of this run that a peer without gaps has confirmed. */
   confirmedEnd: number;
 }
 

@@ -28,7 +28,7 @@ class DelayRecord {
   }
 }
 
-/** What has happened to the datagrams from and to one node. Times are in milliseconds. */
+/** The losses and delays of the datagrams from and to one node. Times are in milliseconds. */
 class NodeTraffic {
   readonly transit = new DelayRecord();
   readonly queuing = new DelayRecord();
