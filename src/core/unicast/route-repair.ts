@@ -525,16 +525,32 @@ export class RouteRepair implements PacketRouter, Timer {
     const { destination } = packet;
     const nextHop = this.routes.nextHop(destination);
     const isUsable = nextHop !== undefined && !this.isUnconfirmed(nextHop);
-    const shouldHold = isUsable ? this.wantsAck(packet, from, nextHop) : this.flooding.isAvailable(from === undefined);
+    // The route of an accepted message can end while the message waits for the disk. The neighbor may soon return.
+    const isAwaited = isOwnMessage({ packet, from });
+    const shouldHold = isUsable
+      ? this.wantsAck(packet, from, nextHop)
+      : this.mayDiscover(from === undefined, isAwaited);
     const held = shouldHold ? this.hold(packet, from, 'discovering') : undefined;
     if (held !== undefined) {
       // Wait for a discovery that is in progress, so that the packet does not overtake earlier packets.
       const mustWait = !isUsable || this.discoveries.has(destination);
       if (!mustWait) return this.transmit(held);
-      if (this.discover(destination, 'no-route', from === undefined) !== undefined) return undefined;
+      if (this.discover(destination, 'no-route', from === undefined, isAwaited) !== undefined) return undefined;
       this.release(held);
     }
-    return dropReasonOf(this.router.send(packet, nextHop, 0, this.routes.pathTo(destination)));
+    return this.sendOnce(packet, from, nextHop, this.routes.pathTo(destination));
+  }
+
+  /** Sends a packet that is not held. A private message of this node is given up if it cannot even be queued. */
+  private sendOnce(
+    packet: UnicastPacket,
+    from: Peer | undefined,
+    to: Peer | undefined,
+    path = 0,
+  ): DropReason | undefined {
+    const reason = dropReasonOf(this.router.send(packet, to, 0, path));
+    if (reason !== undefined && isOwnMessage({ packet, from })) this.onUndelivered(packet.destination);
+    return reason;
   }
 
   private wantsAck(packet: UnicastPacket, from: Peer | undefined, nextHop: Peer): boolean {
@@ -605,7 +621,7 @@ export class RouteRepair implements PacketRouter, Timer {
     const nextHop = this.routes.nextHop(destination) as Peer;
     if (!this.supportsRepair(nextHop)) {
       this.release(held);
-      return dropReasonOf(this.router.send(held.packet, nextHop));
+      return this.sendOnce(held.packet, held.from, nextHop);
     }
     // A block that is only slow would occupy its path again, and its download repeats the request if it was lost.
     if (held.packet.kind === 'dataReply' && held.failure === 'no-ack' && nextHop === held.nextHop) {
@@ -685,9 +701,17 @@ export class RouteRepair implements PacketRouter, Timer {
     const { packet, from = held.nextHop } = held;
     this.release(held);
     if (from !== undefined) this.parts.context.outbox.emit({ kind: 'dropped', reason: 'no-route', from, bytes: 0 });
-    if (packet.kind !== 'private') return;
+    if (packet.kind === 'private') this.onUndelivered(packet.destination);
+  }
+
+  private onUndelivered(destination: string): void {
     this.undeliveredCount++;
-    this.emit(packet.destination, 'undelivered');
+    this.emit(destination, 'undelivered');
+  }
+
+  /** A client's request waits even if the node has no peers, because a peer may return soon, for example after a restart. */
+  private mayDiscover(isOwn: boolean, isAwaited: boolean): boolean {
+    return (isAwaited && this.flooding.isConfirmed) || this.flooding.isAvailable(isOwn);
   }
 
   /** Returns the discovery for a destination, which is started if necessary, or undefined if none can be started. */
@@ -695,9 +719,7 @@ export class RouteRepair implements PacketRouter, Timer {
     const running = this.discoveries.get(destination);
     if (running !== undefined) return running;
     const isOtherNode = destination !== this.parts.context.name && isValidName(destination);
-    // A client waits even if the node has no peers, because a peer may contact the node soon, for example after a restart.
-    const mayFind = (isAwaited && this.flooding.isConfirmed) || this.flooding.isAvailable(isOwn);
-    if (!isOtherNode || !mayFind) return undefined;
+    if (!isOtherNode || !this.mayDiscover(isOwn, isAwaited)) return undefined;
     if (this.discoveries.size >= (isOwn ? 1 : 0.5) * LIMITS.routeDiscoveries) {
       if (isOwn) this.parts.context.outbox.onLimit?.('routeDiscoveries');
       return undefined;

@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { DrainReport } from '../../../src/core/broadcast/drain.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import { Random } from '../../../src/core/protocol/random.js';
@@ -6,7 +6,7 @@ import { describeRemainingMessages } from '../../../src/node/control/drain-repor
 import { OpenFile } from '../../../src/node/storage/blobs/open-file.js';
 import { StoredResponses } from '../../../src/node/storage/node-storage.js';
 import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
-import { peer, rumorFrom } from '../../core/node-harness.js';
+import { type NodeHarness, peer, rumorFrom } from '../../core/node-harness.js';
 import { captureAsyncError } from '../../support/capture-error.js';
 import { rumorOrRoute } from '../../support/messages.js';
 import { newDirectory } from '../../support/test-directory.js';
@@ -167,3 +167,25 @@ test.each(Object.keys(DAMAGE))(
     }
   },
 );
+
+describe('a private message whose route ends while the message waits for the disk', () => {
+  function loseRoute(): NodeHarness {
+    const ann = new StorageHarness(new TestLogDisk(), { seed: 1 });
+    ann.node.meet(peer(1)).receive(peer(1), rumorFrom('Bob', 1, 'hello'));
+    ann.node.run(({ services }) => services.sendPrivate('secret', 'Bob'));
+    ann.node.run((node) => node.removePeer(peer(1)));
+    ann.save();
+    return ann.node.clear();
+  }
+
+  test('is sent when the destination returns', () => {
+    const ann = loseRoute()
+      .meet(peer(1))
+      .receive(peer(1), rumorFrom('Bob', 2, 'back'));
+    expect(ann.wait(5_000).takePackets('private')[0]).toMatchObject({ packet: { text: 'secret' }, to: peer(1) });
+  });
+
+  test('is reported as undelivered if the destination stays away', () => {
+    expect(loseRoute().wait(5_000).takeEvents('route-repair').at(-1)).toMatchObject({ step: 'undelivered' });
+  });
+});
