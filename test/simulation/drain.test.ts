@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import type { DrainReport } from '../../src/core/broadcast/drain.js';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { COURSE_MODE, clusterMode, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import {
   ALL_ORIGINS,
@@ -10,9 +11,11 @@ import {
   rumor,
   STANDARD_CAPABILITIES,
   status,
+  treeStatus,
 } from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { DROP, PASS } from '../../src/testbed/scenario/links/link-rule.js';
+import { CourseHarness, peer } from '../core/node-harness.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { replayHint, seeds } from '../support/seeds.js';
 import { EmulatedCluster } from './membership/emulated-cluster.js';
@@ -628,4 +631,17 @@ test('a restarted member declines the history although an empty neighbor answers
   nodes[1].command(({ context }) => context.outbox.send(status([]), network.peer(2)));
   network.run(5_000);
   expect([joiner.node.nextId(nodes[0].node.origin), joiner.node.log.at(0).kind]).toEqual([21, 'gap']);
+});
+
+test('a stopping node in the course mode challenges a peer that it knows only from a tree packet', () => {
+  const harness = new CourseHarness({
+    peers: [peer(1)],
+    arePeersUnknown: true,
+    strategy: BUILT_IN_STRATEGIES.tree,
+    settings: { extensions: true },
+  });
+  harness.publish('last words').run((node) => node.drain());
+  harness.receive(peer(1), treeStatus([{ origin: 'Me', nextId: 2, age: 0, isWanted: true, hops: 0 }]));
+  expect(harness.wait(100).node.drainReport).toBeUndefined();
+  expect(harness.takePackets('challenge')).not.toEqual([]);
 });
