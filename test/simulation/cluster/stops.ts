@@ -41,6 +41,8 @@ interface Inbox {
   readonly statuses: Map<number, { readonly at: number; readonly capabilities: number }>;
   /** For each peer whose latest Status announces a stop, the length of the node's log when the announcement arrived. */
   readonly announcements: Map<number, number>;
+  /** The names of the members that the node has reported. */
+  readonly members: Set<string>;
   /** The epochs of the members that the node has reported as having left. */
   readonly leftEpochs: Set<string>;
   /** One more than the highest ID of this run that a peer without gaps has confirmed. */
@@ -85,14 +87,22 @@ export class StopChecker {
     network.observe({
       wants: (kind) => kind === 'member',
       onEvent: (_at, node, event) => {
-        if (event.kind === 'member' && event.reason === 'left') this.inboxOf(node).leftEpochs.add(event.member.epoch);
+        if (event.kind !== 'member' || event.member.name === network.names[node]) return;
+        this.inboxOf(node).members.add(event.member.name);
+        if (event.reason === 'left') this.inboxOf(node).leftEpochs.add(event.member.epoch);
       },
     });
   }
 
   /** Call this method after `Oracle.onStarted`. */
   onStarted(node: number): void {
-    this.inboxes[node] = { statuses: new Map(), announcements: new Map(), leftEpochs: new Set(), confirmedEnd: 1 };
+    this.inboxes[node] = {
+      statuses: new Map(),
+      announcements: new Map(),
+      members: new Set(),
+      leftEpochs: new Set(),
+      confirmedEnd: 1,
+    };
     for (const { candidates } of this.stops.values()) candidates.add(this.oracle.logOf(node));
   }
 
@@ -315,9 +325,14 @@ export class StopChecker {
   /** Returns the peers that a node has no reason to count as stopped, whether or not they are running. */
   private listStayingPeers({ node, peers }: Stop): readonly number[] {
     const { features, network } = this;
-    const { statuses, announcements } = this.inboxOf(node);
+    const { statuses, announcements, members, leftEpochs } = this.inboxOf(node);
+    // A member's peers are the members that it lists. Its seed also counts, until some member announces a stop.
+    const isListed = (peer: number): boolean =>
+      peer === SEED_NODE
+        ? leftEpochs.size === 0 || members.has(`n${peer}`)
+        : statuses.has(peer) && members.has(`n${peer}`);
     const known = features.has('self-organization')
-      ? [SEED_NODE, ...peers.filter((peer) => statuses.has(peer))]
+      ? [SEED_NODE, ...peers].filter(isListed)
       : peers.filter((peer) => network.areLinked(node, peer));
     return known.filter((peer) => {
       const stoppedAt = this.stoppedAt.get(peer);
