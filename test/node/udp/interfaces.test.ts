@@ -1,3 +1,4 @@
+import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
@@ -13,6 +14,7 @@ beforeEach(() => {
 });
 
 afterEach(() => {
+  vi.useRealTimers();
   vi.restoreAllMocks();
   syncBuiltinESMExports();
 });
@@ -40,6 +42,25 @@ test('a node that has moved no longer treats its former address as its own', asy
   expect(await findOwn()).toEqual([true, false]);
   moveTo('192.0.2.2');
   vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 11_000); // The interface list is cached for 10 s.
+  expect(await findOwn()).toEqual([false, true]);
+});
+
+test('a member treats only the current address of a host name in --advertise as its own', async () => {
+  // Only `localhost` is looked up in this process, where the result can be replaced.
+  const lookup = vi.spyOn(dns, 'lookup');
+  const moveTo = (address: string): void => void lookup.mockResolvedValue([{ address, family: 4 }] as never);
+  syncBuiltinESMExports();
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  moveTo('192.0.2.1');
+  const options = { gossipAddress: '127.0.0.1:0', advertise: 'localhost:7000', cluster: 'test' };
+  const node = await openUdpNode({ ...options, onDiagnostic: () => {} });
+  onTestFinished(() => node.close());
+  const findOwn = () =>
+    Promise.all(['192.0.2.1', '192.0.2.2'].map(async (host) => (await node.resolve(`${host}:7000`)).isSelf));
+  expect(await findOwn()).toEqual([true, false]);
+  moveTo('192.0.2.2');
+  await vi.advanceTimersByTimeAsync(1_000); // The first check of the address repeats the lookup.
+  expect(node.info.gossipAddress).toBe('192.0.2.2:7000');
   expect(await findOwn()).toEqual([false, true]);
 });
 
