@@ -5,6 +5,8 @@ import { Client } from '@grpc/grpc-js';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { toDuration } from '../../clients/typescript/src/durations.js';
 import { type NetworkOptions, toCreateRequest } from '../../clients/typescript/src/network-options.js';
+import { RemoteInstance } from '../../src/testbed/engines/processes/remote-instance.js';
+import { RealTime } from '../../src/testbed/engines/sockets/real-time.js';
 import { connectToRegistry } from '../../src/testbed/server/in-process-connection.js';
 import { NetworkRegistry } from '../../src/testbed/server/network-registry.js';
 
@@ -15,7 +17,7 @@ async function startNetwork(options: NetworkOptions) {
   const server = connectToRegistry(new NetworkRegistry(undefined, ['processes']));
   const requests = vi.spyOn(Client.prototype, 'makeUnaryRequest');
   onTestFinished(() => {
-    requests.mockRestore();
+    vi.restoreAllMocks();
     return server.close();
   });
   await server.networks.createNetwork(toCreateRequest({ engine: 'processes', ...options }));
@@ -72,6 +74,18 @@ test('a timeout does not claim that no node has a rumor that appears in no log',
   await expect(wait).rejects.toThrow(/^(?!.*no running node has).*n1/s);
 });
 
+test('a rumor that appears in no log does not make a wait for convergence depend on the delayed refresh', async () => {
+  const { server, awaitIdle } = await startNetwork({ nodes: 2, loss: 1 });
+  await awaitIdle();
+  vi.spyOn(RealTime.prototype, 'at').mockReturnValue(() => {}); // The delayed refresh never runs.
+  await server.node({ node: 'n1' }).announceRoute({});
+  const until = vi.spyOn(RealTime.prototype, 'until');
+  await server.networks.awaitConverged({});
+  // Only the short wait for the node's log may time out, and the wait for its version vector may not.
+  const timedOut = until.mock.calls.filter((_, index) => until.mock.settledResults[index]?.value === false);
+  expect(timedOut.filter(([, timeoutMs]) => timeoutMs >= 1_000)).toEqual([]);
+});
+
 test('an idle encrypted, self-organizing cluster gets no requests, but its links follow the peers', async () => {
   const { server, awaitIdle } = await startNetwork({ nodes: 3, join: ['n1'], encrypted: true });
   const countLinks = async () => (await server.networks.listLinks({})).links.length;
@@ -79,4 +93,15 @@ test('an idle encrypted, self-organizing cluster gets no requests, but its links
   expect(await countLinks()).toBe(3);
   await server.networks.restartNodes({ nodes: { names: ['n3'] } });
   await expect.poll(countLinks, { timeout: 20_000 }).toBe(3);
+});
+
+test('a failed request for the peers of a member is repeated until it succeeds', async () => {
+  const { server, awaitIdle } = await startNetwork({ nodes: 1, join: ['n1'] });
+  const nodes = { names: ['n1'] };
+  await awaitIdle();
+  await server.networks.pauseNodes({ nodes });
+  const listPeers = vi.spyOn(RemoteInstance.prototype, 'listPeers').mockRejectedValueOnce(new Error('no response'));
+  // A member without peers reports no changes, so only the retry can follow the request that resuming causes.
+  await server.networks.resumeNodes({ nodes });
+  await expect.poll(() => listPeers, { timeout: 20_000 }).toHaveResolvedWith([]);
 });

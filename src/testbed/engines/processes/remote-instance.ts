@@ -372,7 +372,7 @@ const REFRESH_TIMEOUT_MS = 500;
  * A local copy of a remote node's version vector. The mirror follows the node's log from the first entry and resumes
  * after reconnecting. Route rumors and retried messages appear in no log, so only `refresh` adds them.
  */
-class VectorMirror {
+export class VectorMirror {
   private readonly nextIds = new Map<string, number>();
   /** The latest request for the node's version vector. Requests take turns, so a node that hangs gets only one. */
   private latestRequest = Promise.resolve();
