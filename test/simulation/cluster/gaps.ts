@@ -47,7 +47,10 @@ class OriginRecord {
   progressedAt = 0;
   /** The answers since `progressedAt`. */
   answers: Answer[] = [];
-  /** The first report that the IDs below `endId` may be gone, for each increase of `endId`. */
+  /**
+   * The reports of missing history, in order of arrival. Each states that the IDs below `endId` may be gone, and is
+   * recorded only if its `endId` exceeds all earlier ones.
+   */
   readonly reports: { readonly endId: number; readonly at: number }[] = [];
   /** The last ID of the origin, according to the first message of a later run. */
   readonly namedLastIds = new Set<number>();
@@ -157,7 +160,8 @@ export class GapChecker {
     // The node cannot have begun to wait any earlier.
     const since = Math.max(first.at, record.progressedAt);
     const answers = record.answers.filter(({ at }) => at >= since);
-    // The node may have skipped the end of a run after polls, which need no offers (T5).
+    // A node that waits for the end of an earlier run polls its neighbors, and skips the missing IDs if the answers show
+    // no progress (T5). That rule ignores history offers, so they are not checked for such a gap.
     const mayHavePolled = record.namedLastIds.has(gap.lastId);
     this.checkTimeout(node, gap, since, answers);
     this.checkLiveNeighbors(node, gap, since, answers, mayHavePolled);
