@@ -124,6 +124,7 @@ export const EXEMPTIONS = [
   'origin removed by all neighbors',
   'unidentified damaged record',
   'neighbor crashed during a stop',
+  'neighbor has deleted its gap',
   'all peers have stopped',
   'conflict after a clock was set back',
   'private message on a full disk',

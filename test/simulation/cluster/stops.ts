@@ -291,7 +291,7 @@ export class StopChecker {
    */
   private listStranded({ node, startedAt, entryCount, onlyCopies, candidates, responders }: Stop): readonly Copy[] {
     const { oracle, report } = this;
-    const { announcements } = this.inboxOf(node);
+    const { announcements, statuses } = this.inboxOf(node);
     const isOwed = ({ position, from }: Copy): boolean =>
       position < entryCount || from === undefined || position >= (announcements.get(from) ?? Number.POSITIVE_INFINITY);
     const remaining = [...candidates].filter((log) => responders.has(log.node));
@@ -305,6 +305,12 @@ export class StopChecker {
       const isKeeper = (log: Log): boolean =>
         hasCopy(log, message) && (log.live !== undefined || !crashed.includes(log));
       if (remaining.some(isKeeper)) return false;
+      // A neighbor that restarts after retention has deleted its gaps no longer announces them (X31). Its retention would
+      // have deleted the message as well.
+      const hasForgottenGap = (log: Log): boolean =>
+        ((statuses.get(log.node)?.capabilities ?? 0) & Capability.gaps) === 0 &&
+        hasSkipped({ ...log, entries: log.entries.slice(0, log.evictedCount) }, message);
+      if (report.exempts('neighbor has deleted its gap', remaining.some(hasForgottenGap))) return false;
       const isLostInCrash = crashed.some((log) => message.receivedAt.has(log.node));
       return !report.exempts('neighbor crashed during a stop', isLostInCrash);
     });
