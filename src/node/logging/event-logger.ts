@@ -44,7 +44,7 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
       const { destination, step } = event;
       if (step !== 'undelivered') logger.log('debug', 'route repair', { destination, step });
       else if (countAndAllow('undelivered'))
-        logger.log('warn', 'gave up on a private message: the destination did not acknowledge it', {
+        logger.log('warn', 'gave up on a private message: it could not be sent, or was not acknowledged', {
           destination,
           count: counts.undelivered,
         });

@@ -1,6 +1,8 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { DrainReport } from '../../../src/core/broadcast/drain.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
+import { COURSE_MODE, PLAIN_MODE } from '../../../src/core/protocol/node-mode.js';
+import { rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { describeRemainingMessages } from '../../../src/node/control/drain-report.js';
 import { OpenFile } from '../../../src/node/storage/blobs/open-file.js';
@@ -169,13 +171,13 @@ test.each(Object.keys(DAMAGE))(
 );
 
 describe('a private message whose route ends while the message waits for the disk', () => {
-  function loseRoute(): NodeHarness {
-    const ann = new StorageHarness(new TestLogDisk(), { seed: 1 });
-    ann.node.meet(peer(1)).receive(peer(1), rumorFrom('Bob', 1, 'hello'));
+  function loseRoute(mode = PLAIN_MODE): NodeHarness {
+    const ann = new StorageHarness(new TestLogDisk(), { seed: 1, mode });
+    ann.node.meet(peer(1)).receive(peer(1), (mode === COURSE_MODE ? rumor : rumorFrom)('Bob', 1, 'hello'));
     ann.node.run(({ services }) => services.sendPrivate('secret', 'Bob'));
     ann.node.run((node) => node.removePeer(peer(1)));
     ann.save();
-    return ann.node.clear();
+    return ann.node;
   }
 
   test('is sent when the destination returns', () => {
@@ -185,7 +187,8 @@ describe('a private message whose route ends while the message waits for the dis
     expect(ann.wait(5_000).takePackets('private')[0]).toMatchObject({ packet: { text: 'secret' }, to: peer(1) });
   });
 
-  test('is reported as undelivered if the destination stays away', () => {
-    expect(loseRoute().wait(5_000).takeEvents('route-repair').at(-1)).toMatchObject({ step: 'undelivered' });
+  test.each([PLAIN_MODE, COURSE_MODE])('is given up once if the destination stays away ($kind mode)', (mode) => {
+    const events = loseRoute(mode).wait(5_000).takeEvents('route-repair');
+    expect(events.filter(({ step }) => step === 'undelivered')).toHaveLength(1);
   });
 });
