@@ -234,7 +234,7 @@ export const MUTANTS = [
   {
     name: 'private-messages-are-given-up-silently',
     file: 'src/core/unicast/route-repair.ts',
-    find: "this.emit(packet.destination, 'undelivered');",
+    find: "this.emit(destination, 'undelivered');",
     replace: '',
     testFile: 'test/simulation/swarm.test.ts',
   },
