@@ -300,7 +300,9 @@ export class StopChecker {
     const crashed = oracle.allLogs.filter(
       (log) => responders.has(log.node) && (log.crashedAt ?? Number.NEGATIVE_INFINITY) >= startedAt - MAX_REORDERING_MS,
     );
-    return [...new Set([...onlyCopies, ...oracle.listRetained(node).filter(isOwed)])].filter(({ message }) => {
+    // Retention may delete an only copy once a neighbor has reported a gap in its place.
+    const kept = onlyCopies.filter(({ message }) => !oracle.allLogs.some((log) => hasSkipped(log, message)));
+    return [...new Set([...kept, ...oracle.listRetained(node).filter(isOwed)])].filter(({ message }) => {
       if (!oracle.isGuaranteed(message)) return false;
       const isKeeper = (log: Log): boolean =>
         hasCopy(log, message) && (log.live !== undefined || !crashed.includes(log));
