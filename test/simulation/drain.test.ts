@@ -208,6 +208,18 @@ describe.each(SETUPS.filter((setup) => setup !== 'course'))('a graceful stop in 
     expect(nodes[0].texts()).toHaveLength(7);
   });
 
+  test('does not rely on what a neighbor confirmed before an unnoticed restart', () => {
+    const { network, nodes, spawn } = start(setup, 2);
+    publish(nodes[1], 7);
+    network.run(1_000);
+    nodes[0].stop();
+    isolate(network, 0, 100);
+    const restarted = spawn(0);
+    network.run(100);
+    expect(stop(network, nodes[1]).reports).toEqual([COMPLETE]);
+    expect(restarted.texts()).toHaveLength(7);
+  });
+
   test('waits for a peer that has long been unreachable, and then fails', () => {
     const { network, nodes } = start(setup, 2);
     isolate(network, 0);

@@ -157,13 +157,12 @@ export class ProgressTracker implements Timer {
   /** Returns the ranges of an origin that the reachable neighbors have, ordered by their first ID. */
   private listCopies(origin: Origin): readonly IdRange[] {
     const ranges: IdRange[] = [];
-    for (const neighbor of this.parts.peers.neighbors)
-      if (
-        neighbor.progress?.received.has(origin) &&
-        this.isReachable(neighbor) &&
-        this.counts?.(neighbor.peer) !== false
-      )
+    for (const neighbor of this.parts.peers.neighbors) {
+      const range = neighbor.progress?.received.get(origin);
+      if (range === undefined || range.isStale) continue;
+      if (this.isReachable(neighbor) && this.counts?.(neighbor.peer) !== false)
         ranges.push(this.receivedBy(neighbor, origin));
+    }
     return ranges.sort((a, b) => a.from - b.from);
   }
 
@@ -321,7 +320,8 @@ export class ProgressTracker implements Timer {
   }
 
   private update(neighbor: Neighbor, origin: Origin, range: ReceivedRange): void {
-    if (range.to > this.receivedBy(neighbor, origin).to) this.onProgress(neighbor);
+    const previous = this.receivedBy(neighbor, origin);
+    if (range.to > previous.to || (previous.isStale && !range.isStale)) this.onProgress(neighbor);
     progressOf(neighbor).received.set(origin, range);
     const end = this.confirmedEnd(origin);
     if (range.to > end && range.from <= Math.max(end, origin.firstRetainedId)) this.ownConfirmedEnd = range.to;
@@ -352,6 +352,17 @@ export class ProgressTracker implements Timer {
     this.watches[scope].add(watch);
     this.version++;
     return watch;
+  }
+
+  /**
+   * Stops counting the copies of each neighbor that answers queries until it reports them again. The neighbor may have
+   * restarted without them, and its first Statuses may have been lost or may cover only some origins.
+   */
+  requireNewReports(): void {
+    for (const neighbor of this.parts.peers.neighbors) {
+      const received = answersQueries(neighbor) ? neighbor.progress?.received : undefined;
+      for (const [origin, range] of received ?? []) received?.set(origin, { ...range, isStale: true });
+    }
   }
 
   /**

@@ -11,6 +11,8 @@ import type { Origin } from '../rumors/origin.js';
 export interface ReceivedRange extends IdRange {
   /** Whether the neighbor has stated the range explicitly. Otherwise, the range is inferred from its next ID. */
   readonly isExplicit: boolean;
+  /** Whether the neighbor must state the range again before it counts, because a drain has begun since. */
+  readonly isStale?: true;
 }
 
 /** A neighbor's statement that it has saved some messages. */
