@@ -24,6 +24,8 @@ export class PrivateMessageChecker {
   private readonly outboxes = new Map<Node, Outbox>();
   /** The text of the message to which each acknowledgment ID belongs. */
   private readonly texts = new Map<number, string>();
+  /** Number of packets that members have ignored because the sender was no longer their neighbor. */
+  private strayCount = 0;
 
   constructor(
     private readonly network: EmulatedEngine,
@@ -32,8 +34,9 @@ export class PrivateMessageChecker {
     private readonly report: Report,
   ) {
     network.observe({
-      wants: (kind) => kind === 'route-repair',
+      wants: (kind) => kind === 'route-repair' || kind === 'dropped',
       onEvent: (_at, node, event) => {
+        if (event.kind === 'dropped' && event.reason === 'unsolicited') this.strayCount++;
         const outbox = this.outboxes.get(network.node(node));
         if (event.kind !== 'route-repair' || event.step !== 'undelivered' || outbox === undefined) return;
         outbox.givenUpCount++;
@@ -51,10 +54,12 @@ export class PrivateMessageChecker {
     outbox.unacknowledged.set(text, `n${to}`);
   }
 
-  /** Observes a packet just before a node handles it. */
-  onReceived(node: number, packet: Packet): void {
+  /** Observes a packet while `handle` passes it to a node. An acknowledgment from a former neighbor counts as lost. */
+  observeReceipt(node: number, packet: Packet, handle: () => void): void {
     if (packet.kind === 'private' && packet.route?.ackId) this.texts.set(packet.route.ackId, packet.text);
-    if (packet.kind !== 'routeAck' || packet.outcome !== RouteOutcome.delivered) return;
+    const { strayCount } = this;
+    handle();
+    if (packet.kind !== 'routeAck' || packet.outcome !== RouteOutcome.delivered || this.strayCount > strayCount) return;
     const text = this.texts.get(packet.id) ?? '';
     const unacknowledged = this.outboxes.get(this.network.node(node))?.unacknowledged;
     const destination = unacknowledged?.get(text);

@@ -371,9 +371,8 @@ class Swarm {
     core.receive = (packet, from, bytes) => {
       this.gaps.onReceived(node, packet, from.port);
       this.stops.onReceived(node, packet, from.port);
-      this.privateMessages.onReceived(node, packet);
       this.replicas.onReceived(node, packet, from.port);
-      receive(packet, from, bytes);
+      this.privateMessages.observeReceipt(node, packet, () => receive(packet, from, bytes));
     };
     const receiveBundle = core.receiveBundle.bind(core);
     core.receiveBundle = (rumors, from, bytes) => {
