@@ -645,7 +645,10 @@ test('a restarted member declines the history although an empty neighbor answers
   expect([joiner.node.nextId(nodes[0].node.origin), joiner.node.log.at(0).kind]).toEqual([21, 'gap']);
 });
 
-test('a stopping node in the course mode challenges a peer that it knows only from a tree packet', () => {
+test.each<Packet>([
+  treeStatus([{ origin: 'Me', nextId: 2, age: 0, isWanted: true, hops: 0 }]),
+  { kind: 'checkpointReport', number: 1, entries: [{ origin: 'Me', nextId: 2, ranges: [], isRefused: false }] },
+])('a stopping node does not take a peer for a course node if its first packet is a $kind', (packet) => {
   const harness = new CourseHarness({
     peers: [peer(1)],
     arePeersUnknown: true,
@@ -653,7 +656,5 @@ test('a stopping node in the course mode challenges a peer that it knows only fr
     settings: { extensions: true },
   });
   harness.publish('last words').run((node) => node.drain());
-  harness.receive(peer(1), treeStatus([{ origin: 'Me', nextId: 2, age: 0, isWanted: true, hops: 0 }]));
-  expect(harness.wait(100).node.drainReport).toBeUndefined();
-  expect(harness.takePackets('challenge')).not.toEqual([]);
+  expect(harness.receive(peer(1), packet).wait(5_000).node.drainReport).toMatchObject({ remainingMessages: 1 });
 });
