@@ -9,7 +9,7 @@ import type { GraphMeasures } from '../scenario/topology/measures.js';
 import type { CustomMetricReport } from './custom-metrics.js';
 import { isStrategyTraffic, type LinkHistory, type Traffic, type TrafficLoad } from './link-history.js';
 import type { MembershipReport } from './membership-monitor.js';
-import { NO_NODE, type RecordedAction, type Recorder, type RumorRecord } from './recorder.js';
+import type { RecordedAction, Recorder, RumorRecord } from './recorder.js';
 import { type Distribution, distribution, percentile } from './statistics.js';
 
 /**
@@ -31,30 +31,27 @@ export interface NetworkReport {
    * Otherwise, rumors count as delivered in ID order.
    */
   readonly order: 'any' | undefined;
-  /** Number of times that a node accepted a rumor from another node. */
+  /** Number of times that a node accepted another node's rumor for the first time. */
   readonly deliveries: number;
   /**
-   * Quantiles of delivery latency. Each entry gives the time after publication by which a fraction of all expected
-   * deliveries had happened. One delivery is expected for each rumor and running node.
+   * Quantiles of the latency of the expected deliveries. These are all deliveries, and one with an infinite latency for
+   * each rumor that was never delivered to a running node other than its publisher.
    */
   readonly coverage: readonly { readonly fraction: number; readonly ms: number | undefined }[];
-  /**
-   * Quantiles of propagation time. Each entry gives the time after publication by which a fraction of the rumors had
-   * reached every running node.
-   */
+  /** Quantiles, over the rumors, of the highest latency among a rumor's expected deliveries. */
   readonly propagation: readonly { readonly fraction: number; readonly ms: number | undefined }[];
-  /** Time from the first publication to the last delivery. Undefined if any running node is missing a rumor. */
+  /** Time from the first publication to the last delivery. Undefined if an expected delivery is missing. */
   readonly completion: number | undefined;
   /**
    * Time from the first publication to the last delivery, even if some rumors are undelivered. Undefined if nothing was
    * delivered.
    */
   readonly lastDelivery: number | undefined;
-  /** Mean time from publication to delivery at a running node. */
+  /** Mean latency of the deliveries. */
   readonly meanDelay: number | undefined;
   /** Coverage over time, sampled every `step` milliseconds up to the slowest delivery. */
   readonly curve: { readonly step: number; readonly fractions: readonly number[] };
-  /** Fraction of (rumor, running node) pairs that are undelivered at the end of the run. */
+  /** Fraction of (rumor, running node) pairs in which the node does not have the rumor at the end of the run. */
   readonly residue: number;
   /** Datagrams sent since the end of the warm-up, by packet kind. Byte counts exclude headers. */
   readonly traffic: readonly Traffic[];
@@ -103,7 +100,7 @@ interface LowerBounds {
   readonly hops: number;
   /**
    * Minimum time for a rumor to reach the last node, given the link changes and the minimum link delay. For a node that
-   * started after the publication, the time is measured from the node's start.
+   * joined after the publication, the time is measured from the join.
    */
   readonly ms: number;
 }
@@ -115,8 +112,8 @@ export interface ReportContext {
   readonly seed: number;
   readonly ms: number;
   readonly upNodes: readonly number[];
-  /** Number of messages that external nodes have accepted but not sent. They count as missing at every node. */
-  readonly unsentCount?: number;
+  /** The node of each message that an external node has accepted but not sent. These messages count as missing. */
+  readonly unsentSources?: readonly number[];
   readonly linkHistory: LinkHistory;
   /** Minimum delay of a link, in milliseconds. */
   readonly minDelay: number;
@@ -137,10 +134,8 @@ const MAX_SEARCH_STEPS = 4_000_000;
 
 export function buildReport(recorder: Recorder, context: ReportContext): NetworkReport {
   const { load, deliveries, order } = recorder;
-  const { engine, seed, ms, upNodes, clockError, unsentCount = 0 } = context;
+  const { engine, seed, ms, upNodes, clockError } = context;
   const rumors = recorder.deliveryTable.published;
-  const expected = (rumors.length + unsentCount) * upNodes.length;
-  const { ages, ...times } = deliveryTimes(recorder, upNodes);
   return {
     engine,
     seed,
@@ -150,11 +145,8 @@ export function buildReport(recorder: Recorder, context: ReportContext): Network
     rumors: rumors.length,
     order: recorder.countsArrivals ? 'any' : undefined,
     deliveries,
-    coverage: COVERAGE_FRACTIONS.map((fraction) => ({ fraction, ms: timeToReachCoverage(ages, fraction, expected) })),
-    ...times,
-    completion: unsentCount === 0 ? times.completion : undefined,
-    curve: coverageCurve(ages, expected),
-    residue: expected === 0 ? 0 : 1 - ages.length / expected,
+    ...measureLatencies(recorder, context),
+    residue: measureResidue(rumors, context),
     traffic: load.traffic(),
     warmUpTraffic: context.warmUpTraffic,
     packetsLost: load.lost,
@@ -176,41 +168,56 @@ export function buildReport(recorder: Recorder, context: ReportContext): Network
   };
 }
 
-type DeliveryTimes = Pick<NetworkReport, 'propagation' | 'completion' | 'lastDelivery' | 'meanDelay'>;
+type Latencies = Pick<
+  NetworkReport,
+  'coverage' | 'propagation' | 'completion' | 'lastDelivery' | 'meanDelay' | 'curve'
+>;
 
-/**
- * Computes the latency statistics of all published rumors at the given nodes. The result includes `ages`, the latency
- * of each acceptance in ascending order (see `Recorder.ageOf`).
- */
-export function deliveryTimes(
-  recorder: Recorder,
-  upNodes: readonly number[],
-): DeliveryTimes & { readonly ages: Float64Array } {
-  const { published } = recorder.deliveryTable;
-  const [ages, propagationTimes]: [number[], number[]] = [[], []];
-  const first = published.reduce((min, { publishedAt }) => Math.min(min, publishedAt), Number.POSITIVE_INFINITY);
-  let [last, own] = [first, 0];
+/** Computes the figures that describe the latencies of the expected deliveries. */
+function measureLatencies(recorder: Recorder, { upNodes, unsentSources = [] }: ReportContext): Latencies {
+  const { published, nodeCount } = recorder.deliveryTable;
+  const isUp = new Uint8Array(upNodes.reduce((count, node) => Math.max(count, node + 1), nodeCount));
+  for (const node of upNodes) isUp[node] = 1;
+  const buffer = new Float64Array(recorder.deliveries);
+  const propagationTimes: number[] = [];
+  let [delivered, sum, first, last] = [0, 0, Infinity, 0];
+  let missing = unsentSources.reduce((count, source) => count + upNodes.length - (isUp[source] ?? 0), 0);
   for (const rumor of published) {
     let longest = 0;
-    for (const node of upNodes) {
-      const age = recorder.ageOf(rumor, node);
-      longest = Math.max(longest, age);
-      if (age === Number.POSITIVE_INFINITY) continue;
-      ages.push(age);
-      if (rumor.deliveredBy(node) === NO_NODE)
-        own++; // The publisher has its own rumor immediately, which does not count as a delivery.
-      else last = Math.max(last, rumor.acceptedAt(node));
+    for (let node = 0; node < isUp.length; node++) {
+      const latency = recorder.latencyOf(rumor, node);
+      if (latency === undefined || (latency === Infinity && isUp[node] === 0)) continue;
+      longest = Math.max(longest, latency);
+      if (latency === Infinity) missing++;
+      else {
+        buffer[delivered++] = latency;
+        sum += latency;
+        last = Math.max(last, rumor.firstAcceptedAt(node));
+      }
     }
+    first = Math.min(first, rumor.publishedAt);
     propagationTimes.push(longest);
   }
-  const duration = published.length === 0 ? undefined : roundToMicroseconds(last - first);
+  const [latencies, expected] = [buffer.subarray(0, delivered).sort(), delivered + missing];
+  const lastDelivery = delivered === 0 ? undefined : roundToMicroseconds(Math.max(0, last - first));
   return {
+    coverage: COVERAGE_FRACTIONS.map((fraction) => ({
+      fraction,
+      ms: timeToReachCoverage(latencies, fraction, expected),
+    })),
     propagation: propagationQuantiles(propagationTimes),
-    completion: ages.length < published.length * upNodes.length ? undefined : duration,
-    lastDelivery: recorder.deliveries === 0 ? undefined : duration,
-    meanDelay: ages.length === own ? undefined : ages.reduce((sum, age) => sum + age, 0) / (ages.length - own),
-    ages: new Float64Array(ages).sort(),
+    completion: missing === 0 ? lastDelivery : undefined,
+    lastDelivery,
+    meanDelay: delivered === 0 ? undefined : sum / delivered,
+    curve: coverageCurve(latencies, expected),
   };
+}
+
+function measureResidue(rumors: readonly RumorRecord[], { upNodes, unsentSources = [] }: ReportContext): number {
+  const pairs = (rumors.length + unsentSources.length) * upNodes.length;
+  let stored = 0;
+  for (const rumor of rumors) for (const node of upNodes) if (rumor.isStoredAt(node)) stored++;
+  return pairs === 0 ? 0 : (pairs - stored) / pairs;
 }
 
 /**
@@ -305,7 +312,7 @@ function pathLowerBounds(
       max.hops = Math.max(max.hops, hops[node] as number);
       max.ms = Math.max(
         max.ms,
-        roundToMicroseconds(Math.max(0, arrival - Math.max(publishedAt, recorder.startedAt(node)))),
+        roundToMicroseconds(Math.max(0, arrival - Math.max(publishedAt, recorder.joinedAt(node)))),
       );
     }
   }

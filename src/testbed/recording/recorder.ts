@@ -1,6 +1,10 @@
 // Records a run for reports and assertions: the actions on the network, the traffic, violations of delivery order, and
-// the path of each rumor. A path consists of the time at which each node accepted the rumor, the neighbor that
-// delivered it, and the hop count.
+// two separate facts about each rumor and node (see docs/reference/figures.md):
+//
+// - The delivery: when the node first accepted the rumor, from which neighbor, and after how many hops. It is written
+//   once, and no later event changes it. Latencies and costs derive from deliveries.
+// - Possession: the periods in which the node had the rumor. A period ends only if the node restarts without the rumor.
+//   The residue and the assertions derive from possession.
 
 import type { Peer } from '../../core/protocol/context.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
@@ -29,30 +33,27 @@ export class Recorder implements NetworkObserver {
   readonly load: TrafficLoad;
   readonly customMetrics: CustomMetricCollector;
   readonly order = new OrderChecker();
-  /** Number of times that a node accepted a rumor from another node. */
+  /** Number of deliveries. A node that reloads a rumor or fetches it again does not add a delivery. */
   deliveries = 0;
   /** Number of datagrams that delivered at least one new rumor. */
   usefulDatagrams = 0;
   /** Formats origins, with the epoch if the node has published messages in several runs. */
   readonly origins = new OriginFormatter();
   readonly actions: RecordedAction[] = [];
-  /**
-   * Time at which each node was added or last restarted. If a rumor was published before this time, its delivery
-   * latency at the node is measured from this time instead.
-   */
-  private readonly startTimes: number[] = [];
+  /** Time at which each node was added. The initial nodes have no entry. */
+  private readonly joinTimes = new Map<number, number>();
+  /** Times at which each node restarted, in ascending order. */
+  private readonly restartTimes = new Map<number, number[]>();
   private last = { at: -1, node: NO_NODE, from: NO_NODE };
 
   /**
    * @param arrivals Set if the strategy delivers rumors in any order. Rumors then count as delivered on arrival instead
    *   of in ID order.
-   * @param tracksFormerReplicas Whether to remember which rumors a node had before it lost its state.
    */
   constructor(
     nodes: number,
     customMetrics = new CustomMetricCollector(),
     private readonly arrivals?: { nodeOf(peer: Peer): number | undefined },
-    private readonly tracksFormerReplicas = false,
   ) {
     this.customMetrics = customMetrics;
     this.deliveryTable = new DeliveryTable(nodes, this.origins);
@@ -65,9 +66,7 @@ export class Recorder implements NetworkObserver {
 
   onAccepted(at: number, node: number, origin: string, id: number, from: number): void {
     this.order.accept(at, node, origin, id);
-    if (this.countsArrivals && this.hasRumor(node, origin, id)) return;
-    this.deliveryTable.accept(at, node, origin, id, from);
-    if (from !== NO_NODE) this.countDelivery(at, node, from);
+    if (this.deliveryTable.accept(at, node, origin, id, from)) this.countDelivery(at, node, from);
   }
 
   onSkipped(at: number, node: number, origin: string, firstId: number, lastId: number): void {
@@ -87,7 +86,7 @@ export class Recorder implements NetworkObserver {
     if (event.kind !== 'rumor' || !event.isNew || event.rumor.kind === 'routeRumor') return;
     const { origin, id } = event.rumor;
     const from = this.arrivals?.nodeOf(event.from);
-    if (from === undefined || this.hasRumor(node, origin, id)) return;
+    if (from === undefined) return;
     if (this.deliveryTable.accept(at, node, origin, id, from)) this.countDelivery(at, node, from);
   }
 
@@ -105,27 +104,33 @@ export class Recorder implements NetworkObserver {
   }
 
   onNodeChange(at: number, node: number, change: NodeStateChange): void {
-    if (change === 'added' || change === 'restarted-without-state' || change === 'restarted')
-      this.startTimes[node] = at;
-    if (change !== 'restarted-without-state') return;
-    this.deliveryTable.resetNode(node, this.tracksFormerReplicas ? at : undefined);
+    if (change === 'added') this.joinTimes.set(node, at);
+    if (change !== 'restarted' && change !== 'restarted-without-state') return;
+    if (this.restartTimes.get(node)?.push(at) === undefined) this.restartTimes.set(node, [at]);
+    if (change === 'restarted') return;
+    this.deliveryTable.resetNode(node, at);
     this.order.resetNode(node);
   }
 
-  /** Returns the time at which the node was added or last restarted, or 0 if the node has run since the start. */
-  startedAt(node: number): number {
-    return this.startTimes[node] ?? 0;
+  /** Returns the time at which the node was added, or 0 if the node has existed since the start. */
+  joinedAt(node: number): number {
+    return this.joinTimes.get(node) ?? 0;
+  }
+
+  /** Returns the time of the node's last restart up to and including the time `until`, or else `joinedAt`. */
+  startedAt(node: number, until = Infinity): number {
+    return this.restartTimes.get(node)?.findLast((at) => at <= until) ?? this.joinedAt(node);
   }
 
   /**
-   * Returns the delivery latency of a rumor at a node, or Infinity if the node is missing the rumor. The latency is
-   * measured from the publication or from the node's start, whichever is later.
+   * Returns the time to the delivery of a rumor from its publication or from the node's join, whichever is later.
+   * Returns Infinity if the rumor was never delivered to the node, and undefined if the node is the publisher.
    */
-  ageOf(rumor: RumorRecord, node: number): number {
-    const start = Math.max(rumor.publishedAt, this.startedAt(node));
-    return rumor.isStoredAt(node)
-      ? roundToMicroseconds(Math.max(0, rumor.acceptedAt(node) - start))
-      : Number.POSITIVE_INFINITY;
+  latencyOf(rumor: RumorRecord, node: number): number | undefined {
+    if (node === rumor.source) return undefined;
+    const at = rumor.firstAcceptedAt(node);
+    if (at === Infinity) return Infinity;
+    return roundToMicroseconds(Math.max(0, at - Math.max(rumor.publishedAt, this.joinedAt(node))));
   }
 
   recordAction(at: number, description: string): void {
@@ -142,8 +147,8 @@ const MAX_PAIRS = 16_000_000;
  */
 class DeliveryTable {
   readonly rumors: RumorRecord[] = [];
-  /** Called after a node has accepted a rumor that it did not have. */
-  onStored: ((at: number, rumor: RumorRecord, node: number) => void) | undefined;
+  /** Called after a node has accepted, reloaded or fetched again a rumor that it did not have. */
+  onStored: ((at: number, rumor: RumorRecord, node: number, isDelivery: boolean) => void) | undefined;
   private readonly byOrigin = new Map<string, Map<number, RumorRecord>>();
 
   /** The gaps of each node and origin, in ascending order. */
@@ -155,13 +160,16 @@ class DeliveryTable {
     private readonly origins: OriginFormatter,
   ) {}
 
-  /** Records that a node accepted a rumor. Returns false if the table has no capacity left for the rumor. */
+  /** Records that a node accepted a rumor. Returns whether that was a delivery. */
   accept(at: number, node: number, origin: string, id: number, from: number): boolean {
     this.nodes = Math.max(this.nodes, node + 1);
     const rumor = this.find(origin, id) ?? this.add(origin, id);
     if (rumor === undefined) return false;
-    if (rumor.accept(node, roundToMicroseconds(Math.max(0, at)), from)) this.onStored?.(at, rumor, node);
-    return true;
+    const isFirst = rumor.firstAcceptedAt(node) === Infinity;
+    if (!rumor.accept(node, roundToMicroseconds(Math.max(0, at)), from)) return false;
+    const isDelivery = isFirst && node !== rumor.source;
+    this.onStored?.(at, rumor, node, isDelivery);
+    return isDelivery;
   }
 
   /** Records that a node has skipped the rumors of an origin that it was missing, up to `lastId`. */
@@ -200,18 +208,20 @@ class DeliveryTable {
     );
   }
 
+  /** Number of nodes that the table covers. */
+  get nodeCount(): number {
+    return this.nodes;
+  }
+
   /** The rumors whose publication was recorded. */
   get published(): RumorRecord[] {
     return this.rumors.filter(({ source }) => source !== NO_NODE);
   }
 
-  /**
-   * Clears the rumors of a node that lost its state. If `at` is set, the table remembers that the node had those rumors
-   * until that time.
-   */
-  resetNode(node: number, at: number | undefined): void {
+  /** Records that a node has restarted without its memory. The node then reports the rumors on its disk again. */
+  resetNode(node: number, at: number): void {
     this.gaps.delete(node);
-    for (const rumor of this.rumors) rumor.resetNode(node, at);
+    for (const rumor of this.rumors) rumor.lose(node, roundToMicroseconds(at));
   }
 
   private add(origin: string, id: number): RumorRecord | undefined {
@@ -305,91 +315,99 @@ class OrderChecker {
 export const NO_NODE = -1;
 const NEVER = -1;
 
-/** The delivery record of one rumor at all nodes. Times are in milliseconds. */
+/** A period in which a node had a rumor, in milliseconds. `until` is Infinity if the node still has the rumor. */
+export interface Possession {
+  readonly since: number;
+  readonly until: number;
+}
+
+/** The copy of a rumor that a node had during one period. */
+interface Copy extends Possession {
+  until: number;
+  /** Number of links that this copy has crossed, or NaN if it is unknown. */
+  readonly hops: number;
+  /** The copy that the node had lost before it accepted this one. */
+  readonly earlier: Copy | undefined;
+}
+
+/** The deliveries and the possession of one rumor at all nodes. Times are in milliseconds. */
 export class RumorRecord {
   /** Index of the node that published the rumor, or NO_NODE until the publication is reported. */
   source = NO_NODE;
   publishedAt = NEVER;
-  /** Time at which each node accepted the rumor, or -1 if the node is missing the rumor. */
-  private readonly acceptedTimes: number[];
-  private readonly deliverers: number[];
-  /**
-   * Hop count at each node, which is kept even if the node loses its state. NaN if a node on the path has not reported
-   * the rumor yet.
-   */
+  /** The first acceptance at each node. These three arrays are written once per node. */
+  private readonly firstTimes: number[];
+  private readonly senders: number[];
+  /** NaN if a node on the path had not reported the rumor yet. */
   private readonly hopCounts: number[];
-  /**
-   * Nodes that had the rumor until they lost their state. This list grows with every restart, so it is filled only if
-   * `tracksFormerReplicas` is set.
-   */
-  private readonly formerReplicas: { readonly node: number; readonly since: number; readonly until: number }[] = [];
+  /** The latest copy at each node that has lost the rumor. Every other node has had it since its first acceptance. */
+  private copies: Map<number, Copy> | undefined = undefined;
 
   constructor(
     readonly origin: string,
     readonly id: number,
     nodes: number,
   ) {
-    this.acceptedTimes = new Array<number>(nodes).fill(NEVER);
-    this.deliverers = new Array<number>(nodes).fill(NO_NODE);
+    this.firstTimes = new Array<number>(nodes).fill(Infinity);
+    this.senders = new Array<number>(nodes).fill(NO_NODE);
     this.hopCounts = new Array<number>(nodes).fill(Number.NaN);
   }
 
   /** Records that a node accepted the rumor. Does nothing and returns false if the node already has the rumor. */
   accept(node: number, at: number, from: number): boolean {
     if (this.isStoredAt(node)) return false;
-    this.acceptedTimes[node] = at;
-    this.deliverers[node] = from;
-    // Use the sender's stored hop count, even if the sender has since lost its state. Following the chain of senders
-    // instead could loop, because the sender may later get the rumor back from this node.
-    //
-    // On real sockets, this node's report can arrive before the sender reports that it received the rumor again by a
-    // new path. The sender's old hop count is then used, and the result may be too low.
-    this.hopCounts[node] = from === NO_NODE ? 0 : (this.hopCounts[from] ?? Number.NaN) + 1;
-    if (from !== NO_NODE) return true;
-    this.source = node;
-    this.publishedAt = at;
+    const lost = this.copies?.get(node);
+    if (lost === undefined) this.acceptFirst(node, at, from);
+    // A node reports a rumor from its disk with the original time, which precedes the restart.
+    else if (at <= lost.until) this.restore(node, lost);
+    else this.copies?.set(node, { since: at, until: Infinity, hops: this.hopsVia(from), earlier: lost });
     return true;
   }
 
-  resetNode(node: number, at: number | undefined): void {
-    if (at !== undefined && this.isStoredAt(node))
-      this.formerReplicas.push({ node, since: this.acceptedAt(node), until: at });
-    this.acceptedTimes[node] = NEVER;
-  }
-
-  isStoredAt(node: number): boolean {
-    return (this.acceptedTimes[node] ?? NEVER) !== NEVER;
+  private acceptFirst(node: number, at: number, from: number): void {
+    // On real sockets, a rumor from an unknown address has no sender either, so only the first such node is the source.
+    if (from === NO_NODE && this.source === NO_NODE) [this.source, this.publishedAt] = [node, at];
+    this.firstTimes[node] = at;
+    this.senders[node] = from;
+    this.hopCounts[node] = node === this.source ? 0 : this.hopsVia(from);
   }
 
   /**
-   * Returns the time at which a node accepted the rumor, provided that it still had the rumor just before the time
-   * `before`. Otherwise, returns Infinity. Copies that the node later lost in a restart count only if
-   * `tracksFormerReplicas` is set.
+   * Returns the hop count of a copy that `sender` has sent. On real sockets, the receiver's report can arrive before
+   * the sender reports that it has fetched the rumor again. The hop count of the sender's earlier copy is then used.
    */
-  storedSince(node: number, before: number): number {
-    if (this.isStoredAt(node) && this.acceptedAt(node) < before) return this.acceptedAt(node);
-    return (
-      this.formerReplicas.find((each) => each.node === node && each.since < before && before <= each.until)?.since ??
-      Number.POSITIVE_INFINITY
-    );
+  private hopsVia(sender: number): number {
+    return (this.copies?.get(sender)?.hops ?? this.hopCounts[sender] ?? Number.NaN) + 1;
   }
 
-  /** Returns the time at which the node accepted the rumor, or -1 if the node is missing the rumor. */
-  acceptedAt(node: number): number {
-    return this.acceptedTimes[node] ?? NEVER;
+  /** Ends a node's possession of the rumor, if the node has it. */
+  lose(node: number, at: number): void {
+    if (!this.isStoredAt(node)) return;
+    const copy = (this.copies ??= new Map<number, Copy>()).get(node);
+    if (copy !== undefined) return void (copy.until = at);
+    const hops = this.hopCounts[node] as number;
+    this.copies.set(node, { since: this.firstAcceptedAt(node), until: at, hops, earlier: undefined });
   }
 
-  /** Returns the node that delivered the rumor to `node`, or NO_NODE if `node` is the source. */
+  /** Reverses `lose`, because the copy has survived the restart. */
+  private restore(node: number, copy: Copy): void {
+    if (copy.earlier === undefined) this.copies?.delete(node);
+    else copy.until = Infinity;
+  }
+
+  /** Returns the time of the delivery to a node, the publication time for the source, or Infinity if there is none. */
+  firstAcceptedAt(node: number): number {
+    return this.firstTimes[node] ?? Infinity;
+  }
+
+  /** Returns the sender of the delivery to a node. The result is negative if there is none, or if it is unknown. */
   deliveredBy(node: number): number {
-    return this.deliverers[node] ?? NO_NODE;
+    return this.senders[node] ?? NO_NODE;
   }
 
-  /**
-   * Returns the length of the delivery path to each node. The length is 0 if the node is missing the rumor, and NaN if
-   * the path is unknown.
-   */
+  /** Returns the hop count of the delivery to each node. It is 0 if there is no delivery, and NaN if it is unknown. */
   hops(): readonly number[] {
-    return this.hopCounts.map((_, node) => (this.isStoredAt(node) ? this.countHops(node) : 0));
+    return Array.from(this.hopCounts, (_, node) => (this.firstAcceptedAt(node) < Infinity ? this.countHops(node) : 0));
   }
 
   /**
@@ -397,12 +415,37 @@ export class RumorRecord {
    * node's report can arrive before the report of the node that sent it the rumor.
    */
   private countHops(node: number): number {
-    // Stop after as many hops as there are nodes, because the path can contain a cycle. This happens if a node loses
-    // its state and gets the rumor back from a node further down the path.
-    for (let at = node, hops = 0; hops < this.acceptedTimes.length; at = this.deliveredBy(at), hops++) {
+    // The senders can form a cycle if a node was killed before it reported its first copy.
+    for (let at = node, hops = 0; at >= 0 && hops < this.senders.length; at = this.deliveredBy(at), hops++) {
       const known = this.hopCounts[at] ?? Number.NaN;
       if (!Number.isNaN(known)) return hops + known;
     }
     return Number.NaN;
+  }
+
+  /** Returns whether the node has the rumor now. */
+  isStoredAt(node: number): boolean {
+    return this.firstAcceptedAt(node) < Infinity && (this.copies?.get(node)?.until ?? Infinity) === Infinity;
+  }
+
+  /** Returns the time since which the node has had the rumor without interruption, or -1 if it is missing the rumor. */
+  acceptedAt(node: number): number {
+    return this.isStoredAt(node) ? (this.copies?.get(node)?.since ?? this.firstAcceptedAt(node)) : NEVER;
+  }
+
+  /**
+   * Returns the periods in which the node had the rumor, in chronological order. A period ends when the node restarts
+   * without the rumor, so it continues while the node is down, and across a restart from disk.
+   */
+  possessions(node: number): Possession[] {
+    const periods: Possession[] = [];
+    for (let copy = this.copies?.get(node); copy !== undefined; copy = copy.earlier) periods.push(copy);
+    if (periods.length === 0 && this.isStoredAt(node)) return [{ since: this.firstAcceptedAt(node), until: Infinity }];
+    return periods.reverse();
+  }
+
+  /** Returns the start of the period in which the node had the rumor just before the time `before`, or Infinity. */
+  storedSince(node: number, before: number): number {
+    return this.possessions(node).find(({ since, until }) => since < before && before <= until)?.since ?? Infinity;
   }
 }

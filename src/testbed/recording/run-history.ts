@@ -101,7 +101,7 @@ export class HistoryRecorder {
     this.conditions = faults.list().map(describeLinkFault);
     this.running = new Set([...engine.names.keys()].filter((node) => engine.state(node) === 'up'));
     this.stored = engine.names.map(() => 0);
-    recorder.deliveryTable.onStored = (at, rumor, node) => this.onStored(at - this.startedAt, rumor, node);
+    recorder.deliveryTable.onStored = (at, ...stored) => this.onStored(at - this.startedAt, ...stored);
     if (members !== undefined) {
       members.onOutageCount = (at, count) => this.undetected.set(at - this.startedAt, count);
       this.undetected.set(0, members.outageCount);
@@ -157,14 +157,14 @@ export class HistoryRecorder {
     this.updatePending(at);
   }
 
-  private onStored(at: number, rumor: RumorRecord, node: number): void {
+  private onStored(at: number, rumor: RumorRecord, node: number, isDelivery: boolean): void {
     if (this.published.has(rumor)) this.countCopy(node);
     else if (rumor.source !== NO_NODE) {
       this.published.add(rumor);
       // On real sockets, other nodes may have reported the rumor before its publisher did.
       for (const other of this.engine.names.keys()) if (rumor.isStoredAt(other)) this.countCopy(other);
     }
-    if (rumor.deliveredBy(node) !== NO_NODE) this.delivered.set(at, this.delivered.last.value + 1);
+    if (isDelivery) this.delivered.set(at, this.delivered.last.value + 1);
     this.updatePending(at);
   }
 

@@ -39,7 +39,7 @@ function buildPropagationTree(
   rumor: RumorRecord,
   { engine: { names }, recorder }: ReportSource,
 ): ChartData['infection'] {
-  const replicas = names.flatMap((_, node) => (rumor.isStoredAt(node) ? [node] : []));
+  const replicas = names.flatMap((_, node) => (rumor.firstAcceptedAt(node) < Infinity ? [node] : []));
   if (replicas.length > MAX_TREE_NODES || !isTree(rumor, replicas)) return undefined;
   const tree = replicas.map((node) => {
     const from = rumor.deliveredBy(node);
@@ -47,25 +47,16 @@ function buildPropagationTree(
     return {
       node: name,
       from: from === NO_NODE ? undefined : names[from],
-      at: recorder.ageOf(rumor, node),
+      at: recorder.latencyOf(rumor, node) ?? 0,
     };
   });
   return { rumor: recorder.origins.label(rumor.origin, rumor.id), tree };
 }
 
-/**
- * Reports whether the deliveries of a rumor form a tree. They do not if a node lost its state and then received the
- * rumor from one of its own descendants.
- */
+/** Reports whether the deliveries of a rumor form a tree. They do not if the path of a delivery is unknown. */
 function isTree(rumor: RumorRecord, replicas: readonly number[]): boolean {
   const hops = rumor.hops();
-  const isRooted = (node: number): boolean => {
-    const from = rumor.deliveredBy(node);
-    return from === NO_NODE
-      ? node === rumor.source
-      : rumor.isStoredAt(from) && hops[from] === (hops[node] as number) - 1;
-  };
-  return rumor.source !== NO_NODE && replicas.every(isRooted);
+  return replicas.every((node) => !Number.isNaN(hops[node]));
 }
 
 function buildMap({ engine, recorder }: ReportSource, upNodes: readonly number[]): ChartData['map'] {
@@ -78,7 +69,7 @@ function buildMap({ engine, recorder }: ReportSource, upNodes: readonly number[]
   );
   const { published } = recorder.deliveryTable;
   const nodes = upNodes.map((node) => {
-    const ages = published.map((rumor) => recorder.ageOf(rumor, node));
+    const ages = published.map((rumor) => recorder.latencyOf(rumor, node) ?? 0);
     const slowest = ages.reduce((max, age) => Math.max(max, age), 0);
     const isReached = ages.length > 0 && slowest < Number.POSITIVE_INFINITY;
     return { name: engine.names[node] as string, reached: isReached ? slowest : undefined };

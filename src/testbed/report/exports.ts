@@ -54,8 +54,7 @@ export function startupFailureToJson({ name }: Scenario, reason: string, provena
 const CSV_COLUMNS = 'seed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,latency_ms,hops,epoch';
 
 /**
- * Yields CSV text with one row for each rumor that each node stores at the end of a run. Latencies match those in the
- * report, so the latency is empty for nodes that are down at the end.
+ * Yields CSV text with one row for each publication and each delivery. See docs/reference/figures.md for the columns.
  *
  * @param isFirst Whether to start with a provenance comment and the header row.
  */
@@ -65,7 +64,7 @@ export function* deliveryCsvRows(network: ReportSource, { seed }: ScenarioRun, i
   const { names } = engine;
   for (const rumor of recorder.deliveryTable.published) {
     const hops = rumor.hops();
-    const receivers = [...names.keys()].filter((node) => rumor.isStoredAt(node));
+    const receivers = [...names.keys()].filter((node) => rumor.firstAcceptedAt(node) < Infinity);
     const rows = receivers.map((node) => [
       seed,
       engine.kind,
@@ -75,8 +74,8 @@ export function* deliveryCsvRows(network: ReportSource, { seed }: ScenarioRun, i
       names[node] as string,
       names[rumor.deliveredBy(node)] ?? '',
       rumor.publishedAt,
-      rumor.acceptedAt(node),
-      formatCsvNumber(engine.state(node) === 'up' ? recorder.ageOf(rumor, node) : Number.NaN),
+      rumor.firstAcceptedAt(node),
+      formatCsvNumber(recorder.latencyOf(rumor, node) ?? Number.NaN),
       formatCsvNumber(hops[node] as number),
       epochOf(rumor.origin),
     ]);

@@ -86,8 +86,6 @@ export class ScenarioRunner {
   readonly members: MembershipMonitor | undefined;
   /** Records deliveries and traffic. The recorder is replaced at the end of the warm-up. */
   recorder: Recorder;
-  /** Whether to record which nodes had a rumor before they lost their state. Must be set before the run starts. */
-  tracksFormerReplicas = false;
   /** Whether to create `history` when the recording starts. Must be set before the run starts. */
   recordsHistory = false;
   history: HistoryRecorder | undefined;
@@ -280,7 +278,7 @@ export class ScenarioRunner {
       seed: engine.seed,
       ms: Math.round(engine.time.now - this.startedAt),
       upNodes: this.upNodes(),
-      unsentCount: engine.names.length === 1 ? 0 : this.evidence.listUnsent().length,
+      unsentSources: engine.names.length === 1 ? [] : this.evidence.listUnsent().map(({ node }) => node),
       linkHistory,
       minDelay: this.minLinkDelay,
       warmUpTraffic: this.warmUpTraffic,
@@ -429,7 +427,7 @@ export class ScenarioRunner {
   private createRecorder(): Recorder {
     const { engine, measures, strategies } = this.parts;
     const takesAnyOrder = [...strategies.values()].some((strategy) => strategy.takesAnyOrder);
-    return new Recorder(engine.names.length, measures, takesAnyOrder ? engine : undefined, this.tracksFormerReplicas);
+    return new Recorder(engine.names.length, measures, takesAnyOrder ? engine : undefined);
   }
 
   private isFinished(shouldStop: (progress: RunProgress) => boolean, limit: number): boolean {

@@ -5,7 +5,6 @@ import { LinkHistory } from '../../../src/testbed/recording/link-history.js';
 import {
   buildReport,
   coverageCurve,
-  deliveryTimes,
   type ReportContext,
   timeToReachCoverage,
 } from '../../../src/testbed/recording/network-report.js';
@@ -44,7 +43,8 @@ function recordLine(): Recorder {
 describe('buildReport', () => {
   test('buildReport measures the time from publication to each coverage level and omits levels that were never reached', () => {
     const { coverage, residue, deliveries, rumors } = buildReport(recordLine(), contextWith([0, 1, 2, 3]));
-    expect(coverage).toContainEqual({ fraction: 0.5, ms: 20 });
+    expect(coverage).toContainEqual({ fraction: 0.1, ms: 20 });
+    expect(coverage).toContainEqual({ fraction: 0.5, ms: 50 });
     expect(coverage).toContainEqual({ fraction: 1, ms: undefined });
     expect({ residue, deliveries, rumors }).toEqual({ residue: 0.25, deliveries: 2, rumors: 1 });
   });
@@ -70,7 +70,7 @@ describe('buildReport', () => {
 
   test('buildReport ends the coverage curve at the time of the slowest delivery, with the final coverage', () => {
     const { curve } = buildReport(recordLine(), contextWith([0, 1, 2, 3]));
-    expect(curve.fractions.at(-1)).toBe(0.75);
+    expect(curve.fractions.at(-1)).toBe(2 / 3);
     expect(curve.step * curve.fractions.length).toBeCloseTo(50);
   });
 
@@ -124,24 +124,39 @@ describe('buildReport', () => {
     const recorder = new Recorder(2);
     recorder.onAccepted(130, 1, 'a', 1, 0);
     recorder.onAccepted(100, 0, 'a', 1, NO_NODE);
-    expect([...deliveryTimes(recorder, [0, 1]).ages]).toEqual([0, 30]);
+    expect(buildReport(recorder, contextWith([0, 1])).meanDelay).toBe(30);
   });
 
-  test('buildReport measures latency from the restart for a node that lost its state', () => {
+  test.each([
+    { name: 'a receiver reloads the rumor', node: 2, at: 150, from: 1 },
+    { name: 'a receiver reloads the rumor without its sender', node: 2, at: 150.4, from: NO_NODE },
+    { name: 'a receiver fetches the rumor again', node: 2, at: 760, from: 0 },
+    { name: 'the publisher reloads the rumor', node: 0, at: 100, from: NO_NODE },
+    { name: 'the publisher fetches the rumor back', node: 0, at: 760, from: 2 },
+  ])('buildReport changes no figure if $name after a restart', ({ node, at, from }) => {
     const recorder = recordLine();
-    recorder.onNodeChange(500, 2, 'crashed');
-    recorder.onNodeChange(700, 2, 'restarted-without-state');
-    expect(buildReport(recorder, contextWith([0, 1, 2])).residue).toBeCloseTo(1 / 3);
-    recorder.onAccepted(760, 2, 'a', 1, 1);
-    expect([...deliveryTimes(recorder, [2]).ages]).toEqual([60]);
-    expect(buildReport(recorder, contextWith([2])).propagation.at(-1)).toEqual({ fraction: 1, ms: 60 });
+    const before = buildReport(recorder, contextWith([0, 1, 2]));
+    recorder.onNodeChange(700, node, 'restarted-without-state');
+    expect(buildReport(recorder, contextWith([0, 1, 2]))).toEqual({ ...before, residue: 1 / 3 });
+    recorder.onAccepted(at, node, 'a', 1, from);
+    expect(buildReport(recorder, contextWith([0, 1, 2]))).toEqual(before);
   });
 
-  test('buildReport counts a delivery when a publisher that lost its state gets its own rumor back', () => {
+  test('buildReport keeps the latencies of nodes that are down at the end', () => {
+    const { coverage, meanDelay, completion, maxHops } = buildReport(recordLine(), contextWith([0]));
+    expect([coverage.at(-1)?.ms, meanDelay, completion, maxHops]).toEqual([50, 35, 50, 2]);
+  });
+
+  test('buildReport includes the downtime of a node in its latency', () => {
     const recorder = recordLine();
-    recorder.onNodeChange(700, 0, 'restarted-without-state');
-    recorder.onAccepted(760, 0, 'a', 1, 1);
-    expect(deliveryTimes(recorder, [0, 1, 2]).meanDelay).toBeCloseTo((60 + 20 + 50) / 3);
+    recorder.onNodeChange(700, 3, 'restarted-without-state');
+    recorder.onAccepted(760, 3, 'a', 1, 2);
+    expect(buildReport(recorder, contextWith([0, 1, 2, 3])).coverage.at(-1)?.ms).toBe(660);
+  });
+
+  test('buildReport expects an unsent message at every running node other than its publisher', () => {
+    const { curve, completion, residue } = buildReport(recordLine(), contextWith([0, 1, 2], { unsentSources: [1] }));
+    expect([curve.fractions.at(-1), completion, residue]).toEqual([0.5, undefined, 0.5]);
   });
 
   test('buildReport keeps the deliveries of a node that restarts with its state intact', () => {
@@ -154,7 +169,7 @@ describe('buildReport', () => {
     const recorder = recordLine();
     recorder.onNodeChange(1_000, 9, 'added');
     recorder.onAccepted(1_040, 9, 'a', 1, 1);
-    expect([...deliveryTimes(recorder, [9]).ages]).toEqual([40]);
+    expect(recorder.latencyOf(recorder.deliveryTable.get('a', 1), 9)).toBe(40);
   });
 
   test('buildReport reports out-of-order and duplicate deliveries with an example', () => {
@@ -204,7 +219,7 @@ describe('DeliveryTable', () => {
     const recorder = recordLine();
     recorder.onNodeChange(500, 0, 'restarted-without-state');
     recorder.onAccepted(600, 0, 'a', 1, 2);
-    expect([...recorder.deliveryTable.get('a', 1).hops()]).toEqual([3, 1, 2, 0]);
+    expect([...recorder.deliveryTable.get('a', 1).hops()]).toEqual([0, 1, 2, 0]);
   });
 
   test('DeliveryTable computes hop counts when acceptances are reported in reverse order', () => {
@@ -224,7 +239,15 @@ describe('DeliveryTable', () => {
     restarted.onNodeChange(500, 2, 'restarted-without-state');
     restarted.onAccepted(600, 3, 'a', 1, 2);
     restarted.onAccepted(700, 2, 'a', 1, 3);
-    expect([...restarted.deliveryTable.get('a', 1).hops()]).toEqual([0, 1, 4, 3]);
+    expect([...restarted.deliveryTable.get('a', 1).hops()]).toEqual([0, 1, 2, 3]);
+  });
+
+  test('DeliveryTable counts the hops of the copy that a sender has fetched again', () => {
+    const recorder = recordLine();
+    recorder.onNodeChange(500, 1, 'restarted-without-state');
+    recorder.onAccepted(600, 1, 'a', 1, 2);
+    recorder.onAccepted(700, 3, 'a', 1, 1);
+    expect(recorder.deliveryTable.get('a', 1).hops()).toEqual([0, 1, 2, 4]);
   });
 
   test('isEqualAt returns true only if the given nodes have the same rumors', () => {
@@ -241,14 +264,23 @@ describe('DeliveryTable', () => {
     expect(recorder.deliveryTable.get('a', 1).acceptedAt(4_000)).toBe(10);
   });
 
-  test('DeliveryTable remembers the rumors that a node lost in a restart only if tracksFormerReplicas is set', () => {
-    const storedSince = (tracksFormerReplicas?: boolean): number | undefined => {
-      const recorder = new Recorder(1, undefined, undefined, tracksFormerReplicas);
-      recorder.onAccepted(10, 0, 'a', 1, NO_NODE);
-      recorder.onNodeChange(30, 0, 'restarted-without-state');
-      return recorder.deliveryTable.get('a', 1).storedSince(0, 20);
-    };
-    expect([storedSince(true), storedSince()]).toEqual([10, Number.POSITIVE_INFINITY]);
+  test('DeliveryTable ends a possession only at a restart after which the node does not reload the rumor', () => {
+    const recorder = recordLine();
+    const restart = (at: number) => recorder.onNodeChange(at, 2, 'restarted-without-state');
+    restart(200);
+    recorder.onAccepted(150, 2, 'a', 1, 1);
+    restart(300);
+    restart(400);
+    recorder.onAccepted(450, 2, 'a', 1, 1);
+    restart(500);
+    recorder.onAccepted(450, 2, 'a', 1, 1);
+    const rumor = recorder.deliveryTable.get('a', 1);
+    expect(rumor.possessions(2)).toMatchObject([
+      { since: 150, until: 300 },
+      { since: 450, until: Infinity },
+    ]);
+    expect([150, 300, 301, 600].map((at) => rumor.storedSince(2, at))).toEqual([Infinity, 150, Infinity, 450]);
+    expect([100, 300, 450].map((at) => recorder.startedAt(2, at))).toEqual([0, 300, 400]);
   });
 
   test("DeliveryTable does not record rumors beyond the table's capacity", { tags: ['slow'] }, () => {

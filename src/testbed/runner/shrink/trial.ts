@@ -219,7 +219,6 @@ export async function runTrial(
   });
   try {
     onOpen?.(network);
-    network.tracksFormerReplicas = true;
     const paths = new ReachabilityHistory(network);
     const isDecided = makeDecisionCheck(network);
     const hasViolation = (): boolean => stopAtFirstViolation && network.violations.length > 0;

@@ -114,8 +114,8 @@ export const getRumor: NetworkHandler<'getRumor'> = ({ engine, name, network, la
     return {
       node: engine.names[node] as string,
       sender: isStored ? (engine.names[rumor.deliveredBy(node)] ?? '') : '',
-      time: isStored ? toDuration(rumor.acceptedAt(node)) : undefined,
-      hopCount: hops[node] || 0, // An unknown hop count is reported as 0.
+      time: isStored ? toDuration(rumor.firstAcceptedAt(node)) : undefined,
+      hopCount: (isStored && hops[node]) || 0, // An unknown hop count is reported as 0.
       earliestTime: Number.isFinite(earliestAt) ? toDuration(earliestAt) : undefined,
     };
   });
