@@ -219,7 +219,7 @@ ${nestedTables(keysOf(of('mobility').get('move'))).join('')}${section('Assertion
 If \`end\` is set, the run ends at that time, whether or not the network has converged. Otherwise, the run ends when all scheduled events have happened and
 every running node has every rumor that any running node has, or when \`timeout\` expires.
 
-Each (rumor, node) pair is counted from the time the rumor was published, or from the time the node joined or restarted if that was later. Nodes that are not
-running at the end of the run count only for the deadlines that passed while they were running. The residue is the fraction of these pairs that are undelivered.
+Nodes that are not running at the end of the run count only for the deadlines that passed while they were running.
+[Figures](figures.md) defines the latencies, the residue and the costs of a run.
 `;
 }

@@ -10376,8 +10376,8 @@ func (x *Evidence) GetPayloadHex() string {
 
 // Delivery and traffic statistics for a network, measured from its creation or from the end of its warm-up period.
 //
-// A delivery occurs when a node accepts a new rumor from a peer. If there were no deliveries, the per-delivery ratios
-// are infinite.
+// docs/reference/figures.md defines each figure, with its unit, its population and its percentile method. If there were
+// no deliveries, the per-delivery ratios are infinite.
 type NetworkReport struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The version of Peerster that produced the report.
@@ -10392,11 +10392,11 @@ type NetworkReport struct {
 	UpNodeCount uint32 `protobuf:"varint,5,opt,name=up_node_count,json=upNodeCount,proto3" json:"up_node_count,omitempty"`
 	// The number of rumors that were published.
 	RumorCount uint64 `protobuf:"varint,6,opt,name=rumor_count,json=rumorCount,proto3" json:"rumor_count,omitempty"`
-	// The number of times that a node accepted a new rumor from a peer.
+	// The number of deliveries. A delivery is the first time that a node accepts another node's message from a peer.
 	DeliveryCount uint64 `protobuf:"varint,7,opt,name=delivery_count,json=deliveryCount,proto3" json:"delivery_count,omitempty"`
-	// Percentiles of the delivery latency, computed over all pairs of a rumor and a running node.
+	// Nearest-rank percentiles of the latencies of the expected deliveries.
 	Coverage []*CoverageTime `protobuf:"bytes,8,rep,name=coverage,proto3" json:"coverage,omitempty"`
-	// The fraction of expected deliveries to running nodes that have not happened, from 0 to 1.
+	// The fraction of pairs of a message and a running node in which the node does not have the message, from 0 to 1.
 	Residue float64 `protobuf:"fixed64,9,opt,name=residue,proto3" json:"residue,omitempty"`
 	// The total traffic for each packet type.
 	Packets []*PacketTotal `protobuf:"bytes,10,rep,name=packets,proto3" json:"packets,omitempty"`
@@ -10616,7 +10616,7 @@ func (x *NetworkReport) GetMembership() *MembershipReport {
 }
 
 // The accuracy of the nodes' member lists, compared with the injected faults. An outage lasts while a running node lists
-// a member as alive that it cannot reach. See docs/guides/network-files.md for the exact definitions.
+// a member as alive that it cannot reach. See docs/reference/figures.md for the exact definitions.
 type MembershipReport struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The duration of the longest outage, whether or not it was detected. Unset if there was no outage.
@@ -10703,8 +10703,8 @@ type CoverageTime struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The fraction of all expected deliveries, from 0 to 1.
 	Fraction float64 `protobuf:"fixed64,1,opt,name=fraction,proto3" json:"fraction,omitempty"`
-	// The time after publication within which this fraction of the deliveries completed. Unset if the fraction has not
-	// been reached yet.
+	// The latency within which this fraction of the expected deliveries happened. Unset if the fraction has not been
+	// reached yet.
 	Time          *durationpb.Duration `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

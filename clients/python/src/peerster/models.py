@@ -971,7 +971,7 @@ class CoverageTime:
 
     Attributes:
         fraction: Fraction of all rumor and node pairs, from 0 to 1.
-        time: Seconds since publication. None if the fraction has not been reached.
+        time: Latency in seconds. None if the fraction has not been reached.
     """
 
     fraction: float
@@ -1016,7 +1016,7 @@ class MembershipReport:
 class Report:
     """A network's statistics since its creation, or since the end of its warm-up.
 
-    The per-delivery ratios are infinite if there were no deliveries.
+    docs/reference/figures.md defines each figure. The per-delivery ratios are infinite if there were no deliveries.
 
     Attributes:
         version: Version of Peerster.
@@ -1025,9 +1025,9 @@ class Report:
         time: Length of the measured period, in seconds.
         up_node_count: Number of running nodes.
         rumor_count: Number of rumors published.
-        delivery_count: Number of rumors that nodes accepted from other nodes.
+        delivery_count: Number of deliveries. Only a node's first acceptance of another node's message counts.
         coverage: Delivery latency percentiles.
-        residue: Fraction of rumor and node pairs that are undelivered.
+        residue: Fraction of pairs of a message and a running node in which the node does not have the message.
         packets: Traffic by packet type.
         lost_packet_count: Number of packets that links dropped.
         packets_per_delivery: Packets sent per delivery.

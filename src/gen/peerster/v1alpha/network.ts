@@ -2822,8 +2822,8 @@ export interface Evidence {
 /**
  * Delivery and traffic statistics for a network, measured from its creation or from the end of its warm-up period.
  *
- * A delivery occurs when a node accepts a new rumor from a peer. If there were no deliveries, the per-delivery ratios
- * are infinite.
+ * docs/reference/figures.md defines each figure, with its unit, its population and its percentile method. If there were
+ * no deliveries, the per-delivery ratios are infinite.
  */
 export interface NetworkReport {
   /** The version of Peerster that produced the report. */
@@ -2840,11 +2840,11 @@ export interface NetworkReport {
   upNodeCount: number;
   /** The number of rumors that were published. */
   rumorCount: bigint;
-  /** The number of times that a node accepted a new rumor from a peer. */
+  /** The number of deliveries. A delivery is the first time that a node accepts another node's message from a peer. */
   deliveryCount: bigint;
-  /** Percentiles of the delivery latency, computed over all pairs of a rumor and a running node. */
+  /** Nearest-rank percentiles of the latencies of the expected deliveries. */
   coverage: CoverageTime[];
-  /** The fraction of expected deliveries to running nodes that have not happened, from 0 to 1. */
+  /** The fraction of pairs of a message and a running node in which the node does not have the message, from 0 to 1. */
   residue: number;
   /** The total traffic for each packet type. */
   packets: PacketTotal[];
@@ -2887,7 +2887,7 @@ export interface NetworkReport {
 
 /**
  * The accuracy of the nodes' member lists, compared with the injected faults. An outage lasts while a running node lists
- * a member as alive that it cannot reach. See docs/guides/network-files.md for the exact definitions.
+ * a member as alive that it cannot reach. See docs/reference/figures.md for the exact definitions.
  */
 export interface MembershipReport {
   /** The duration of the longest outage, whether or not it was detected. Unset if there was no outage. */
@@ -2909,8 +2909,8 @@ export interface CoverageTime {
   /** The fraction of all expected deliveries, from 0 to 1. */
   fraction: number;
   /**
-   * The time after publication within which this fraction of the deliveries completed. Unset if the fraction has not
-   * been reached yet.
+   * The latency within which this fraction of the expected deliveries happened. Unset if the fraction has not been
+   * reached yet.
    */
   time: Duration | undefined;
 }

@@ -18,6 +18,7 @@ import {
 } from '../results.js';
 import {
   badge,
+  FIGURES_FOOTNOTE,
   htmlPage,
   type KeyFigure,
   keyFigures,
@@ -68,6 +69,7 @@ export function comparisonPage(strategies: Strategies, provenance: Provenance, r
       notesSection(notes),
       filesSection(first, provenance),
     ],
+    footnote: FIGURES_FOOTNOTE,
     provenance: formatProvenance(provenance),
   });
 }

@@ -26,18 +26,24 @@ interface Page {
   readonly lead: string;
   /** Undefined sections are skipped. */
   readonly sections: readonly (Section | undefined)[];
+  /** Plain text below the cards. */
+  readonly footnote?: string;
   /** The version and command line with which the report can be reproduced. */
   readonly provenance?: string;
 }
+
+/** The footnote of the pages that show the figures of runs. */
+export const FIGURES_FOOTNOTE = 'See docs/reference/figures.md for the definition of each figure.';
 
 /** Pages with fewer sections than this have no table of contents. */
 const MIN_LISTED_SECTIONS = 4;
 
 /** Renders an HTML page that loads no external resources. */
-export function htmlPage({ kind, title, outcome, subtitle = '', lead, sections, provenance }: Page): string {
+export function htmlPage({ kind, title, outcome, subtitle = '', lead, sections, footnote, provenance }: Page): string {
   const cards = withIds(sections.filter((section) => section !== undefined));
   const links = cards.map(({ id, heading }) => `<li><a href="#${id}">${escapeMarkup(heading)}</a></li>`).join('');
   const contents = `<nav aria-label="Contents"><p>Contents</p><ul>${links}</ul></nav>`;
+  const note = footnote === undefined ? '' : `<p class="quiet">${escapeMarkup(footnote)}</p>`;
   const footer = provenance === undefined ? '' : `<p class="quiet"><code>${escapeMarkup(provenance)}</code></p>`;
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width,initial-scale=1">
@@ -47,7 +53,7 @@ export function htmlPage({ kind, title, outcome, subtitle = '', lead, sections, 
 <p class="quiet">${escapeMarkup(subtitle)}</p></div></header>
 <main class="layout"><div class="lead">${lead}</div>
 ${cards.length < MIN_LISTED_SECTIONS ? '' : contents}
-<div class="cards">${cards.map(sectionMarkup).join('\n')}${footer}</div></main>
+<div class="cards">${cards.map(sectionMarkup).join('\n')}${note}${footer}</div></main>
 </body></html>
 `;
 }

@@ -39,6 +39,7 @@ import {
 } from '../results.js';
 import {
   badge,
+  FIGURES_FOOTNOTE,
   htmlPage,
   htmlTable,
   type KeyFigure,
@@ -87,6 +88,7 @@ export function reportPage(strategy: StrategyRuns, provenance: Provenance, repro
       notesSection([...measurementNotes(runs), ...omissionNotes(strategy)]),
       filesSection(strategy, provenance),
     ],
+    footnote: FIGURES_FOOTNOTE,
     provenance: formatProvenance(provenance),
   });
 }

@@ -8,6 +8,7 @@ import { renderSymbol } from '../charts/plot.js';
 import { MAX_SERIES } from '../charts/theme.js';
 import { escapeMarkup, formatValue } from '../format.js';
 import {
+  FIGURES_FOOTNOTE,
   htmlPage,
   type KeyFigure,
   keyFigures,
@@ -52,6 +53,7 @@ export function sweepPage(sweep: SweepMedians, reproduction?: Reproduction): str
       reproductionMarkup(reproduction) +
       figures,
     sections: [...chartSections, tableSection(sweep, measures)],
+    footnote: FIGURES_FOOTNOTE,
     provenance,
   });
 }

@@ -4889,8 +4889,8 @@ global___Evidence = Evidence
 class NetworkReport(google.protobuf.message.Message):
     """Delivery and traffic statistics for a network, measured from its creation or from the end of its warm-up period.
 
-    A delivery occurs when a node accepts a new rumor from a peer. If there were no deliveries, the per-delivery ratios
-    are infinite.
+    docs/reference/figures.md defines each figure, with its unit, its population and its percentile method. If there were
+    no deliveries, the per-delivery ratios are infinite.
     """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -4928,9 +4928,9 @@ class NetworkReport(google.protobuf.message.Message):
     rumor_count: builtins.int
     """The number of rumors that were published."""
     delivery_count: builtins.int
-    """The number of times that a node accepted a new rumor from a peer."""
+    """The number of deliveries. A delivery is the first time that a node accepts another node's message from a peer."""
     residue: builtins.float
-    """The fraction of expected deliveries to running nodes that have not happened, from 0 to 1."""
+    """The fraction of pairs of a message and a running node in which the node does not have the message, from 0 to 1."""
     lost_packet_count: builtins.int
     """The number of datagrams that links dropped."""
     packets_per_delivery: builtins.float
@@ -4963,7 +4963,7 @@ class NetworkReport(google.protobuf.message.Message):
 
     @property
     def coverage(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___CoverageTime]:
-        """Percentiles of the delivery latency, computed over all pairs of a rumor and a running node."""
+        """Nearest-rank percentiles of the latencies of the expected deliveries."""
 
     @property
     def packets(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___PacketTotal]:
@@ -5011,7 +5011,7 @@ global___NetworkReport = NetworkReport
 @typing.final
 class MembershipReport(google.protobuf.message.Message):
     """The accuracy of the nodes' member lists, compared with the injected faults. An outage lasts while a running node lists
-    a member as alive that it cannot reach. See docs/guides/network-files.md for the exact definitions.
+    a member as alive that it cannot reach. See docs/reference/figures.md for the exact definitions.
     """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -5059,8 +5059,8 @@ class CoverageTime(google.protobuf.message.Message):
     """The fraction of all expected deliveries, from 0 to 1."""
     @property
     def time(self) -> google.protobuf.duration_pb2.Duration:
-        """The time after publication within which this fraction of the deliveries completed. Unset if the fraction has not
-        been reached yet.
+        """The latency within which this fraction of the expected deliveries happened. Unset if the fraction has not been
+        reached yet.
         """
 
     def __init__(

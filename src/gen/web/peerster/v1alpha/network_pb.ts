@@ -5348,8 +5348,8 @@ export const EvidenceSchema: GenMessage<Evidence> = /*@__PURE__*/
 /**
  * Delivery and traffic statistics for a network, measured from its creation or from the end of its warm-up period.
  *
- * A delivery occurs when a node accepts a new rumor from a peer. If there were no deliveries, the per-delivery ratios
- * are infinite.
+ * docs/reference/figures.md defines each figure, with its unit, its population and its percentile method. If there were
+ * no deliveries, the per-delivery ratios are infinite.
  *
  * @generated from message peerster.v1alpha.NetworkReport
  */
@@ -5397,21 +5397,21 @@ export type NetworkReport = Message<"peerster.v1alpha.NetworkReport"> & {
   rumorCount: bigint;
 
   /**
-   * The number of times that a node accepted a new rumor from a peer.
+   * The number of deliveries. A delivery is the first time that a node accepts another node's message from a peer.
    *
    * @generated from field: uint64 delivery_count = 7;
    */
   deliveryCount: bigint;
 
   /**
-   * Percentiles of the delivery latency, computed over all pairs of a rumor and a running node.
+   * Nearest-rank percentiles of the latencies of the expected deliveries.
    *
    * @generated from field: repeated peerster.v1alpha.CoverageTime coverage = 8;
    */
   coverage: CoverageTime[];
 
   /**
-   * The fraction of expected deliveries to running nodes that have not happened, from 0 to 1.
+   * The fraction of pairs of a message and a running node in which the node does not have the message, from 0 to 1.
    *
    * @generated from field: double residue = 9;
    */
@@ -5521,7 +5521,7 @@ export const NetworkReportSchema: GenMessage<NetworkReport> = /*@__PURE__*/
 
 /**
  * The accuracy of the nodes' member lists, compared with the injected faults. An outage lasts while a running node lists
- * a member as alive that it cannot reach. See docs/guides/network-files.md for the exact definitions.
+ * a member as alive that it cannot reach. See docs/reference/figures.md for the exact definitions.
  *
  * @generated from message peerster.v1alpha.MembershipReport
  */
@@ -5583,8 +5583,8 @@ export type CoverageTime = Message<"peerster.v1alpha.CoverageTime"> & {
   fraction: number;
 
   /**
-   * The time after publication within which this fraction of the deliveries completed. Unset if the fraction has not
-   * been reached yet.
+   * The latency within which this fraction of the expected deliveries happened. Unset if the fraction has not been
+   * reached yet.
    *
    * @generated from field: google.protobuf.Duration time = 2;
    */
