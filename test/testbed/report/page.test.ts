@@ -290,13 +290,13 @@ test('the network map marks unreached nodes, and the deliveries CSV lists sender
   const epoch = epochOf(network.recorder.deliveryTable.published[0]?.origin ?? '');
   expect(epoch).toHaveLength(16);
   expect(rows.slice(1, 4)).toEqual([
-    `7,emulated,tree,n1,1,n1,,1000,1000,0,0,${epoch}\n`,
+    `7,emulated,tree,n1,1,n1,,1000,1000,,0,${epoch}\n`,
     `7,emulated,tree,n1,1,n2,n1,1000,1020,20,1,${epoch}\n`,
     `7,emulated,tree,n1,1,n3,n2,1000,1040,40,2,${epoch}\n`,
   ]);
 });
 
-test("the latencies in the CSV file match the report's mean after a node loses its state, and exclude nodes that are down", async () => {
+test("the latencies in the CSV file match the report's mean after a node loses its state, and include nodes that are down", async () => {
   const timeline: Scenario['timeline'] = [
     { at: 1_000, action: { do: 'crash', nodes: ['n2', 'n3'] } },
     { at: 2_000, action: { do: 'restart', nodes: ['n2'], memory: 'lost' } },
@@ -309,7 +309,7 @@ test("the latencies in the CSV file match the report's mean after a node loses i
     .split('\n')
     .map((row) => row.split(','));
   const ages = rows.flatMap(([, , , , , , from, , , age]) => (from === '' || age === '' ? [] : [Number(age)]));
-  expect([rows.length, ages.length]).toEqual([12, 10]);
+  expect([rows.length, ages.length]).toEqual([12, 11]);
   expect(mean(ages)).toBeCloseTo(report.meanDelay as number);
 });
 
