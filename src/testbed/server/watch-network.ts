@@ -136,7 +136,7 @@ async function* streamAggregates(
   waiter: Waiter,
   signal: AbortSignal,
 ): AsyncGenerator<api.WatchNetworkResponse> {
-  const aggregator = new Aggregator(hosted.engine, filter.nodes, interval, () => waiter.wake());
+  const aggregator = new Aggregator(hosted, filter.nodes, interval, () => waiter.wake());
   const resumeToken = encodeResumeToken(hosted.eventLog, hosted.incarnation, hosted.eventLog.end);
   try {
     yield {
@@ -163,6 +163,7 @@ const MAX_BUFFERED_AGGREGATES = 1_024;
 
 /** Aggregates events over fixed intervals of network time. Intervals without events are skipped. */
 class Aggregator {
+  private readonly engine: Engine;
   private current: IntervalTotals | undefined;
   private upNodeCount: number;
   private finished: api.NetworkAggregate[] = [];
@@ -177,16 +178,22 @@ class Aggregator {
    * @param onFinished Callback for each completed interval. It runs inside the engine and must not change the network.
    */
   constructor(
-    private readonly engine: Engine,
+    { engine, network }: HostedNetwork,
     private readonly nodes: ReadonlySet<number>,
     private readonly interval: number,
     private readonly onFinished: () => void,
   ) {
+    this.engine = engine;
     this.startedAt = engine.time.now;
     this.upNodeCount = countNodesAndLinks(engine).up;
     this.stopObserving = engine.observe({
       onPacket: (at, from, to, kind, bytes, delay) => this.totalsAt(at, from, to)?.packet(kind, bytes, delay === DROP),
-      onAccepted: (at, node, _origin, _id, from) => this.countAccepted(this.totalsAt(at, node), from),
+      onAccepted: (at, node, origin, id, from) => {
+        // A restarted node reports a rumor again if it reloads the rumor from disk or fetches it from a peer.
+        const { recorder } = network;
+        const firstAt = recorder.deliveryTable.find(origin, id)?.firstAcceptedAt(node) ?? Infinity;
+        if (firstAt >= recorder.startedAt(node)) this.countAccepted(this.totalsAt(at, node), from);
+      },
       onLinkChange: (at, a, b) => this.countChange(this.totalsAt(at, a, b)),
       onNodeChange: (at, node) => {
         this.countChange(this.totalsAt(at, node));

@@ -7,6 +7,7 @@ import {
   NetworkEventKind as Kind,
   type NetworkEvent,
   NodeChange,
+  NodeMemory,
   type WatchNetworkResponse,
 } from '../../../src/gen/peerster/v1alpha/network.js';
 import { callError, stepReader } from '../../api/test-server.js';
@@ -159,6 +160,18 @@ test('WatchNetwork with aggregate_interval reports totals per interval', { tags:
       .map(({ packetCount }) => Number(packetCount)) ?? [];
   expect(withRumors.reduce((sum, packets) => sum + packets, 0)).toBeGreaterThan(198);
   expect(sums[1]).toMatchObject({ startTime: toDuration(1_000), endTime: toDuration(2_000), publishedCount: 0n });
+});
+
+test('WatchNetwork does not count a rumor that a restarted node fetches again as a delivery', async () => {
+  const { networks, node } = await startTestNetwork('line', 3);
+  const watch = stepReader(networks.watchNetwork({ aggregateInterval: toDuration(60_000) }));
+  await watch.next();
+  await node('n1').sendMessage({ text: 'counted once' });
+  await networks.advance({ duration: toDuration(5_000) });
+  await networks.crashNodes({ nodes: { names: ['n2'] } });
+  await networks.restartNodes({ nodes: { names: ['n2'] }, memory: NodeMemory.NODE_MEMORY_LOST });
+  await networks.advance({ duration: toDuration(60_000) });
+  expect((await watch.next()).event).toMatchObject({ value: { publishedCount: 1n, deliveryCount: 2n } });
 });
 
 test('WatchNetwork fails with CLOSED when its network is deleted', async () => {
