@@ -126,6 +126,8 @@ function withoutEvidence(measured: string, run: RecordedRun): Measurement {
 }
 
 function measure(assertion: Assertion, run: RecordedRun): Measurement {
+  if (run.recorder.deliveryTable.overflow !== undefined)
+    return { passed: false, measured: 'not checked, because the run is too large to record', isInconclusive: true };
   if (assertion.kind === 'detected') return measureDetection(assertion.within, run);
   if (assertion.kind === 'falseFailures') return measureFalseFailures(assertion, run);
   if (deadlineOf(assertion) !== undefined) return measureDeliveries(assertion, run);

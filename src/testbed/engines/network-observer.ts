@@ -45,10 +45,10 @@ export interface NetworkObserver {
    */
   onAccepted?(at: number, node: number, origin: string, id: number, from: number, content?: Content): void;
   /**
-   * Called when a node reports a gap, in order with `onAccepted`. Also called after a restart for the rumors that the
-   * node's log no longer contains.
+   * Called when a node reports a gap, in order with `onAccepted`. Also called at a restart from disk, with `isDeleted`
+   * set, for the IDs that retention has deleted from the node's log. The node had accepted or skipped those rumors.
    */
-  onSkipped?(at: number, node: number, origin: string, firstId: number, lastId: number): void;
+  onSkipped?(at: number, node: number, origin: string, firstId: number, lastId: number, isDeleted?: boolean): void;
   onNodeChange?(at: number, node: number, change: NodeStateChange): void;
   /** Called if the process of a node on real sockets exits or hangs before it is ready. The node's state does not change. */
   onStartFailed?(node: number, error: PeersterError): void;
@@ -133,8 +133,8 @@ export class NetworkObservers {
     this.notifyListeners();
   }
 
-  onSkipped(at: number, node: number, origin: string, firstId: number, lastId: number): void {
-    for (const observer of this.observers) observer.onSkipped?.(at, node, origin, firstId, lastId);
+  onSkipped(at: number, node: number, origin: string, firstId: number, lastId: number, isDeleted = false): void {
+    for (const observer of this.observers) observer.onSkipped?.(at, node, origin, firstId, lastId, isDeleted);
     this.notifyListeners();
   }
 

@@ -14,6 +14,7 @@ import type { NetworkObserver, NodeStateChange } from '../engines/network-observ
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import { CustomMetricCollector } from './custom-metrics.js';
 import { TrafficLoad } from './link-history.js';
+import { RecordLimit } from './record-limit.js';
 
 /** A timestamped, human-readable description of an action on the network. */
 export interface RecordedAction {
@@ -25,7 +26,7 @@ export interface RecordedAction {
 const MAX_ACTIONS = 10_000;
 
 /**
- * A network observer that collects the data for reports, assertions and charts in bounded memory. Times are in
+ * A network observer that collects the data for reports, assertions and charts. Times are in
  * milliseconds on the network's clock.
  */
 export class Recorder implements NetworkObserver {
@@ -69,9 +70,10 @@ export class Recorder implements NetworkObserver {
     if (this.deliveryTable.accept(at, node, origin, id, from)) this.countDelivery(at, node, from);
   }
 
-  onSkipped(at: number, node: number, origin: string, firstId: number, lastId: number): void {
+  onSkipped(at: number, node: number, origin: string, firstId: number, lastId: number, isDeleted = false): void {
     this.order.skip(at, node, origin, firstId, lastId);
     this.deliveryTable.skip(at, node, origin, lastId);
+    if (isDeleted) this.deliveryTable.keepDeleted(at, node, origin, lastId);
   }
 
   get countsArrivals(): boolean {
@@ -138,15 +140,17 @@ export class Recorder implements NetworkObserver {
   }
 }
 
-/** Maximum number of (rumor, node) pairs to record. Each pair uses 24 bytes. */
-const MAX_PAIRS = 16_000_000;
-
-/**
- * Records when each node accepted each rumor, and from which neighbor. Coverage, hop counts and dissemination trees are
- * derived from this table. Rumors beyond the limit of `MAX_PAIRS` are not recorded.
- */
+/** The records of all rumors of a run, and the gaps that the nodes have reported. */
 class DeliveryTable {
   readonly rumors: RumorRecord[] = [];
+  /**
+   * Describes the memory limit once the table has exceeded it. The table then ignores new rumors, so the run is not
+   * evidence for any assertion.
+   */
+  overflow: string | undefined;
+  private readonly limit = new RecordLimit();
+  /** The sum of `RumorRecord.copyCount` at the time of the last restart. */
+  private copyCount = 0;
   /** Called after a node has accepted, reloaded or fetched again a rumor that it did not have. */
   onStored: ((at: number, rumor: RumorRecord, node: number, isDelivery: boolean) => void) | undefined;
   private readonly byOrigin = new Map<string, Map<number, RumorRecord>>();
@@ -179,6 +183,16 @@ class DeliveryTable {
     if (byOrigin.get(origin)?.push({ lastId, at }) === undefined) byOrigin.set(origin, [{ lastId, at }]);
   }
 
+  /**
+   * Continues a node's possession of the rumors up to `lastId` that it had until its restart at the time `at`. The node
+   * does not report these rumors again, because its retention has deleted them.
+   */
+  keepDeleted(at: number, node: number, origin: string, lastId: number): void {
+    for (const rumor of this.byOrigin.get(origin)?.values() ?? [])
+      if (rumor.id <= lastId && rumor.lostAt(node) === roundToMicroseconds(at))
+        this.accept(at, node, origin, rumor.id, NO_NODE);
+  }
+
   /** Returns the time at which a node skipped a rumor that it does not have, or undefined if it has not. */
   skippedAt({ origin, id }: RumorRecord, node: number): number | undefined {
     return this.gaps
@@ -194,9 +208,9 @@ class DeliveryTable {
   /** Returns the record of a rumor. Throws INVALID_REQUEST if the rumor is unknown. */
   get(origin: string, id: number): RumorRecord {
     const rumor = this.find(origin, id);
-    if (rumor === undefined)
-      throw invalidRequest(`rumor ${id} from "${this.origins.format(origin)}" was not seen in this network`);
-    return rumor;
+    if (rumor !== undefined) return rumor;
+    const reason = this.overflow === undefined ? 'seen in this network' : `recorded, because ${this.overflow}`;
+    throw invalidRequest(`rumor ${id} from "${this.origins.format(origin)}" was not ${reason}`);
   }
 
   /** Returns whether all of the given nodes have received or skipped the same set of rumors. */
@@ -221,12 +235,20 @@ class DeliveryTable {
   /** Records that a node has restarted without its memory. The node then reports the rumors on its disk again. */
   resetNode(node: number, at: number): void {
     this.gaps.delete(node);
+    // Count first, because a node with a disk is about to report the copies that it loses now.
+    this.copyCount = this.rumors.reduce((sum, rumor) => sum + rumor.copyCount, 0);
     for (const rumor of this.rumors) rumor.lose(node, roundToMicroseconds(at));
+    this.checkLimit(this.rumors.length);
+  }
+
+  private checkLimit(rumors: number): void {
+    this.overflow ??= this.limit.describeExcess(rumors, this.nodes, this.copyCount);
   }
 
   private add(origin: string, id: number): RumorRecord | undefined {
     this.origins.add(origin);
-    if ((this.rumors.length + 1) * this.nodes > MAX_PAIRS) return undefined;
+    this.checkLimit(this.rumors.length + 1);
+    if (this.overflow !== undefined) return undefined;
     const rumor = new RumorRecord(origin, id, this.nodes);
     this.rumors.push(rumor);
     const ofOrigin = this.byOrigin.get(origin);
@@ -335,6 +357,8 @@ export class RumorRecord {
   /** Index of the node that published the rumor, or NO_NODE until the publication is reported. */
   source = NO_NODE;
   publishedAt = NEVER;
+  /** Number of `Copy` objects in this record. */
+  copyCount = 0;
   /** The first acceptance at each node. These three arrays are written once per node. */
   private readonly firstTimes: number[];
   private readonly senders: number[];
@@ -360,7 +384,7 @@ export class RumorRecord {
     if (lost === undefined) this.acceptFirst(node, at, from);
     // A node reports a rumor from its disk with the original time, which precedes the restart.
     else if (at <= lost.until) this.restore(node, lost);
-    else this.copies?.set(node, { since: at, until: Infinity, hops: this.hopsVia(from), earlier: lost });
+    else this.addCopy(node, { since: at, until: Infinity, hops: this.hopsVia(from), earlier: lost });
     return true;
   }
 
@@ -383,16 +407,23 @@ export class RumorRecord {
   /** Ends a node's possession of the rumor, if the node has it. */
   lose(node: number, at: number): void {
     if (!this.isStoredAt(node)) return;
-    const copy = (this.copies ??= new Map<number, Copy>()).get(node);
+    const copy = this.copies?.get(node);
     if (copy !== undefined) return void (copy.until = at);
     const hops = this.hopCounts[node] as number;
-    this.copies.set(node, { since: this.firstAcceptedAt(node), until: at, hops, earlier: undefined });
+    this.addCopy(node, { since: this.firstAcceptedAt(node), until: at, hops, earlier: undefined });
+  }
+
+  private addCopy(node: number, copy: Copy): void {
+    (this.copies ??= new Map()).set(node, copy);
+    this.copyCount++;
   }
 
   /** Reverses `lose`, because the copy has survived the restart. */
   private restore(node: number, copy: Copy): void {
-    if (copy.earlier === undefined) this.copies?.delete(node);
-    else copy.until = Infinity;
+    copy.until = Infinity;
+    if (copy.earlier !== undefined) return;
+    this.copies?.delete(node);
+    this.copyCount--;
   }
 
   /** Returns the time of the delivery to a node, the publication time for the source, or Infinity if there is none. */
@@ -425,7 +456,12 @@ export class RumorRecord {
 
   /** Returns whether the node has the rumor now. */
   isStoredAt(node: number): boolean {
-    return this.firstAcceptedAt(node) < Infinity && (this.copies?.get(node)?.until ?? Infinity) === Infinity;
+    return this.firstAcceptedAt(node) < Infinity && this.lostAt(node) === Infinity;
+  }
+
+  /** Returns the time of the restart at which the node lost its latest copy, or Infinity if there is no such restart. */
+  lostAt(node: number): number {
+    return this.copies?.get(node)?.until ?? Infinity;
   }
 
   /** Returns the time since which the node has had the rumor without interruption, or -1 if it is missing the rumor. */

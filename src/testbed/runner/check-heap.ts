@@ -1,5 +1,10 @@
+// Refuses runs that cannot fit in memory before they spend time on finding that out.
+
 import { getHeapStatistics } from 'node:v8';
 import { invalidSetting } from '../../core/protocol/errors.js';
+import { RecordLimit } from '../recording/record-limit.js';
+import { latestEndTimeMs, type Scenario } from '../scenario/scenario.js';
+import { countMessages, countSenders } from '../scenario/workload.js';
 
 /**
  * Minimum heap space that each emulated node needs in a run with a single rumor. With less space, the process spends
@@ -17,4 +22,15 @@ export function checkNodesFitInHeap(nodes: number, limit: number = getHeapStatis
   throw invalidSetting(
     `${nodes.toLocaleString('en-US')} nodes do not fit in the heap limit of ${megabytes(limit).toLocaleString('en-US')} MiB; use fewer nodes or a machine with more memory, and remove any --max-old-space-size option that lowers the limit`,
   );
+}
+
+/** Throws INVALID_SETTING if the record of the workloads' deliveries would exceed its memory limit. */
+export function checkRecordFitsInHeap(scenario: Scenario): void {
+  const { nodes, workload: workloads } = scenario;
+  const messages = workloads.reduce((sum, workload) => {
+    const end = Math.min(workload.end ?? Infinity, latestEndTimeMs(scenario));
+    return sum + countSenders(workload, nodes) * countMessages({ ...workload, end });
+  }, 0);
+  const excess = new RecordLimit().describeExcess(messages, nodes.length);
+  if (excess !== undefined) throw invalidSetting(excess);
 }

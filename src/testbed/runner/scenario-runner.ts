@@ -34,6 +34,7 @@ import { type Incremental, runToCompletion } from '../scenario/topology/incremen
 import { CompleteGraph, countLinks, type Links } from '../scenario/topology/links.js';
 import { type GraphMeasures, measureGraph } from '../scenario/topology/measures.js';
 import type { Workload } from '../scenario/workload.js';
+import { checkRecordFitsInHeap } from './check-heap.js';
 import { TimelineExecutor, WorkloadGenerator } from './timeline-executor.js';
 
 export interface RunProgress {
@@ -204,7 +205,7 @@ export class ScenarioRunner {
 
   /**
    * Runs the warm-up, timeline and workload until the scenario ends or `shouldStop` returns true. Throws an AbortError
-   * if `signal` is aborted.
+   * if `signal` is aborted, and INVALID_SETTING if the workloads are too large to record.
    *
    * @param onWarmUp Called repeatedly with the elapsed part of the warm-up, in milliseconds.
    */
@@ -214,6 +215,7 @@ export class ScenarioRunner {
     onWarmUp?: (ms: number) => void,
   ): Promise<void> {
     const { scenario, engine } = this;
+    checkRecordFitsInHeap(scenario);
     const reportWarmUp = (): boolean => {
       onWarmUp?.(engine.time.now - this.startedAt);
       return false;
@@ -315,6 +317,7 @@ export class ScenarioRunner {
       ...recorded,
       crashes: recorded.crashes.concat(strategyFailure.error?.message ?? []),
       failures: [...recorded.failures, ...failures],
+      scheduleProblems: recorded.scheduleProblems.concat(this.recorder.deliveryTable.overflow ?? []),
     };
     // A program failure already explains the failed assertions.
     const isExplained = findings.crashes.length + findings.failures.length > 0;
@@ -439,6 +442,7 @@ export class ScenarioRunner {
       deliveries: recorder.deliveries,
     };
     if (shouldStop(progress) || this.failure !== undefined) return true;
+    if (recorder.deliveryTable.overflow !== undefined) return true;
     if (scenario.end.kind !== 'converged' || !this.isScheduleComplete || !this.isConverged()) return false;
     if (this.members?.isAccurate === false || this.evidence.findSendingNode() !== undefined) return false;
     // A node's process may report its version vector before it reports the corresponding deliveries. Wait until those

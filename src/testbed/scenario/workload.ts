@@ -2,6 +2,7 @@
 
 import type { Random } from '../../core/protocol/random.js';
 import { EXPONENTIAL_QUANTILES, quantileAt } from './links/quantiles.js';
+import { matchesPatterns } from './node-patterns.js';
 
 /** The timing of a sender's messages. Intervals are in milliseconds. */
 export type ArrivalProcess =
@@ -52,6 +53,22 @@ export function* publicationTimes({ process, start, end, messages }: Workload, r
     sent += burstSize;
     due += gap(process, random);
   }
+}
+
+/** Returns the number of senders that publish at the workload's rate. A workload from `any` has one such sender. */
+export function countSenders({ from }: Workload, nodes: readonly { readonly name: string }[]): number {
+  return from === 'any' ? 1 : nodes.filter(({ name }) => matchesPatterns(from, name)).length;
+}
+
+/**
+ * Returns the number of messages that one sender publishes, or about that number for a Poisson process. An endless
+ * workload counts with one burst, because its size depends on how long a client runs the network.
+ */
+export function countMessages({ process, start, end, messages }: Workload): number {
+  const burst = process.kind === 'burst' ? process.messages : 1;
+  if (end === undefined) return messages ?? burst;
+  const bursts = Math.max(0, 1 + Math.floor((end - start) / Math.max(process.every, 0.001)));
+  return Math.min(messages ?? Number.POSITIVE_INFINITY, bursts * burst);
 }
 
 function gap({ kind, every }: ArrivalProcess, random: Random): number {

@@ -5,12 +5,12 @@ import { LIMITS } from '../../core/protocol/limits.js';
 import { formatBytes, formatCount } from '../../text/format.js';
 import { MIN_NODE_BYTES } from '../runner/check-heap.js';
 import { MAX_CONTACTS, type Mobility } from '../scenario/mobility/plan-mobility.js';
-import { hasPercentages, isGlob, matchesPatterns, type NodePatterns } from '../scenario/node-patterns.js';
+import { hasPercentages, isGlob, type NodePatterns } from '../scenario/node-patterns.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
 import { countGeneratedLinks } from '../scenario/topology/registry.js';
-import type { Workload } from '../scenario/workload.js';
+import { countMessages, countSenders, type Workload } from '../scenario/workload.js';
 import { MAX_TRAFFIC_EVENTS } from './failure-report/trace.js';
 import type { MemoryEstimate } from './memory-budget.js';
 
@@ -150,7 +150,7 @@ function estimateWorkloads({ engine, nodes }: Scenario, workloads: readonly Work
   let [messages, textBytes, origins] = [0, 0, 0];
   for (const workload of workloads) {
     const { from, size = { min: 32, max: 32 }, text } = workload;
-    const senders = from === 'any' ? 1 : nodes.filter(({ name }) => matchesPatterns(from, name)).length;
+    const senders = countSenders(workload, nodes);
     const count = senders * countMessages(workload);
     messages += count;
     textBytes += count * (text?.length ?? (size.min + size.max) / 2);
@@ -166,15 +166,4 @@ function estimateWorkloads({ engine, nodes }: Scenario, workloads: readonly Work
     { what: `a workload of ${formatCount(messages, 'message')} to ${formatCount(nodes.length, 'node')}`, bytes },
     estimateTrace(messages),
   ];
-}
-
-/**
- * Returns the number of messages that one sender publishes. An endless workload counts with one burst, because its size
- * depends on how long the client runs the network.
- */
-function countMessages({ process, start, end, messages }: Workload): number {
-  const burst = process.kind === 'burst' ? process.messages : 1;
-  if (end === undefined) return messages ?? burst;
-  const bursts = 1 + Math.floor(Math.max(0, end - start) / Math.max(process.every, 0.001));
-  return Math.min(messages ?? Number.POSITIVE_INFINITY, bursts * burst);
 }

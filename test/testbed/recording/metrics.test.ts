@@ -283,19 +283,14 @@ describe('DeliveryTable', () => {
     expect([100, 300, 450].map((at) => recorder.startedAt(2, at))).toEqual([0, 300, 400]);
   });
 
-  test("DeliveryTable does not record rumors beyond the table's capacity", { tags: ['slow'] }, () => {
-    const recorder = new Recorder(10_000_000);
-    recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
-    recorder.onAccepted(0, 0, 'a', 2, NO_NODE);
-    expect(recorder.deliveryTable.published).toHaveLength(1);
-  });
-
-  test('DeliveryTable counts nodes that joined later toward its capacity', () => {
-    const recorder = new Recorder(1);
-    recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
-    recorder.onAccepted(0, 9_999_999, 'a', 1, 0);
-    recorder.onAccepted(0, 0, 'a', 2, NO_NODE);
-    expect(recorder.deliveryTable.published).toHaveLength(1);
+  test('DeliveryTable keeps the possession of deleted rumors across a restart, but not of skipped rumors', () => {
+    const recorder = recordLine();
+    for (const node of [1, 2, 3]) recorder.onNodeChange(500, node, 'restarted-without-state');
+    for (const node of [1, 3]) recorder.onSkipped(500, node, 'a', 1, 1, true);
+    recorder.onSkipped(600, 2, 'a', 1, 1);
+    recorder.onNodeChange(700, 2, 'restarted-without-state');
+    recorder.onSkipped(700, 2, 'a', 1, 1, true);
+    expect([1, 2, 3].map((node) => recorder.hasRumor(node, 'a', 1))).toEqual([true, false, false]);
   });
 });
 

@@ -25,6 +25,20 @@ assert: [inOrder, noneLost]
 `;
 
 describe('ScenarioRunner', () => {
+  test('messages that retention has deleted are no residue after a restart from disk', async () => {
+    const { report, result } = await run(`
+nodes: 3
+topology: line
+storage: {retentionSize: 2000}
+workload: {from: n1, every: 100 ms, messages: 30, size: 300}
+timeline: [{at: 5 s, crash: [n1, n2]}, {at: 6 s, restart: [n1, n2], memory: lost}]
+end: 10 s
+assert: [noneLost, inOrder]
+`);
+    expect(report).toMatchObject({ deliveries: 60, residue: 0 });
+    expect(result.reasons).toEqual([]);
+  });
+
   test.each(['emulated', 'local'] as const)(
     'ScenarioRunner reports the expected deliveries and lower bounds on the %s engine',
     async (engine) => {
@@ -179,7 +193,7 @@ topology: complete
 storage: {syncErrors: 20%}
 warmUp: 1 s
 workload: {every: 100 ms, messages: 20}
-timeline: [{at: 1 s, crash: [n1, n2]}, {at: 1 s, publish: {from: n3, text: here}}, {at: 2 s, restart: [n1, n2]}]
+timeline: [{at: 1 s, crash: [n1, n2]}, {at: 1 s, publish: {from: n3, text: here}}, {at: 2 s, restart: [n1, n2], memory: lost}]
 assert: [inOrder]`);
       const { report, result } = await runScenarioOnce(scenario, { seed });
       expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });

@@ -517,7 +517,7 @@ export abstract class Simulator implements Outbox {
       const { kind, origin, firstId } = summarize(core.log.at(position));
       if (kind === 'rumor' || kind === 'gap') firstIds.set(origin, firstId);
     }
-    for (const [origin, id] of firstIds) if (id > 1) this.observers.onSkipped(this.now, index, origin, 1, id - 1);
+    for (const [origin, id] of firstIds) if (id > 1) this.observers.onSkipped(this.now, index, origin, 1, id - 1, true);
   }
 }
 

@@ -9,6 +9,7 @@ import { setMaxListeners } from 'node:events';
 import { getHeapStatistics } from 'node:v8';
 import { formatBytes } from '../../../text/format.js';
 import { BINARY_UNITS } from '../../../text/units.js';
+import { setMaxHeapBytes } from '../../recording/record-limit.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import { findRunningProgram } from '../../supervisor/built-program.js';
 import { MIN_NODE_BYTES } from '../check-heap.js';
@@ -74,6 +75,7 @@ export class WorkerPool {
     const { scenarios, placement, jobs, signal } = options;
     setMaxListeners(0, signal); // Each worker listens to the signal.
     this.program = placement === 'local' ? undefined : findRunningProgram();
+    if (this.program !== undefined && !hasExplicitHeapLimit()) setMaxHeapBytes(heapBudgetBytes());
     const isSmall = scenarios.every((scenario) => estimateDeliveries(scenario) < MAX_LOCAL_DELIVERIES);
     this.isLocal = this.program === undefined || (placement === 'auto' && isSmall);
     const nodes = scenarios.reduce((max, scenario) => Math.max(max, scenario.nodes.length), 0);

@@ -6,6 +6,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { PeersterError } from '../../../core/protocol/errors.js';
+import { getMaxHeapBytes, setMaxHeapBytes } from '../../recording/record-limit.js';
 import { limitHeapGrowth } from './heap-sizing.js';
 
 /**
@@ -27,7 +28,7 @@ export interface TaskContext {
 /** Indicates that a worker reached its heap limit. */
 export class OutOfMemoryError extends Error {}
 
-type ParentMessage = { readonly task: string; readonly request: unknown } | 'stop';
+type ParentMessage = { readonly task: string; readonly request: unknown; readonly maxHeapBytes: number } | 'stop';
 
 type WorkerMessage =
   | { readonly kind: 'progress' | 'output'; readonly text: string }
@@ -109,7 +110,7 @@ export class WorkerProcess {
           else onProgress(() => message.text);
         };
         this.call = { onMessage, fail };
-        this.send({ task, request });
+        this.send({ task, request, maxHeapBytes: getMaxHeapBytes() });
       });
     } finally {
       this.call = undefined;
@@ -172,8 +173,10 @@ export function serveTasks(findTask: (name: string) => Promise<Task<never, unkno
     current = undefined;
   };
   process.on('message', (message: ParentMessage) => {
-    if (message !== 'stop') void execute(message.task, message.request);
-    else if (current === undefined) process.exit();
+    if (message !== 'stop') {
+      setMaxHeapBytes(message.maxHeapBytes);
+      void execute(message.task, message.request);
+    } else if (current === undefined) process.exit();
     else current.abort();
   });
   return new Promise(() => {});
