@@ -16,7 +16,7 @@ const BYTES = {
   /** The time, sender and hop count of a delivery. */
   pair: 24,
   /** A copy of a message that a node has lost in a restart, or has fetched again. */
-  copy: 120,
+  copy: 60,
 };
 
 let maxHeapBytes: number | undefined;

@@ -235,9 +235,8 @@ class DeliveryTable {
   /** Records that a node has restarted without its memory. The node then reports the rumors on its disk again. */
   resetNode(node: number, at: number): void {
     this.gaps.delete(node);
-    // Count first, because a node with a disk is about to report the copies that it loses now.
-    this.copyCount = this.rumors.reduce((sum, rumor) => sum + rumor.copyCount, 0);
     for (const rumor of this.rumors) rumor.lose(node, roundToMicroseconds(at));
+    this.copyCount = this.rumors.reduce((sum, rumor) => sum + rumor.copyCount, 0);
     this.checkLimit(this.rumors.length);
   }
 
@@ -343,13 +342,53 @@ export interface Possession {
   readonly until: number;
 }
 
-/** The copy of a rumor that a node had during one period. */
-interface Copy extends Possession {
-  until: number;
-  /** Number of links that this copy has crossed, or NaN if it is unknown. */
-  readonly hops: number;
-  /** The copy that the node had lost before it accepted this one. */
-  readonly earlier: Copy | undefined;
+/**
+ * The successive copies of one rumor at the nodes that have restarted without their memory. A copy is an index into
+ * parallel arrays, because an object per copy would take three times the space, and churn produces millions of copies.
+ */
+class CopyHistory {
+  /** The latest copy at each node. */
+  private readonly latest = new Map<number, number>();
+  /** The fields of `Possession` for each copy. */
+  private readonly since: number[] = [];
+  private readonly until: number[] = [];
+  /** Number of links that each copy has crossed, or NaN if it is unknown. */
+  private readonly hops: number[] = [];
+  /** For each copy, the copy that the node had lost before. */
+  private readonly earlier: (number | undefined)[] = [];
+
+  add(node: number, since: number, until: number, hops: number): void {
+    this.earlier.push(this.latest.get(node));
+    this.latest.set(node, this.since.length);
+    this.since.push(since);
+    this.until.push(until);
+    this.hops.push(hops);
+  }
+
+  /** Returns a field of the latest copy at a node, or undefined if the node has no copy in this history. */
+  get(node: number, field: 'since' | 'until' | 'hops'): number | undefined {
+    const copy = this.latest.get(node);
+    return copy === undefined ? undefined : this[field][copy];
+  }
+
+  /** Sets the end of the latest copy at a node. Returns false if the node has no copy in this history. */
+  setUntil(node: number, until: number): boolean {
+    const copy = this.latest.get(node);
+    if (copy !== undefined) this.until[copy] = until;
+    return copy !== undefined;
+  }
+
+  /** Returns the periods of a node's copies in chronological order. */
+  list(node: number): Possession[] {
+    const periods: Possession[] = [];
+    for (let copy = this.latest.get(node); copy !== undefined; copy = this.earlier[copy])
+      periods.push({ since: this.since[copy] as number, until: this.until[copy] as number });
+    return periods.reverse();
+  }
+
+  get size(): number {
+    return this.since.length;
+  }
 }
 
 /** The deliveries and the possession of one rumor at all nodes. Times are in milliseconds. */
@@ -357,15 +396,13 @@ export class RumorRecord {
   /** Index of the node that published the rumor, or NO_NODE until the publication is reported. */
   source = NO_NODE;
   publishedAt = NEVER;
-  /** Number of `Copy` objects in this record. */
-  copyCount = 0;
   /** The first acceptance at each node. These three arrays are written once per node. */
   private readonly firstTimes: number[];
   private readonly senders: number[];
   /** NaN if a node on the path had not reported the rumor yet. */
   private readonly hopCounts: number[];
-  /** The latest copy at each node that has lost the rumor. Every other node has had it since its first acceptance. */
-  private copies: Map<number, Copy> | undefined = undefined;
+  /** A node without an entry has had the rumor since its first acceptance, if there was one. */
+  private copies: CopyHistory | undefined = undefined;
 
   constructor(
     readonly origin: string,
@@ -380,11 +417,10 @@ export class RumorRecord {
   /** Records that a node accepted the rumor. Does nothing and returns false if the node already has the rumor. */
   accept(node: number, at: number, from: number): boolean {
     if (this.isStoredAt(node)) return false;
-    const lost = this.copies?.get(node);
-    if (lost === undefined) this.acceptFirst(node, at, from);
+    if (this.firstAcceptedAt(node) === Infinity) this.acceptFirst(node, at, from);
     // A node reports a rumor from its disk with the original time, which precedes the restart.
-    else if (at <= lost.until) this.restore(node, lost);
-    else this.addCopy(node, { since: at, until: Infinity, hops: this.hopsVia(from), earlier: lost });
+    else if (at <= this.lostAt(node)) this.copies?.setUntil(node, Infinity);
+    else this.copies?.add(node, at, Infinity, this.hopsVia(from));
     return true;
   }
 
@@ -401,29 +437,19 @@ export class RumorRecord {
    * the sender reports that it has fetched the rumor again. The hop count of the sender's earlier copy is then used.
    */
   private hopsVia(sender: number): number {
-    return (this.copies?.get(sender)?.hops ?? this.hopCounts[sender] ?? Number.NaN) + 1;
+    return (this.copies?.get(sender, 'hops') ?? this.hopCounts[sender] ?? Number.NaN) + 1;
   }
 
   /** Ends a node's possession of the rumor, if the node has it. */
   lose(node: number, at: number): void {
     if (!this.isStoredAt(node)) return;
-    const copy = this.copies?.get(node);
-    if (copy !== undefined) return void (copy.until = at);
-    const hops = this.hopCounts[node] as number;
-    this.addCopy(node, { since: this.firstAcceptedAt(node), until: at, hops, earlier: undefined });
+    const copies = (this.copies ??= new CopyHistory());
+    if (!copies.setUntil(node, at)) copies.add(node, this.firstAcceptedAt(node), at, this.hopCounts[node] as number);
   }
 
-  private addCopy(node: number, copy: Copy): void {
-    (this.copies ??= new Map()).set(node, copy);
-    this.copyCount++;
-  }
-
-  /** Reverses `lose`, because the copy has survived the restart. */
-  private restore(node: number, copy: Copy): void {
-    copy.until = Infinity;
-    if (copy.earlier !== undefined) return;
-    this.copies?.delete(node);
-    this.copyCount--;
+  /** Number of entries in the history of copies. */
+  get copyCount(): number {
+    return this.copies?.size ?? 0;
   }
 
   /** Returns the time of the delivery to a node, the publication time for the source, or Infinity if there is none. */
@@ -461,12 +487,12 @@ export class RumorRecord {
 
   /** Returns the time of the restart at which the node lost its latest copy, or Infinity if there is no such restart. */
   lostAt(node: number): number {
-    return this.copies?.get(node)?.until ?? Infinity;
+    return this.copies?.get(node, 'until') ?? Infinity;
   }
 
   /** Returns the time since which the node has had the rumor without interruption, or -1 if it is missing the rumor. */
   acceptedAt(node: number): number {
-    return this.isStoredAt(node) ? (this.copies?.get(node)?.since ?? this.firstAcceptedAt(node)) : NEVER;
+    return this.isStoredAt(node) ? (this.copies?.get(node, 'since') ?? this.firstAcceptedAt(node)) : NEVER;
   }
 
   /**
@@ -474,10 +500,9 @@ export class RumorRecord {
    * without the rumor, so it continues while the node is down, and across a restart from disk.
    */
   possessions(node: number): Possession[] {
-    const periods: Possession[] = [];
-    for (let copy = this.copies?.get(node); copy !== undefined; copy = copy.earlier) periods.push(copy);
+    const periods = this.copies?.list(node) ?? [];
     if (periods.length === 0 && this.isStoredAt(node)) return [{ since: this.firstAcceptedAt(node), until: Infinity }];
-    return periods.reverse();
+    return periods;
   }
 
   /** Returns the start of the period in which the node had the rumor just before the time `before`, or Infinity. */
