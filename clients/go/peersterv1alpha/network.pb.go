@@ -8548,7 +8548,7 @@ type NetworkAggregate struct {
 	Packets []*PacketTotal `protobuf:"bytes,3,rep,name=packets,proto3" json:"packets,omitempty"`
 	// The number of rumors that were published during the interval.
 	PublishedCount uint64 `protobuf:"varint,4,opt,name=published_count,json=publishedCount,proto3" json:"published_count,omitempty"`
-	// The number of times that a node accepted a new rumor from a peer during the interval.
+	// The number of deliveries during the interval. A node that reloads a rumor or fetches it again adds no delivery.
 	DeliveryCount uint64 `protobuf:"varint,5,opt,name=delivery_count,json=deliveryCount,proto3" json:"delivery_count,omitempty"`
 	// The number of node state changes and link changes during the interval.
 	ChangeCount uint64 `protobuf:"varint,6,opt,name=change_count,json=changeCount,proto3" json:"change_count,omitempty"`
@@ -9717,7 +9717,8 @@ type RumorArrival struct {
 	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	// The name of the neighbor that delivered the rumor. Empty if the node published the rumor or has not received it.
 	Sender string `protobuf:"bytes,2,opt,name=sender,proto3" json:"sender,omitempty"`
-	// The network time at which the rumor arrived. Unset if the rumor has not arrived.
+	// The network time at which the rumor first arrived, even if the node has fetched it again after a restart. Unset if
+	// the node does not have the rumor now, in which case `sender` and `hop_count` are also unset.
 	Time *durationpb.Duration `protobuf:"bytes,3,opt,name=time,proto3" json:"time,omitempty"`
 	// The number of hops that the rumor traveled from its publisher, or 0 if the number is unknown.
 	HopCount uint32 `protobuf:"varint,4,opt,name=hop_count,json=hopCount,proto3" json:"hop_count,omitempty"`

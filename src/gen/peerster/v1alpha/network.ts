@@ -2450,7 +2450,7 @@ export interface NetworkAggregate {
   packets: PacketTotal[];
   /** The number of rumors that were published during the interval. */
   publishedCount: bigint;
-  /** The number of times that a node accepted a new rumor from a peer during the interval. */
+  /** The number of deliveries during the interval. A node that reloads a rumor or fetches it again adds no delivery. */
   deliveryCount: bigint;
   /** The number of node state changes and link changes during the interval. */
   changeCount: bigint;
@@ -2679,7 +2679,10 @@ export interface RumorArrival {
   node: string;
   /** The name of the neighbor that delivered the rumor. Empty if the node published the rumor or has not received it. */
   sender: string;
-  /** The network time at which the rumor arrived. Unset if the rumor has not arrived. */
+  /**
+   * The network time at which the rumor first arrived, even if the node has fetched it again after a restart. Unset if
+   * the node does not have the rumor now, in which case `sender` and `hop_count` are also unset.
+   */
   time:
     | Duration
     | undefined;

@@ -4018,7 +4018,7 @@ class NetworkAggregate(google.protobuf.message.Message):
     published_count: builtins.int
     """The number of rumors that were published during the interval."""
     delivery_count: builtins.int
-    """The number of times that a node accepted a new rumor from a peer during the interval."""
+    """The number of deliveries during the interval. A node that reloads a rumor or fetches it again adds no delivery."""
     change_count: builtins.int
     """The number of node state changes and link changes during the interval."""
     up_node_count: builtins.int
@@ -4569,7 +4569,9 @@ class RumorArrival(google.protobuf.message.Message):
     """The number of hops that the rumor traveled from its publisher, or 0 if the number is unknown."""
     @property
     def time(self) -> google.protobuf.duration_pb2.Duration:
-        """The network time at which the rumor arrived. Unset if the rumor has not arrived."""
+        """The network time at which the rumor first arrived, even if the node has fetched it again after a restart. Unset if
+        the node does not have the rumor now, in which case `sender` and `hop_count` are also unset.
+        """
 
     @property
     def earliest_time(self) -> google.protobuf.duration_pb2.Duration:

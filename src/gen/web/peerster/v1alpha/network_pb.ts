@@ -4288,7 +4288,7 @@ export type NetworkAggregate = Message<"peerster.v1alpha.NetworkAggregate"> & {
   publishedCount: bigint;
 
   /**
-   * The number of times that a node accepted a new rumor from a peer during the interval.
+   * The number of deliveries during the interval. A node that reloads a rumor or fetches it again adds no delivery.
    *
    * @generated from field: uint64 delivery_count = 5;
    */
@@ -4981,7 +4981,8 @@ export type RumorArrival = Message<"peerster.v1alpha.RumorArrival"> & {
   sender: string;
 
   /**
-   * The network time at which the rumor arrived. Unset if the rumor has not arrived.
+   * The network time at which the rumor first arrived, even if the node has fetched it again after a restart. Unset if
+   * the node does not have the rumor now, in which case `sender` and `hop_count` are also unset.
    *
    * @generated from field: google.protobuf.Duration time = 3;
    */
