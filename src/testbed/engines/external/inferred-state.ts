@@ -202,12 +202,9 @@ export interface Arrival {
 
 /**
  * Maximum number of arrivals to store per rumor. More than one is needed because a node may drop a rumor that arrives
- * out of order and accept a later copy.
+ * out of order and accept a later copy. If all stored copies came too early, a later copy replaces the last.
  */
 const MAX_ARRIVALS_PER_RUMOR = 4;
-
-/** Maximum number of rumors per origin that have arrived at a node but are not yet reported as accepted. */
-const MAX_UNREPORTED_RUMORS = 65_536;
 
 /** Time to wait for a gap in a node's own rumor IDs to be filled before skipping the gap, in milliseconds. */
 const GAP_TIMEOUT_MS = 1_000;
@@ -236,9 +233,10 @@ class InferredOrigin {
   addArrival(id: number, hasText: boolean, arrival: Arrival): void {
     if (id < this.nextToReport || this.reportedAhead.has(id)) return;
     const known = this.unreported.get(id);
-    if (known === undefined && this.unreported.size < MAX_UNREPORTED_RUMORS)
-      this.unreported.set(id, { hasText, arrivals: [arrival] });
-    else if (known !== undefined && known.arrivals.length < MAX_ARRIVALS_PER_RUMOR) known.arrivals.push(arrival);
+    if (known === undefined) return void this.unreported.set(id, { hasText, arrivals: [arrival] });
+    const { arrivals } = known;
+    if (arrivals.length < MAX_ARRIVALS_PER_RUMOR) arrivals.push(arrival);
+    else if (!arrivals.some((each) => this.isAcceptable(each))) arrivals[arrivals.length - 1] = arrival;
   }
 
   /** Returns whether the rumor has already arrived or the node is otherwise known to have it. */
@@ -254,7 +252,7 @@ class InferredOrigin {
 
   /** Records that the node forwarded a rumor of another origin. */
   forward(id: number): void {
-    if (id < this.nextId || this.forwarded.size >= MAX_UNREPORTED_RUMORS) return;
+    if (id < this.nextId) return;
     this.forwarded.add(id);
     this.advance(this.nextId);
   }
@@ -266,7 +264,8 @@ class InferredOrigin {
   *takeAccepted(now: number, isOwn: boolean): Generator<[id: number, arrival: Arrival]> {
     // If there is a gap in the node's own rumor IDs, skip it only after a timeout. The node normally sends the missing
     // rumor later, and that packet shows when it was published and whether it has a payload.
-    if (isOwn && this.isOverdue(now)) this.nextToReport = Math.min(this.nextId, ...this.unreported.keys());
+    if (isOwn && this.isOverdue(now))
+      this.nextToReport = [...this.unreported.keys()].reduce((a, b) => Math.min(a, b), this.nextId);
     while (this.nextToReport < this.nextId && this.unreported.has(this.nextToReport))
       yield* this.take(this.nextToReport);
     if (isOwn || this.unreported.size === 0 || this.nextToReport >= this.nextId) return;
@@ -288,10 +287,13 @@ class InferredOrigin {
    * arrived. The node's own publication takes precedence over the copies that come back to the node.
    */
   private chooseArrival(arrivals: readonly Arrival[]): Arrival {
-    const arrival = (arrivals.find(({ at, from }) => from === -1 || at >= this.lastReportedAt) ??
-      arrivals[0]) as Arrival;
+    const arrival = (arrivals.find((each) => this.isAcceptable(each)) ?? arrivals[0]) as Arrival;
     this.lastReportedAt = Math.max(this.lastReportedAt, arrival.at);
     return { at: this.lastReportedAt, from: arrival.from };
+  }
+
+  private isAcceptable({ at, from }: Arrival): boolean {
+    return from === -1 || at >= this.lastReportedAt;
   }
 
   private isOverdue(now: number): boolean {

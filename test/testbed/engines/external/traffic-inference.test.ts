@@ -103,6 +103,18 @@ describe('TrafficInference', () => {
     expect(wire.accepted).toEqual(['1: bob has ann 1 from ann']);
   });
 
+  test('many early copies of a rumor do not hide the copy that the node accepted', () => {
+    const wire = new Wire();
+    wire.add(BOB);
+    for (let copy = 0; copy < 10; copy++) wire.send(ANN, BOB, rumor('ann', 2, 'two'));
+    wire.send(ANN, BOB, rumor('ann', 1, 'one'));
+    wire.sendStatus(BOB, ANN, { ann: 2 });
+    wire.wait(100);
+    for (const sender of [CAT, ANN]) wire.send(sender, BOB, rumor('ann', 2, 'two'));
+    wire.sendStatus(BOB, ANN, { ann: 3 });
+    expect(wire.accepted).toEqual(['11: bob has ann 1 from ann', '113: bob has ann 2 from cat']);
+  });
+
   test('an out-of-order rumor that the node dropped counts as accepted when it arrives again', () => {
     const wire = new Wire();
     wire.add(BOB);
