@@ -6,6 +6,7 @@ import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
 import { formatCsv, formatJunit, type JunitCase, type JunitSuite } from '../../testbed/report/exports.js';
 import { displayWidth } from '../../testbed/report/terminal/width.js';
+import { formatCount } from '../../text/format.js';
 import {
   type ClassGrades,
   formatFailureTitle,
@@ -205,7 +206,9 @@ export function gradeToGradescope({ result, parts, total, failures, reviewNotes 
     status: formatPoints(earned) === formatPoints(points) ? 'passed' : 'failed',
     output: explanation,
   }));
-  const output = text === '' ? 'No problems found.' : text.slice(0, MAX_GRADESCOPE_OUTPUT_CHARS);
+  const omitted = text.length - MAX_GRADESCOPE_OUTPUT_CHARS;
+  const more = omitted > 0 ? `\n\n… and ${formatCount(omitted, 'more character')}` : '';
+  const output = text === '' ? 'No problems found.' : text.slice(0, MAX_GRADESCOPE_OUTPUT_CHARS) + more;
   const results = {
     score: total,
     execution_time: Math.round(result.seconds),

@@ -41,6 +41,7 @@ export class Recorder implements NetworkObserver {
   /** Formats origins, with the epoch if the node has published messages in several runs. */
   readonly origins = new OriginFormatter();
   readonly actions: RecordedAction[] = [];
+  private omittedActionCount = 0;
   /** Time at which each node was added. The initial nodes have no entry. */
   private readonly joinTimes = new Map<number, number>();
   /** Times at which each node restarted, in ascending order. */
@@ -135,8 +136,10 @@ export class Recorder implements NetworkObserver {
     return roundToMicroseconds(Math.max(0, at - Math.max(rumor.publishedAt, this.joinedAt(node))));
   }
 
+  /** Records an action. Beyond `MAX_ACTIONS`, one last entry counts the actions and has the time of the latest. */
   recordAction(at: number, description: string): void {
     if (this.actions.length < MAX_ACTIONS) this.actions.push({ at, description });
+    else this.actions[MAX_ACTIONS] = { at, description: `and ${++this.omittedActionCount} more` };
   }
 }
 

@@ -349,3 +349,12 @@ test('timeToReachCoverage and coverageCurve compute coverage over time from deli
     1,
   ]);
 });
+
+test('Recorder counts the actions that exceed its limit', () => {
+  const recorder = new Recorder(1);
+  for (let at = 1; at <= 10_003; at++) recorder.recordAction(at, 'crash n1');
+  expect(recorder.actions.slice(-2)).toEqual([
+    { at: 10_000, description: 'crash n1' },
+    { at: 10_003, description: 'and 3 more' },
+  ]);
+});

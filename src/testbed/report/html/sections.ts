@@ -207,10 +207,12 @@ export function requirementsSection({ runs }: StrategyRuns): Section | undefined
     ];
     return [id, TRAFFIC_REQUIREMENTS[id], formatNumber(times), violators.length === 0 ? 'none' : violators.join(', ')];
   });
-  const violations = results.flatMap((result) => result.violations).slice(0, MAX_LISTED_VIOLATIONS);
+  const violations = results.flatMap((result) => result.violations);
+  const omitted = violations.splice(MAX_LISTED_VIOLATIONS).length;
   const content =
     `<div class="words">${htmlTable(['requirement', 'description', 'checks passed', 'violated by'], rows)}</div>` +
-    violations.map(violationMarkup).join('');
+    violations.map(violationMarkup).join('') +
+    (omitted === 0 ? '' : `<p>… and ${formatCount(omitted, 'more violation')}, which the JSON report lists.</p>`);
   return {
     heading: 'Protocol requirements',
     content,

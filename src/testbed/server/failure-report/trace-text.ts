@@ -70,14 +70,19 @@ function createView(hosted: HostedNetwork, limit: number): { view: TraceView; la
       : ` Messages are complete from ${formatSeconds(traffic[0]?.at ?? 0)} on.`;
   const messages = [...sampled, ...traffic].filter((event) => event.kind === 'send');
   const arrivals = messages.flatMap((send) => listArrivals(hosted, fates, send.message, send.sequence));
+  const examinedCount = Math.floor(MAX_EXAMINED_PAIRS / engine.names.length);
+  const unexamined =
+    messages.length > examinedCount
+      ? ` Missing deliveries are marked only for the last ${formatCount(examinedCount, 'message')}.`
+      : '';
   const view = {
     seed: engine.seed,
     names: engine.names,
     events: [...categories.flatMap(({ events }): TraceEvent[] => events), ...arrivals].sort(byTime),
     completeness:
       droppedCount === 0
-        ? 'No events were dropped.'
-        : `Dropped ${formatCount(droppedCount, 'event')} (${details}).${since}`,
+        ? `No events were dropped.${unexamined}`
+        : `Dropped ${formatCount(droppedCount, 'event')} (${details}).${since}${unexamined}`,
     end: { at: engine.time.now, text: describeEnd(hosted) },
     losses: findLosses(
       hosted,
