@@ -54,6 +54,8 @@ export interface RecordedRun extends DeliveryRecords {
   /** The violations that the traffic checker has detected so far, in chronological order. */
   readonly violations: readonly DetectedViolation[];
   readonly hasCheckedTraffic: boolean;
+  /** Set if the traffic has exceeded a limit of the checker, so that `violations` may be incomplete. */
+  readonly trackingProblem?: string | undefined;
   /** Whether a program has exited by itself, or has failed an action. */
   readonly hasProgramFailed: boolean;
   /** Whether programs can publish without a workload. A run without messages is then their failure. */
@@ -139,6 +141,8 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
         'no datagram was checked; this needs traffic on real sockets or from external programs',
         run,
       );
+    if (violation === undefined && run.trackingProblem !== undefined)
+      return { passed: false, measured: run.trackingProblem, isInconclusive: true };
     return {
       passed: violation === undefined,
       measured: violation === undefined ? 'no violations' : `${run.names[violation.node]} ${violation.description}`,

@@ -114,6 +114,12 @@ export class RunMonitor {
     return this.checker?.violations.checked.has('W2') === true;
   }
 
+  /** Explains that the traffic has exceeded a limit of the checker. Undefined if it has not. */
+  get trackingProblem(): string | undefined {
+    const limit = this.checker?.violations.exceededLimit;
+    return limit && `some traffic was not checked, because the checker tracks at most ${limit}`;
+  }
+
   /** Returns the observations so far with the first `violationCount` violations, or undefined if checking is disabled. */
   async observations(violationCount = Infinity): Promise<RunObservations | undefined> {
     if (this.options === undefined) return undefined;
@@ -129,7 +135,7 @@ export class RunMonitor {
       checked: this.checker?.violations.checked ?? [],
       machine,
       stalledMs: machine && this.machine?.measureStalls(machine, floods.size > 0),
-      remark: this.options.course.remark,
+      remark: this.trackingProblem ?? this.options.course.remark,
       overloads: [
         ...[...floods].map(([node, count]) => `${nameOf(node)} sent ${count} packets in one second`),
         ...(machine?.unreadNodes ?? []).map((node) => `${node} stopped reading its gossip socket`),

@@ -345,6 +345,7 @@ export class ScenarioRunner {
       unsent: evidence.listUnsent(),
       pastDeliveries: evidence.pastDeliveries,
       hasCheckedTraffic: this.parts.observers?.hasCheckedTraffic === true,
+      trackingProblem: this.parts.observers?.trackingProblem,
       hasProgramFailed: evidence.hasProgramFailed,
       hasSelfPublishingNodes: scenario.programs.some(({ program }) => program.deliveryPattern !== undefined),
       findIdConflicts: () => (conflicts ??= this.reusedIds.find()),

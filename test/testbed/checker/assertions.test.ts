@@ -1,10 +1,10 @@
 // Tests delivery assertions, the diagnosis of missing rumors, and RunMonitor.
 
 import { describe, expect, test, vi } from 'vitest';
-import { status } from '../../../src/core/protocol/packet.js';
+import { rumor, status } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
-import { checkAssertion } from '../../../src/testbed/checker/assertions.js';
+import { checkAssertion, type RecordedRun } from '../../../src/testbed/checker/assertions.js';
 import { DeliveryObstacleFinder } from '../../../src/testbed/checker/missing-rumors.js';
 import { RunMonitor } from '../../../src/testbed/checker/run-monitor.js';
 import type { Engine } from '../../../src/testbed/engines/engine.js';
@@ -158,6 +158,23 @@ describe('RunMonitor', () => {
       links: LINKS,
       isVirtual: true,
     });
+
+  test('RunMonitor names a limit that the traffic has exceeded, and "conforms" is then inconclusive', async () => {
+    const monitor = makeMonitor();
+    const nodes = { nameOf: (node: number) => `n${node}`, settingsOf: () => settings({}), isSimple: () => false };
+    const [checker] = monitor.attach(nodes as unknown as ObservedNodeInfo).packetObservers ?? [];
+    for (let at = 0; at < 20; at++)
+      checker?.arrived?.(rumor('n0', 1, `text ${at}`), { at, from: 0, to: 1, bytes: new Uint8Array() }, false);
+    const problem = 'some traffic was not checked, because the checker tracks at most 16 texts per rumor ID';
+    expect((await monitor.observations())?.remark).toBe(problem);
+    const { trackingProblem } = monitor;
+    const run = { ...UNEVENTFUL_RUN, recorder: new Recorder(2), hasCheckedTraffic: true, trackingProblem };
+    expect(checkAssertion({ kind: 'conforms', requirement: 'R6' }, run as unknown as RecordedRun)).toMatchObject({
+      passed: false,
+      isInconclusive: true,
+      measured: problem,
+    });
+  });
 
   test('RunMonitor cancels its periodic check when it is closed', () => {
     const cancel = vi.fn<() => void>();

@@ -8,6 +8,7 @@
 import { isSameContent } from '../../../core/protocol/content.js';
 import type { Packet, Rumor, Status } from '../../../core/protocol/packet.js';
 import type { Settings } from '../../../core/protocol/settings.js';
+import { formatNumber } from '../../../text/format.js';
 import { OriginFormatter } from '../../../text/origin.js';
 import type { ObservedDatagram } from '../../engines/network-observer.js';
 import type { TrafficRequirement } from '../../scenario/traffic-requirements.js';
@@ -192,10 +193,16 @@ interface ReceivedRumor {
   others: readonly Rumor[];
 }
 
-/**
- * Maximum number of received rumors tracked per node. Beyond this limit, checks that need the full history are skipped.
- */
-const MAX_TRACKED_RUMORS = 200_000;
+/** Maximum number of rumors tracked per node. Beyond this limit, checks that need the full history are skipped. */
+export const MAX_TRACKED_RUMORS = 200_000;
+/** Maximum number of different texts tracked for one rumor ID, with the same consequence. */
+const MAX_TRACKED_TEXTS = 16;
+
+/** The limits of the checker, as the result of a run names them. */
+export const TRACKING_LIMITS = {
+  rumors: `${formatNumber(MAX_TRACKED_RUMORS)} rumors per node`,
+  texts: `${MAX_TRACKED_TEXTS} texts per rumor ID`,
+};
 
 /**
  * Size below which a Status with the scope `all` is assumed to contain the full version vector. A larger datagram may
@@ -247,12 +254,17 @@ class NodeHistory {
     return isOwn ? this.ownMessageIds.has(id) : this.find(origin, id)?.rumor.kind === 'rumor';
   }
 
-  addReceived(rumor: Rumor, first: ObservedDatagram): void {
+  /** Records a received rumor. If the rumor does not fit, returns the entry of `TRACKING_LIMITS` that it exceeds. */
+  addReceived(rumor: Rumor, first: ObservedDatagram): string | undefined {
     const known = this.find(rumor.origin, rumor.id);
     if (known === undefined) {
-      if (this.received.size >= MAX_TRACKED_RUMORS) this.isIncomplete = true;
-      else this.received.set(`${rumor.id} ${rumor.origin}`, { first, rumor, others: [] });
-    } else if (!hasSameContent(known.rumor, rumor) && known.others.length < 4) known.others = [...known.others, rumor];
+      if (this.received.size >= MAX_TRACKED_RUMORS) return TRACKING_LIMITS.rumors;
+      this.received.set(`${rumor.id} ${rumor.origin}`, { first, rumor, others: [] });
+    } else if (!hasSameContent(known.rumor, rumor) && !known.others.some((other) => hasSameContent(other, rumor))) {
+      if (1 + known.others.length >= MAX_TRACKED_TEXTS) return TRACKING_LIMITS.texts;
+      known.others = [...known.others, rumor];
+    }
+    return undefined;
   }
 
   addNeighborStatus(status: Status, { from, bytes }: ObservedDatagram): void {
@@ -326,6 +338,8 @@ const MAX_EVIDENCE_DATAGRAMS = 8;
 export class Violations {
   /** Number of successful checks for each requirement that has been checked at least once. */
   readonly checked = new Map<TrafficRequirement, number>();
+  /** The first entry of `TRACKING_LIMITS` that the traffic exceeded. Violations may have gone undetected since. */
+  exceededLimit: string | undefined;
   private readonly found = new Map<string, DetectedViolation>();
 
   /** @param onViolation Called the first time that a node violates a requirement. */

@@ -32,7 +32,7 @@ const VIOLATIONS: Partial<Record<DropReason, readonly [TrafficRequirement, what:
 
 /**
  * Maximum number of datagrams per node and packet kind whose field order is checked. A node's encoder does not change,
- * so a sample is sufficient.
+ * so a sample is sufficient. If an assertion names the requirement, every datagram is checked.
  */
 const MAX_FIELD_ORDER_CHECKS = 20;
 
@@ -65,7 +65,7 @@ export class DatagramCheck extends BaseTrafficCheck {
     if (isRumor(packet) && nodeNameOf(packet.origin) !== this.state.node(from).name) return;
     const key = `${isRumor(packet) ? 'rumor' : packet.kind} ${from}`;
     const checked = this.checked.get(key) ?? 0;
-    if (checked >= MAX_FIELD_ORDER_CHECKS) return;
+    if (checked >= MAX_FIELD_ORDER_CHECKS && !this.state.isStrict('W5')) return;
     this.checked.set(key, checked + 1);
     const { fields } = explain(withoutEnvelope(bytes), 'course');
     // Skip bundles, because they can contain rumors that other nodes encoded.
@@ -77,6 +77,8 @@ export class DatagramCheck extends BaseTrafficCheck {
 
 /** Maximum number of distinct received packets tracked per node. The oldest packet is evicted first. */
 const MAX_TRACKED_PACKETS = 4_096;
+/** Maximum number of other hop limits tracked per packet. Relays cap the hop limit at this value. */
+const MAX_TRACKED_HOP_LIMITS = 255;
 
 /** Checks the hop limit and forwarding of unicast packets (M2, M3 and M6). */
 export class HopLimitCheck extends BaseTrafficCheck implements TrafficCheck {
@@ -88,7 +90,9 @@ export class HopLimitCheck extends BaseTrafficCheck implements TrafficCheck {
     if (!isUnicast(packet)) return;
     const received = this.records.ensure(() => new Map(), seen.to);
     const key = packetKeyOf(packet);
-    setBounded(received, key, [...(received.get(key) ?? []).slice(-16), { ...seen, packet }], MAX_TRACKED_PACKETS);
+    // Any copy can be the one that the node forwards, so keep the latest copy with each hop limit.
+    const others = (received.get(key) ?? []).filter((other) => other.packet.hopLimit !== packet.hopLimit);
+    setBounded(received, key, [...others.slice(-MAX_TRACKED_HOP_LIMITS), { ...seen, packet }], MAX_TRACKED_PACKETS);
   }
 
   sent(seen: ObservedPacket): void {

@@ -6,7 +6,9 @@ import {
   BaseTrafficCheck,
   CheckStateTable,
   KEEP_RECORD,
+  MAX_TRACKED_RUMORS,
   type ObservedPacket,
+  TRACKING_LIMITS,
   type TrafficCheck,
 } from './checker-state.js';
 
@@ -266,9 +268,6 @@ const MIN_REDUNDANT_FRACTION = 0.8;
  */
 const MAX_FAIR_COIN = 0.55;
 
-/** Maximum number of rumors tracked per node. When the limit is exceeded, the node's records are cleared. */
-const MAX_TRACKED_RUMORS = 4_096;
-
 interface SendRecord {
   sent: number;
   redundant: number;
@@ -334,7 +333,10 @@ export class CoinFlipCheck extends BaseTrafficCheck implements TrafficCheck {
 
   private recordOf(node: number, rumor: string): SendRecord {
     const records = this.records.ensure(() => new Map(), node);
-    if (records.size > MAX_TRACKED_RUMORS) records.clear();
+    if (records.size > MAX_TRACKED_RUMORS) {
+      records.clear();
+      this.state.violations.exceededLimit ??= TRACKING_LIMITS.rumors;
+    }
     let record = records.get(rumor);
     if (record === undefined) records.set(rumor, (record = { sent: 0, redundant: 0, evidence: [], transmissions: [] }));
     return record;

@@ -114,7 +114,9 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     if (settings.joinHistory !== undefined && settings.joinHistory < LIMITS.maxRumorId) history.isIncomplete = true;
     // The effect of a corrupted datagram on the node is unknown.
     if (isAltered) history.isIncomplete = true;
-    if (isRumor(packet)) history.addReceived(packet, seen);
+    const exceededLimit = isRumor(packet) ? history.addReceived(packet, seen) : undefined;
+    if (exceededLimit !== undefined) history.isIncomplete = true;
+    this.violations.exceededLimit ??= exceededLimit;
     if (packet.kind === 'status') history.addNeighborStatus(packet, seen);
     // Skip invalid packets, because nodes drop them.
     if (isAltered || validatePacket(packet) !== undefined) return;

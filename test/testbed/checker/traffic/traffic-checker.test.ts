@@ -47,6 +47,39 @@ class CheckerHarness {
   }
 }
 
+describe('the limits of TrafficChecker', () => {
+  test('a node may forward any of many texts that it has received under one ID', () => {
+    const harness = new CheckerHarness();
+    for (let text = 0; text < 16; text++) harness.receives(rumor('n2', 1, `text ${text}`), SOURCE, text);
+    harness.sends(rumor('n2', 1, 'text 15'), NEIGHBOR, 20);
+    expect([harness.violated, harness.checker.violations.exceededLimit]).toEqual([[], undefined]);
+    harness.receives(rumor('n2', 1, 'one more'), SOURCE, 21);
+    harness.sends(rumor('n2', 1, 'one more'), NEIGHBOR, 22);
+    expect([harness.violated, harness.checker.violations.exceededLimit]).toEqual([[], '16 texts per rumor ID']);
+  });
+
+  test('a node may forward a packet after many copies with another hop limit have arrived', () => {
+    const harness = new CheckerHarness();
+    const withHopLimit = (hopLimit: number) => privateMessage('n2', 0, 'text', 'n1', hopLimit);
+    harness.receives(withHopLimit(5), SOURCE, 0);
+    for (let copy = 0; copy < 30; copy++) harness.receives(withHopLimit(9), SOURCE, 1);
+    harness.sends(withHopLimit(4), NEIGHBOR, 2);
+    expect([harness.violated, harness.checker.violations.checked.get('M2')]).toEqual([[], 1]);
+  });
+
+  test('a node that never stops mongering is reported even if it cycles through many rumors', {
+    tags: ['slow'],
+  }, () => {
+    const harness = new CheckerHarness();
+    harness.receives(status([want('n0', 10_000)]), NEIGHBOR, 0);
+    for (let id = 1; id <= 5_000; id++) {
+      harness.sends(rumor('n0', id, 'text'), NEIGHBOR, 1);
+      if (id % 60 === 0) harness.sends(rumor('n0', 1, 'text'), NEIGHBOR, 1);
+    }
+    expect(harness.violated).toContain('G13');
+  });
+});
+
 describe('OwnRumorCheck with epochs', () => {
   const [first, second] = [joinOrigin('n0', 'a'.repeat(16)), joinOrigin('n0', 'b'.repeat(16))];
 
