@@ -219,7 +219,7 @@ ${nestedTables(keysOf(of('mobility').get('move'))).join('')}${section('Assertion
 If \`end\` is set, the run ends at that time, whether or not the network has converged. Otherwise, the run ends when all scheduled events have happened and
 every running node has every rumor that any running node has, or when \`timeout\` expires.
 
-Nodes that are not running at the end of the run count only for the deadlines that passed while they were running.
+A [deadline](../concepts/outcomes.md#deadlines) judges the nodes that are running at that time, even if they stop later.
 [Figures](figures.md) defines the latencies, the residue and the costs of a run.
 `;
 }

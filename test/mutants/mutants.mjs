@@ -414,7 +414,7 @@ export const MUTANTS = [
   },
   {
     name: 'unsent-message-is-not-counted',
-    file: 'src/testbed/checker/assertions.ts',
+    file: 'src/testbed/checker/expected-deliveries.ts',
     find: '...unsent.map(({ node, submission',
     replace: '...unsent.slice(0, 0).map(({ node, submission',
     testFile: 'test/testbed/runner/verdicts.test.ts',
@@ -422,22 +422,23 @@ export const MUTANTS = [
   {
     name: 'crash-hides-dropped-message',
     file: 'src/testbed/checker/run-evidence.ts',
-    find: 'this.started.findStall(node, since)',
+    find: 'this.started.findStall(node, current.since)',
     replace: 'undefined',
     testFile: 'test/testbed/runner/verdicts.test.ts',
   },
   {
     name: 'stop-erases-missed-deadline',
-    file: 'src/testbed/checker/assertions.ts',
-    find: 'if (past.length === 0) return current;',
-    replace: 'return current;',
+    file: 'src/testbed/checker/expected-deliveries.ts',
+    find: 'if (!lastsPast(uptime, dueAt)) continue;',
+    replace: 'if (uptime.until < Infinity) continue;',
     testFile: 'test/testbed/runner/verdicts.test.ts',
   },
   {
     name: 'restart-erases-missed-deadline',
-    file: 'src/testbed/checker/assertions.ts',
-    find: 'isInTime(this.deadline, earlier)',
-    replace: 'true',
+    file: 'src/testbed/checker/expected-deliveries.ts',
+    find: 'if (!isInTime(delivery)) return delivery;',
+    replace:
+      'if (!isInTime(delivery) && uptime === uptimes.at(-1)) return delivery;\n    if (!isInTime(delivery)) continue;',
     testFile: 'test/testbed/runner/verdicts.test.ts',
   },
   {

@@ -8,11 +8,10 @@
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Engine } from '../engines/engine.js';
 import type { NetworkObserver, NodeStateChange } from '../engines/network-observer.js';
-import { type Assertion, deadlineOf } from '../scenario/assertion.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import type { Scenario } from '../scenario/scenario.js';
-import { type DeliveryRecords, DeliverySet, findDueDeliveries, type UnsentMessage } from './assertions.js';
+import type { UnsentMessage, Uptime } from './expected-deliveries.js';
 import type { RunFindings } from './result.js';
 import { StartedActions } from './started-actions.js';
 
@@ -22,10 +21,12 @@ import { StartedActions } from './started-actions.js';
  */
 const MAX_REPORT_LAG_MS = 200;
 
+const ALWAYS_UP: readonly Uptime[] = [{ since: 0, until: Infinity, isResumed: false }];
+
 /** The finding that an error counts as. */
 type ErrorKind = 'crashes' | 'failures' | 'scheduleProblems';
 
-/** Records the exits, failed actions, unsent messages and past deadlines of one run. */
+/** Records the exits, failed actions, unsent messages and uptimes of one run. */
 export class RunEvidence implements NetworkObserver {
   /** Indexes of the nodes that have received a Shutdown call and have not stopped yet. Their exit is expected. */
   readonly stoppingNodes = new Set<number>();
@@ -38,28 +39,21 @@ export class RunEvidence implements NetworkObserver {
   private readonly currentFailures = new Map<number, string>();
   /** The first error of each kind. Later errors are usually its consequences. */
   private readonly errors = new Map<ErrorKind, Error>();
-  private readonly dueDeliveries = new Map<Assertion, DeliverySet>();
-  /** Time at which each node last started or resumed, or Infinity if it is not up. No entry means since the start. */
-  private readonly runningSince = new Map<number, number>();
+  /** The periods in which each node has been running. No entry means `ALWAYS_UP`. */
+  private readonly uptimes = new Map<number, Uptime[]>();
   private readonly externalNodes = new Set<number>();
   private wasKilled = false;
   private wasCutShort = false;
 
-  /** @param readRecords Returns the current recording, which the runner replaces at the end of the warm-up. */
   constructor(
     private readonly engine: Engine,
     faults: ActiveFaults,
     private readonly scenario: Scenario,
-    private readonly readRecords: () => Pick<DeliveryRecords, 'recorder' | 'warmUpEnd'>,
   ) {
     this.started = new StartedActions(engine, faults);
-    for (const assertion of scenario.assertions) {
-      const deadline = deadlineOf(assertion);
-      if (deadline !== undefined && (deadline.within ?? deadline.by) !== undefined)
-        this.dueDeliveries.set(assertion, new DeliverySet(deadline));
-    }
     for (const node of engine.names.keys()) {
       this.addNode(node);
+      if (engine.state(node) !== 'up') this.uptimes.set(node, []);
       if (engine.state(node) === 'down') this.recordExit(node);
     }
     engine.observe(this);
@@ -70,8 +64,10 @@ export class RunEvidence implements NetworkObserver {
     this.currentFailures.delete(node);
     if (change === 'crashed' && !this.stoppingNodes.has(node)) this.recordExit(node);
     if (change !== 'paused' && change !== 'resumed') this.stoppingNodes.delete(node);
-    if (change === 'crashed' || change === 'paused' || change === 'removed') this.recordStop(at, node);
-    else this.runningSince.set(node, at);
+    if (change === 'crashed' || change === 'paused' || change === 'removed') return this.recordStop(at, node);
+    const uptimes = this.uptimes.get(node) ?? [];
+    this.uptimes.set(node, uptimes);
+    uptimes.push({ since: at, until: Infinity, isResumed: change === 'resumed' });
   }
 
   onLinkChange(at: number, a: number, b: number, isUp: boolean): void {
@@ -107,9 +103,16 @@ export class RunEvidence implements NetworkObserver {
     return this.exits.size > 0 || this.errors.has('crashes') || this.errors.has('failures');
   }
 
-  /** The deliveries whose deadline passed while their node was running, for the nodes that have stopped since. */
-  get pastDeliveries(): DeliveryRecords['pastDeliveries'] {
-    return this.dueDeliveries;
+  /** Returns the periods in which a node has been running. */
+  readonly uptimesOf = (node: number): readonly Uptime[] => {
+    const uptimes = this.uptimes.get(node) ?? ALWAYS_UP;
+    // On real sockets, a node that is starting or has failed to start has not caused a notification.
+    return this.engine.state(node) === 'up' ? uptimes : uptimes.filter(({ until }) => until < Infinity);
+  };
+
+  /** Time for which the report of a delivery may lag behind the delivery, in milliseconds. */
+  get reportLagMs(): number {
+    return this.engine.time.isVirtual ? 0 : MAX_REPORT_LAG_MS;
   }
 
   /** Returns the messages that external nodes have accepted but not sent, including those of earlier instances. */
@@ -174,19 +177,15 @@ export class RunEvidence implements NetworkObserver {
     if (first === undefined || first === error.cause) this.errors.set(kind, error);
   }
 
-  /** Saves the evidence that would disappear with a node that stops running: its stalls, and its due deliveries. */
+  /** Ends a node's current uptime, if it has one, and checks for a stall that would disappear with the node. */
   private recordStop(until: number, node: number): void {
-    const since = this.runningSince.get(node) ?? 0;
-    if (since === Infinity) return;
-    this.runningSince.set(node, Infinity);
-    const stall = this.started.findStall(node, since);
+    const uptimes = this.uptimes.get(node) ?? [...ALWAYS_UP];
+    this.uptimes.set(node, uptimes);
+    const current = uptimes.at(-1);
+    if (current?.until !== Infinity) return;
+    uptimes[uptimes.length - 1] = { ...current, until };
+    const stall = this.started.findStall(node, current.since);
     if (stall !== undefined) this.recordError(stall);
-    const { names, time } = this.engine;
-    const lagMs = time.isVirtual ? 0 : MAX_REPORT_LAG_MS;
-    for (const saved of this.dueDeliveries.values()) {
-      const records = { ...this.readRecords(), names, unsent: this.listUnsent() };
-      for (const each of findDueDeliveries(saved.deadline, records, node, { since, until }, lagMs)) saved.add(each);
-    }
   }
 
   /** Describes the nodes that exited unexpectedly. Only the first node's last output is included. */

@@ -143,6 +143,10 @@ export class Recorder implements NetworkObserver {
   }
 }
 
+/** The gaps that one node has reported, by origin and in ascending order. */
+type Gaps = Map<string, { readonly lastId: number; readonly at: number }[]>;
+const NO_GAPS: Gaps = new Map();
+
 /** The records of all rumors of a run, and the gaps that the nodes have reported. */
 class DeliveryTable {
   readonly rumors: RumorRecord[] = [];
@@ -158,8 +162,9 @@ class DeliveryTable {
   onStored: ((at: number, rumor: RumorRecord, node: number, isDelivery: boolean) => void) | undefined;
   private readonly byOrigin = new Map<string, Map<number, RumorRecord>>();
 
-  /** The gaps of each node and origin, in ascending order. */
-  private readonly gaps = new Map<number, Map<string, { readonly lastId: number; readonly at: number }[]>>();
+  private readonly gaps = new Map<number, Gaps>();
+  /** The gaps that each node had until it restarted without its memory, in chronological order. */
+  private readonly formerGaps = new Map<number, { readonly gaps: Gaps; readonly until: number }[]>();
 
   /** @param nodes Initial number of nodes. The number grows as nodes join. */
   constructor(
@@ -196,12 +201,13 @@ class DeliveryTable {
         this.accept(at, node, origin, rumor.id, NO_NODE);
   }
 
-  /** Returns the time at which a node skipped a rumor that it does not have, or undefined if it has not. */
-  skippedAt({ origin, id }: RumorRecord, node: number): number | undefined {
-    return this.gaps
-      .get(node)
-      ?.get(origin)
-      ?.find(({ lastId }) => lastId >= id)?.at;
+  /**
+   * Returns the time at which a node skipped a rumor, or undefined if it has not. A restart without memory ends the
+   * node's gaps, so `at` selects the gaps that the node had then, or reported before its next restart.
+   */
+  skippedAt({ origin, id }: RumorRecord, node: number, at = Infinity): number | undefined {
+    const gaps = this.formerGaps.get(node)?.find(({ until }) => until > at)?.gaps ?? this.gaps.get(node);
+    return gaps?.get(origin)?.find(({ lastId }) => lastId >= id)?.at;
   }
 
   find(origin: string, id: number): RumorRecord | undefined {
@@ -237,6 +243,8 @@ class DeliveryTable {
 
   /** Records that a node has restarted without its memory. The node then reports the rumors on its disk again. */
   resetNode(node: number, at: number): void {
+    const former = { gaps: this.gaps.get(node) ?? NO_GAPS, until: at };
+    if (this.formerGaps.get(node)?.push(former) === undefined) this.formerGaps.set(node, [former]);
     this.gaps.delete(node);
     for (const rumor of this.rumors) rumor.lose(node, roundToMicroseconds(at));
     this.copyCount = this.rumors.reduce((sum, rumor) => sum + rumor.copyCount, 0);

@@ -21,6 +21,7 @@ import { buildReport, type NetworkReport } from '../recording/network-report.js'
 import { NO_NODE, Recorder, type RumorRecord } from '../recording/recorder.js';
 import { HistoryRecorder } from '../recording/run-history.js';
 import type { CheckedReport } from '../report/results.js';
+import { deadlineOf } from '../scenario/assertion.js';
 import { courseOfNetwork } from '../scenario/external/external-program.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { minimumDelay } from '../scenario/faults/fault.js';
@@ -98,6 +99,8 @@ export class ScenarioRunner {
   private graphMeasures: GraphMeasures | undefined;
   /** The datagrams that were sent before the recording started. */
   private warmUpTraffic: NetworkReport['warmUpTraffic'];
+  /** The reused IDs at each time `by` of an assertion that has passed. Later restarts can create or hide them. */
+  private readonly conflictsAtDeadlines = new Map<number | undefined, readonly IdConflict[]>();
   private stopRecording: () => void = () => {};
   /** Reports whether the running nodes have converged. Paused nodes are ignored. */
   private readonly isConverged: () => boolean;
@@ -113,10 +116,7 @@ export class ScenarioRunner {
     this.reusedIds = new ReusedIdDetector(this, scenario.storage !== undefined);
     this.members = parts.members;
     this.isConverged = makeConvergenceCheck(engine, this.convergenceTarget, (_, node) => engine.state(node) === 'up');
-    this.evidence = new RunEvidence(engine, faults, scenario, () => ({
-      recorder: this.recorder,
-      warmUpEnd: this.startedAt,
-    }));
+    this.evidence = new RunEvidence(engine, faults, scenario);
     const fail = (error: Error) => this.evidence.recordActionError(error);
     this.timeline = new TimelineExecutor(
       engine,
@@ -343,12 +343,13 @@ export class ScenarioRunner {
       isOrdered: courseOfNetwork(scenario.programs).isOrdered,
       violations: this.violations,
       unsent: evidence.listUnsent(),
-      pastDeliveries: evidence.pastDeliveries,
+      uptimesOf: evidence.uptimesOf,
+      reportLagMs: evidence.reportLagMs,
       hasCheckedTraffic: this.parts.observers?.hasCheckedTraffic === true,
       trackingProblem: this.parts.observers?.trackingProblem,
       hasProgramFailed: evidence.hasProgramFailed,
       hasSelfPublishingNodes: scenario.programs.some(({ program }) => program.deliveryPattern !== undefined),
-      findIdConflicts: () => (conflicts ??= this.reusedIds.find()),
+      findIdConflicts: (by) => this.conflictsAtDeadlines.get(by) ?? (conflicts ??= this.reusedIds.find()),
     };
   }
 
@@ -422,8 +423,15 @@ export class ScenarioRunner {
     if (this.recordsHistory)
       this.history = new HistoryRecorder(this.engine, this.faults, this.recorder, this.members, this.startedAt);
     const unobserve = this.engine.observe(this.recorder);
+    this.conflictsAtDeadlines.clear();
+    const timers = this.scenario.assertions
+      .flatMap((assertion) => deadlineOf(assertion)?.by ?? [])
+      .map((by) =>
+        this.engine.time.at(this.startedAt + by, () => void this.conflictsAtDeadlines.set(by, this.reusedIds.find())),
+      );
     this.stopRecording = () => {
       unobserve();
+      for (const cancel of timers) cancel();
       this.history?.stop();
     };
   }

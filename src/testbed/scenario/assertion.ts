@@ -10,7 +10,8 @@ import type { NodePatterns } from './node-patterns.js';
 
 /**
  * Requires a `fraction` of all (rumor, running node) pairs to be delivered. Only nodes that match `to` count. `within`
- * is the maximum delay after publication and `by` is the latest time in the run, both in milliseconds.
+ * is the maximum delay after publication and `by` is the latest time in the run, both in milliseconds. A node must have
+ * the rumor at the deadline, and counts only if it is running then.
  */
 export interface DeliveryDeadline {
   readonly to: NodePatterns;
@@ -50,7 +51,7 @@ function defineBounded<const U extends 'fraction' | 'amount'>(unit: U, name: str
 const TARGET_NODES_FIELD = {
   unit: 'nodes',
   description:
-    'Nodes to check. A node that is not running at the end of the run counts only for the deadlines that passed while it was running.',
+    'Nodes to check. A node counts only if it is running at the deadline, or at the end of the run if there is no deadline.',
   default: ['*'],
 } as const;
 /** Requires every rumor to reach every node by the end of the run. */
@@ -68,10 +69,15 @@ export const ASSERTION_KINDS = {
       },
       within: {
         unit: 'duration',
-        description: 'Maximum delay between the publication of a rumor and its delivery.',
+        description:
+          'Maximum delay between the publication of a rumor and its delivery. For a node that joins later, or restarts without the rumor, the time starts again.',
         isOptional: true,
       },
-      by: { unit: 'time', description: 'Time by which the rumors must be delivered.', isOptional: true },
+      by: {
+        unit: 'time',
+        description: 'Time at which the running nodes must have the rumors that were published by then.',
+        isOptional: true,
+      },
     },
     description: 'Asserts that rumors are delivered to the given nodes.',
     allowsBareName: true,
@@ -104,14 +110,19 @@ export const ASSERTION_KINDS = {
       },
     },
     description:
-      'Asserts that the fraction of (rumor, node) pairs delivered by a given time is within the given bounds.',
+      'Asserts that the fraction of (rumor, running node) pairs in which the node has the rumor at a given time is within the given bounds.',
     deadline: ({ to, at }) => ({ to, fraction: 1, by: at }),
     describe: ({ to, at, ...bounds }) =>
       `coverage of ${describeNodes(to)} at ${formatMs(at)} ${describeBounds(bounds, formatPercent)}`,
   }),
   converged: define({
-    fields: { by: { unit: 'time', description: 'Time by which every running node must have every published rumor.' } },
-    description: 'Asserts that every running node has every rumor, or has reported a gap for it, by a given time.',
+    fields: {
+      by: {
+        unit: 'time',
+        description: 'Time at which every running node must have the rumors that were published by then.',
+      },
+    },
+    description: 'Asserts that every running node has every rumor, or has reported a gap for it, at a given time.',
     deadline: ({ by }) => ({ ...FULL_DELIVERY, by, acceptsGaps: true }),
     describe: ({ by }) => `converged by ${formatMs(by)}`,
   }),

@@ -23,7 +23,8 @@ const UNEVENTFUL_RUN = {
   violations: [],
   findIdConflicts: () => [],
   unsent: [],
-  pastDeliveries: new Map(),
+  uptimesOf: () => [{ since: 0, until: Infinity, isResumed: false }],
+  reportLagMs: 0,
   hasCheckedTraffic: false,
   hasProgramFailed: false,
   hasSelfPublishingNodes: false,
@@ -42,11 +43,10 @@ describe('delivery assertions', () => {
    * Checks an assertion for a run in which a publishes at 1,100 ms, b delivers at 1,120 ms, and c delivers at
    * `acceptedAt`.
    */
-  const check = (assertion: Assertion, acceptedAt?: number, startedAt?: number) => {
+  const check = (assertion: Assertion, acceptedAt?: number, startedAt = 0) => {
     const recorder = new Recorder(NAMES.length);
     recorder.onAccepted(1_100, 0, 'a', 1, NO_NODE);
     recorder.onAccepted(1_120, 1, 'a', 1, 0);
-    if (startedAt !== undefined) recorder.onNodeChange(startedAt, 2, 'added');
     if (acceptedAt !== undefined) recorder.onAccepted(acceptedAt, 2, 'a', 1, 1);
     const report = () => expect.fail('delivery assertions must not compute the expensive network report');
     return checkAssertion(assertion, {
@@ -57,6 +57,7 @@ describe('delivery assertions', () => {
       warmUpEnd: 1_000,
       isOrdered: true,
       ...UNEVENTFUL_RUN,
+      uptimesOf: (node) => [{ since: node === 2 ? startedAt : 0, until: Infinity, isResumed: false }],
     });
   };
 
@@ -75,6 +76,33 @@ describe('delivery assertions', () => {
       passed: false,
       measured: expect.stringContaining('1 of 3 deliveries missing: message 1 from a never reached c'),
     });
+  });
+});
+
+describe('deadlines of a node that restarts', () => {
+  /** Checks an assertion for a run in which a publishes at 100 ms, and b is down from 1,000 ms to 2,000 ms. */
+  const check = (assertion: Assertion, beforeCrash: (recorder: Recorder) => void, reportLagMs = 0) => {
+    const recorder = new Recorder(2);
+    recorder.onAccepted(100, 0, 'a', 1, NO_NODE);
+    beforeCrash(recorder);
+    recorder.onNodeChange(2_000, 1, 'restarted-without-state');
+    const restarting = [
+      { since: 0, until: 1_000, isResumed: false },
+      { since: 2_000, until: Infinity, isResumed: false },
+    ];
+    const uptimesOf = (node: number) => (node === 1 ? restarting : UNEVENTFUL_RUN.uptimesOf());
+    const run = { ...UNEVENTFUL_RUN, recorder, names: ['a', 'b'], warmUpEnd: 0, uptimesOf, reportLagMs };
+    return checkAssertion(assertion, run as unknown as RecordedRun);
+  };
+
+  test('a gap counts until the node loses its memory', () => {
+    const skip = (recorder: Recorder) => recorder.onSkipped(200, 1, 'a', 1, 1);
+    expect([150, 500, 2_500].map((by) => check({ kind: 'converged', by }, skip).passed)).toEqual([false, true, false]);
+  });
+
+  test('a node on real sockets is not blamed for a delivery that it had no time to report', () => {
+    expect(check({ kind: 'converged', by: 700 }, () => {}, 200).measured).toMatch(/^50%/);
+    expect(check({ kind: 'converged', by: 900 }, () => {}, 200).isInconclusive).toBe(true);
   });
 });
 

@@ -2,9 +2,11 @@
 //
 // The generated tests cross wrong programs with every kind of assertion and with every kind of later action. No action
 // may turn a failure into a pass. The tables are keyed by the kinds, so a new kind does not compile without a variant.
+// Random schedules of outages also compare the deadlines with a model that polls the nodes instead of using the recorder.
 
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
+import { Random } from '../../../src/core/protocol/random.js';
 import { NewNode, NodeSelection, RestartNodesRequest } from '../../../src/gen/peerster/v1alpha/network.js';
 import type { Result } from '../../../src/testbed/checker/result.js';
 import type { ProgramAction, ProgramProcess } from '../../../src/testbed/engines/external/stdio-protocol.js';
@@ -16,6 +18,7 @@ import type { TimelineAction } from '../../../src/testbed/scenario/timeline/time
 import { HostedNetwork } from '../../../src/testbed/server/hosted-network.js';
 import * as commands from '../../../src/testbed/server/methods/commands.js';
 import { getReport } from '../../../src/testbed/server/methods/queries.js';
+import { formatPercent } from '../../../src/text/format.js';
 import { decode, encodeRumor, encodeStatus } from '../../fixtures/stdio-node/packets.mjs';
 import { fakeProgramStarter } from '../../support/fake-programs.js';
 import { openScenario, runScenarioOnce } from '../../support/scenarios.js';
@@ -107,7 +110,7 @@ interface Sequel {
   readonly keys?: string;
   /** The equivalent API calls. A sequel without them comes from the harness's file. */
   readonly call?: (hosted: HostedNetwork, nodes: NodeSelection) => unknown;
-  /** Whether a node starts, which makes `converged` fail even for a correct program. */
+  /** Whether a node starts. The members can then detect more outages than `detections` allows. */
   readonly startsNode?: boolean;
 }
 
@@ -254,8 +257,7 @@ describe.each(Object.entries(ASSERTIONS))('later actions and %s', { tags: ['slow
     const controls = new Map(defects.map((defect) => [`${defect.node} ${defect.keys}`, defect]));
     for (const { cause: _, control, ...defect } of controls.values())
       for (const sequel of Object.values(SEQUELS)) {
-        // These two assertions also count the nodes and messages that the sequel adds.
-        if (['converged', 'detections'].includes(kind) && (sequel.startsNode || sequel === SEQUELS.publish)) continue;
+        if (kind === 'detections' && sequel.startsNode) continue;
         await expectOutcome('PASS', assertion, { ...defect, bug: 'none', ...(control && { cause: control }) }, sequel);
       }
   });
@@ -332,6 +334,34 @@ describe('deadlines of stopped nodes', () => {
     expect(await measure('{ delivered: { within: 3 s } }', timeline)).toMatchObject({ passed: true });
   });
 
+  test('a node that is paused at a deadline must catch up after it resumes', async () => {
+    const timeline = "{ at: 0, pause: n2 }, { at: 0, partition: [[n2], '*'], for: 9 s }, { at: 5 s, resume: n2 }";
+    expect(await measure('{ delivered: { within: 3 s } }', timeline)).toMatchObject({ passed: false });
+  });
+
+  test('a result mentions the messages that were published too late to be checked', async () => {
+    expect(await measure('{ converged: { by: 300 ms } }', '')).toMatchObject({
+      passed: true,
+      measured: expect.stringMatching(/; 2 messages published after 300 ms not checked$/),
+    });
+  });
+
+  test('an ID that is reused after a deadline does not change the result', async () => {
+    const file = `${NETWORK}course: true
+settings: { idRecoveryTimeout: 0 }
+timeline:
+  - { at: 5 s, crash: n1 }
+  - { at: 5 s, partition: [[n1], '*'], for: 3 s }
+  - { at: 6 s, restart: n1, memory: lost }
+  - { at: 7 s, publish: { from: n1, text: other } }
+end: 20 s
+assert: [{ converged: { by: 4 s } }, noneLost]`;
+    expect((await runFile(file)).assertionResults).toMatchObject([
+      { passed: true },
+      { passed: false, measured: expect.stringContaining('different messages have ID 1') },
+    ]);
+  });
+
   test('a message that is sent after a recipient has stopped counts once', async () => {
     const file = `${NETWORK}${PROGRAMS}
 timeline: [{ at: 2800 ms, pause: n2 }, { at: 2900 ms, resume: n2 }]
@@ -351,6 +381,101 @@ assert: { delivered: { within: 2 s } }`;
       passed: false,
       measured: '50%',
     });
+  });
+});
+
+describe('deadlines under random outages', { tags: ['slow'] }, () => {
+  /** Interval between polls, in milliseconds. Actions happen at its even multiples, and deadlines at its odd multiples. */
+  const STEP_MS = 250;
+  const END_MS = 12_000;
+  const PUBLICATION_TIMES = [0, 2_000, 4_000];
+  const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5'];
+  const DEADLINES: Record<string, { readonly within?: number; readonly by?: number }> = {
+    '{ delivered: { within: 750 ms } }': { within: 750 },
+    '{ delivered: { within: 2750 ms } }': { within: 2_750 },
+    '{ delivered: { by: 3250 ms } }': { by: 3_250 },
+    '{ delivered: { within: 1750 ms, by: 5250 ms } }': { within: 1_750, by: 5_250 },
+    '{ converged: { by: 7250 ms } }': { by: 7_250 },
+    '{ coverage: { at: 4750 ms, atLeast: 100% } }': { by: 4_750 },
+    noneLost: {},
+  };
+
+  /** The state of one node at one time. The state is undefined until the node joins. */
+  interface Poll {
+    readonly at: number;
+    readonly state: string | undefined;
+    readonly messageCount: number;
+  }
+
+  /** Returns a timeline in which n5 joins, and n2 to n4 are repeatedly crashed, paused or cut off. */
+  function drawTimeline(random: Random): string[] {
+    const drawDuration = () => 2 * STEP_MS * (1 + random.below(6));
+    const entries = [`{ at: ${drawDuration()} ms, add: { name: n5, neighbors: n1 } }`];
+    for (const node of ['n2', 'n3', 'n4'])
+      for (let at = drawDuration(); at < END_MS; at += drawDuration()) {
+        const [start, end] = [
+          [`crash: ${node}`, `restart: ${node}, memory: kept`],
+          [`crash: ${node}`, `restart: ${node}, memory: lost`],
+          [`pause: ${node}`, `resume: ${node}`],
+          [`partition: [[${node}], '*'], id: ${node}-${at}`, `heal: ${node}-${at}`],
+        ][random.below(4)] as string[];
+        entries.push(`{ at: ${at} ms, ${start} }`);
+        at += drawDuration();
+        if (at < END_MS) entries.push(`{ at: ${at} ms, ${end} }`);
+      }
+    return entries;
+  }
+
+  /** Returns whether a node met the deadline for a message, or undefined if it was never running at a deadline. */
+  function judge(polls: readonly Poll[], message: number, { within = Infinity, by = END_MS }): boolean | undefined {
+    const publishedAt = PUBLICATION_TIMES[message] as number;
+    let [dueAt, previous] = [publishedAt + within, 'up' as Poll['state']];
+    let verdict: boolean | undefined;
+    for (const { at, state, messageCount } of polls.filter((poll) => poll.at >= publishedAt && poll.at <= by)) {
+      if (state === 'up' && previous !== 'up' && (previous !== 'paused' || dueAt < at)) dueAt = at + within;
+      previous = state;
+      if (state === 'up' && at === Math.min(dueAt, by)) verdict = verdict !== false && messageCount > message;
+    }
+    return verdict;
+  }
+
+  test.each(['false', 'true'])('each deadline judges what the nodes have then (storage: %s)', async (storage) => {
+    for (let seed = 1; seed <= 20; seed++) {
+      const file = `nodes: 4
+topology: ring
+links: { delay: 403 ms }
+storage: ${storage}
+warmUp: 0
+workload: { from: n1, every: 2 s, messages: 3 }
+end: ${END_MS} ms
+assert: [${Object.keys(DEADLINES).join(', ')}]
+timeline: [${drawTimeline(new Random(seed)).join(', ')}]`;
+      const network = await openScenario(read(file), { seed });
+      const { engine } = network;
+      let origin = '';
+      engine.observe({ onAccepted: (_at, _node, name) => void (origin = name) });
+      network.startSchedule();
+      const polls = NAMES.map((): Poll[] => []);
+      for (let at = 0; at <= END_MS; at += STEP_MS) {
+        await engine.time.until(() => false, at - engine.time.now);
+        for (const [node, ofNode] of polls.entries()) {
+          const state = node < engine.names.length ? engine.state(node) : undefined;
+          ofNode.push({ at, state, messageCount: state === 'up' ? engine.nextId(node, origin) - 1 : 0 });
+        }
+      }
+      const expected = Object.values(DEADLINES).map((deadline) => {
+        const verdicts = polls.flatMap((ofNode) =>
+          PUBLICATION_TIMES.flatMap((_, message) => judge(ofNode, message, deadline) ?? []),
+        );
+        const fraction = verdicts.filter(Boolean).length / verdicts.length;
+        return { passed: fraction === 1, fraction: formatPercent(fraction) };
+      });
+      const actual = (await network.evaluate()).assertionResults.map(({ passed, measured }) => ({
+        passed,
+        fraction: /^[\d.]+%/.exec(measured)?.[0],
+      }));
+      expect.soft(actual, `replay with "peerster network run --seed ${seed}":\n${file}`).toEqual(expected);
+    }
   });
 });
 

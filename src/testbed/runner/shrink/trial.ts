@@ -6,13 +6,8 @@
 
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
-import {
-  checkAssertion,
-  type ExpectedDelivery,
-  hasOverdueMessages,
-  listDeliveries,
-  type RecordedRun,
-} from '../../checker/assertions.js';
+import { checkAssertion, hasOverdueMessages, type RecordedRun } from '../../checker/assertions.js';
+import { type ExpectedDelivery, isInTime, listDeliveries } from '../../checker/expected-deliveries.js';
 import { InvariantViolationError } from '../../engines/emulated/invariants.js';
 import type { ProgramStarter, StepObserver } from '../../engines/external/stdio-protocol.js';
 import type { NetworkObserver, NodeStateChange, RunObserverFactory } from '../../engines/network-observer.js';
@@ -123,7 +118,7 @@ function classifyFailure(assertion: Assertion, run: RecordedRun, paths: Reachabi
   const deadline = deadlineOf(assertion) ?? (deliveries === 0 ? FULL_DELIVERY : undefined);
   return deadline === undefined
     ? { category: 'limit exceeded', reachableMs: 0 }
-    : classifyLateDelivery(deadline, listDeliveries(assertion, run), run, paths);
+    : classifyLateDelivery(deadline, run, paths);
 }
 
 /** Maximum number of late (rumor, node) pairs to analyze. */
@@ -135,23 +130,15 @@ const MAX_LATE_PAIRS = 1_000;
  */
 function classifyLateDelivery(
   deadline: DeliveryDeadline,
-  pairs: readonly ExpectedDelivery[],
   run: RecordedRun,
   paths: ReachabilityHistory,
 ): Classification {
-  const dueAt = ({ published }: ExpectedDelivery): number =>
-    Math.min(published + (deadline.within ?? Number.POSITIVE_INFINITY), deadline.by ?? Number.POSITIVE_INFINITY);
-  const end = paths.end - run.warmUpEnd;
-  const late = pairs
-    .filter((pair) => pair.age === undefined || pair.published + pair.age > dueAt(pair))
-    .slice(0, MAX_LATE_PAIRS);
-  if (late.every((pair) => dueAt(pair) > end && Number.isFinite(dueAt(pair))))
+  const late: ExpectedDelivery[] = [];
+  for (const pair of listDeliveries(deadline, run)) if (!isInTime(pair) && late.push(pair) === MAX_LATE_PAIRS) break;
+  if (late.every(({ dueAt }) => dueAt > paths.end && Number.isFinite(dueAt)))
     return { category: 'run ended before the deadline', reachableMs: 0 };
   const longest = (ignored?: PathObstacle): number =>
-    late.reduce(
-      (max, pair) => Math.max(max, paths.reachableTime(pair.rumor, pair.node, run.warmUpEnd + dueAt(pair), ignored)),
-      0,
-    );
+    late.reduce((max, { rumor, node, dueAt }) => Math.max(max, paths.reachableTime(rumor, node, dueAt, ignored)), 0);
   const reachableMs = longest();
   if (reachableMs > 0) return { category: 'late', reachableMs };
   return {
@@ -324,11 +311,12 @@ function decisionTime(assertion: Assertion, network: ScenarioRunner): number {
   return Math.min(lastStart(network) + within, by);
 }
 
-/** Returns the time of the last publication or node start, in milliseconds since the end of the warm-up. */
+/** Returns the time of the last publication, start or resume, in milliseconds since the end of the warm-up. */
 function lastStart(network: ScenarioRunner): number {
-  const { recorder, warmUpEnd: began, runningNodes: living } = network.recordedRun();
+  const { recorder, warmUpEnd, runningNodes, uptimesOf } = network.recordedRun();
   const published = recorder.deliveryTable.rumors.map(({ publishedAt }) => publishedAt);
-  return Math.max(began, ...published, ...living.map((node) => recorder.startedAt(node))) - began;
+  const started = runningNodes.map((node) => uptimesOf(node).at(-1)?.since ?? 0);
+  return [...published, ...started].reduce((latest, at) => Math.max(latest, at - warmUpEnd), 0);
 }
 
 /** The conditions, other than missing links, that can make a node unreachable. */
