@@ -7,10 +7,11 @@ import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { GraphMeasures } from '../scenario/topology/measures.js';
 import type { CustomMetricReport } from './custom-metrics.js';
-import { isStrategyTraffic, type LinkHistory, type Traffic, type TrafficLoad } from './link-history.js';
+import type { LinkHistory } from './link-history.js';
 import type { MembershipReport } from './membership-monitor.js';
 import type { RecordedAction, Recorder, RumorRecord } from './recorder.js';
 import { type Distribution, distribution, percentile } from './statistics.js';
+import { isStrategyTraffic, type Traffic, type TrafficLoad } from './traffic-load.js';
 
 /**
  * The statistics of one run. Times are in milliseconds, and fractions range from 0 to 1. A time is undefined if the

@@ -13,8 +13,8 @@ import { OriginFormatter } from '../../text/origin.js';
 import type { NetworkObserver, NodeStateChange } from '../engines/network-observer.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import { CustomMetricCollector } from './custom-metrics.js';
-import { TrafficLoad } from './link-history.js';
 import { RecordLimit } from './record-limit.js';
+import { TrafficLoad } from './traffic-load.js';
 
 /** A timestamped, human-readable description of an action on the network. */
 export interface RecordedAction {
