@@ -130,7 +130,7 @@ export const PACKET_FIELD_NUMBERS = {
 } as const satisfies Record<MessageKind, number>;
 
 /** Tag of field 21, a StrategyMessage that accompanies a Status. Nodes without this extension skip the field. */
-const GREETED_TAG = 0xaa;
+export const GREETED_TAG = 0xaa;
 /** Tag of field 29, the packet's number in the sequence of its link. */
 const SEQUENCE_TAG = 0xe8;
 
@@ -573,14 +573,14 @@ function writeBundle({ rumors, tree, checkpoint }: Bundle, target: Uint8Array, o
 }
 
 /**
- * Returns the number of rumors in a datagram. A simple message counts as one rumor. A fragmented rumor is counted with
- * its first fragment.
+ * Returns the number of broadcast messages in a datagram: its simple message, or its rumors other than route rumors. A
+ * fragmented rumor is counted with its first fragment.
  */
-export function countRumors(datagram: WirePacket): number {
-  if (datagram.kind === 'bundle') return datagram.rumors.length;
+export function countMessages(datagram: WirePacket): number {
+  if (datagram.kind === 'bundle') return datagram.rumors.reduce((sum, { kind }) => sum + (kind === 'rumor' ? 1 : 0), 0);
   if (datagram.kind === 'fragment')
     return datagram.index === 0 && (datagram.data[0] as number) >>> 3 === PACKET_FIELD_NUMBERS.rumor ? 1 : 0;
-  return isRumor(datagram) || datagram.kind === 'simple' ? 1 : 0;
+  return datagram.kind === 'rumor' || datagram.kind === 'simple' ? 1 : 0;
 }
 
 /** Returns the packets that a datagram contains for the core, in processing order. */

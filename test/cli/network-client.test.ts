@@ -172,7 +172,7 @@ describe('network server commands', () => {
       'peerster network: timed out after 1s waiting for the condition\nno node has rumor 2 from n1\n',
     );
     expect(await outputOf('explain', 'n1', '1', 'n4')).toBe('n4 has rumor 1 from n1\n');
-    expect(await outputOf('report')).toMatch(/\nrumors +1\ndeliveries +3 +lower bound 3\n/);
+    expect(await outputOf('report')).toMatch(/\nrumors +1\ndeliveries +3\n/);
     expect(JSON.parse(await outputOf('report', '--json'))).toMatchObject({ rumors: 1, deliveries: 3 });
   });
 

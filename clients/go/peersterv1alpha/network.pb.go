@@ -10409,22 +10409,22 @@ type NetworkReport struct {
 	BytesPerDelivery float64 `protobuf:"fixed64,13,opt,name=bytes_per_delivery,json=bytesPerDelivery,proto3" json:"bytes_per_delivery,omitempty"`
 	// The average number of bytes sent per delivery, including IP and UDP headers.
 	BytesWithHeadersPerDelivery float64 `protobuf:"fixed64,14,opt,name=bytes_with_headers_per_delivery,json=bytesWithHeadersPerDelivery,proto3" json:"bytes_with_headers_per_delivery,omitempty"`
-	// The average number of redundant datagrams received per delivery. A datagram is redundant if it contains only rumors
-	// that the receiver already has.
+	// The relative message redundancy, which is `rumors_per_delivery` minus 1.
 	Redundancy float64 `protobuf:"fixed64,15,opt,name=redundancy,proto3" json:"redundancy,omitempty"`
 	// The largest number of hops that any rumor traveled to reach a node, or 0 if the number is unknown.
 	MaxHops uint32 `protobuf:"varint,16,opt,name=max_hops,json=maxHops,proto3" json:"max_hops,omitempty"`
 	// The minimum number of rumor transmissions that any protocol would need, which is one per rumor for each running
 	// node other than the publisher.
 	LowerBoundPayloads uint64 `protobuf:"varint,17,opt,name=lower_bound_payloads,json=lowerBoundPayloads,proto3" json:"lower_bound_payloads,omitempty"`
-	// The minimum number of hops from the publishers to the farthest nodes, considering every link that existed during
-	// the run.
+	// The minimum number of hops from the publishers to the farthest nodes that their rumors reached, considering every
+	// link that existed during the run.
 	LowerBoundHops uint32 `protobuf:"varint,18,opt,name=lower_bound_hops,json=lowerBoundHops,proto3" json:"lower_bound_hops,omitempty"`
 	// The minimum possible time for a rumor to reach the last node, given the links that existed and their minimum delay.
 	LowerBoundTime *durationpb.Duration `protobuf:"bytes,19,opt,name=lower_bound_time,json=lowerBoundTime,proto3" json:"lower_bound_time,omitempty"`
-	// The average number of rumor copies sent per delivery. One datagram can carry several rumors.
+	// The average number of copies of messages sent per delivery, including lost copies but not route rumors. One datagram
+	// can carry several copies. NaN if the copies cannot be counted, for example in encrypted datagrams on real sockets.
 	RumorsPerDelivery float64 `protobuf:"fixed64,20,opt,name=rumors_per_delivery,json=rumorsPerDelivery,proto3" json:"rumors_per_delivery,omitempty"`
-	// The number of datagrams that the busiest node sent.
+	// The number of datagrams that the busiest running node sent.
 	MaxPacketsPerNode uint64 `protobuf:"varint,21,opt,name=max_packets_per_node,json=maxPacketsPerNode,proto3" json:"max_packets_per_node,omitempty"`
 	// The accuracy of the member lists. Unset if the network has no membership.
 	Membership    *MembershipReport `protobuf:"bytes,22,opt,name=membership,proto3" json:"membership,omitempty"`

@@ -36,10 +36,10 @@ export class RumorTransits implements NetworkObserver {
     kind: string,
     _bytes: number,
     delay: number,
-    rumors: number,
+    messages: number,
     sent?: SentPacket,
   ): void {
-    if (delay === DROP || (rumors === 0 && kind !== 'fragment')) return;
+    if (delay === DROP || (messages === 0 && kind !== 'rumor' && kind !== 'bundle' && kind !== 'fragment')) return;
     this.byReceiver = undefined;
     this.transits.push({ from, to, arrivesAt: at + delay, packet: kind === 'fragment' ? undefined : sent });
     if (this.transits.length < this.pruneAt) return;

@@ -178,6 +178,8 @@ export interface Engine {
   readonly clockError?: number;
   /** Number and total size, without headers, of all datagrams since startup. Only the emulated engine counts them. */
   readonly sent?: { readonly packets: number; readonly bytes: number };
+  /** Calls `onPacketCut` now for the datagrams on removed links, instead of when the datagrams would have arrived. */
+  reportCutPackets?(): void;
   /** Returns the reason why a node exited unexpectedly, if known. */
   failureOf?(node: number): string | undefined;
   /** Stops all nodes within 2 s and removes all temporary resources. Attached nodes are detached instead of stopped. */

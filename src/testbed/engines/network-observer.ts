@@ -22,11 +22,11 @@ export type SentPacket = WirePacket | Uint8Array;
  */
 export interface NetworkObserver {
   /**
-   * Called when a node sends a datagram, even if the datagram is then lost.
+   * Called when a node sends a datagram, even if the datagram is then lost. A link's duplicates cause no further calls.
    *
    * @param bytes Size without IP and UDP headers.
-   * @param delay Transit time in milliseconds, or DROP.
-   * @param rumors Number of rumors in the datagram.
+   * @param delay Transit time of the fastest copy in milliseconds, or DROP if the link drops every copy.
+   * @param messages Number of rumors in the datagram, not counting route rumors.
    * @param packet The datagram's contents. Attached nodes report them only for unicast packets, without file data.
    */
   onPacket?(
@@ -36,9 +36,11 @@ export interface NetworkObserver {
     kind: PacketKind,
     bytes: number,
     delay: number,
-    rumors: number,
+    messages: number,
     packet?: SentPacket,
   ): void;
+  /** Called for a datagram that was lost because its link was removed while the datagram was in flight. */
+  onPacketCut?(sentAt: number): void;
   /**
    * Called when a node accepts a rumor. `from` is the sending node, -1 at the origin, or -2 if the sender of an
    * external node's message is unknown. `content` is omitted for the retry of an earlier message.
@@ -52,7 +54,8 @@ export interface NetworkObserver {
   onNodeChange?(at: number, node: number, change: NodeStateChange): void;
   /** Called if the process of a node on real sockets exits or hangs before it is ready. The node's state does not change. */
   onStartFailed?(node: number, error: PeersterError): void;
-  onLinkChange?(at: number, a: number, b: number, isUp: boolean): void;
+  /** `stillCarries` is true if a link went down only because both nodes dropped each other, so datagrams still pass. */
+  onLinkChange?(at: number, a: number, b: number, isUp: boolean, stillCarries?: boolean): void;
   /**
    * Called when a node is linked to `other` but does not have it as a peer, because of an AddPeer call on `other` or a
    * RemovePeer call on the node. This lasts until the node receives a packet from `other`, adds it, or restarts.
@@ -121,11 +124,16 @@ export class NetworkObservers {
     kind: PacketKind,
     bytes: number,
     delay: number,
-    rumors: number,
+    messages: number,
     packet?: SentPacket,
   ): void {
-    for (const observer of this.packetObservers) observer.onPacket?.(at, from, to, kind, bytes, delay, rumors, packet);
+    for (const observer of this.packetObservers)
+      observer.onPacket?.(at, from, to, kind, bytes, delay, messages, packet);
     this.notifyListeners();
+  }
+
+  onPacketCut(sentAt: number): void {
+    for (const observer of this.packetObservers) observer.onPacketCut?.(sentAt);
   }
 
   onAccepted(at: number, node: number, origin: string, id: number, from: number, content?: Content): void {
@@ -148,8 +156,8 @@ export class NetworkObservers {
     this.notifyListeners();
   }
 
-  onLinkChange(at: number, a: number, b: number, isUp: boolean): void {
-    for (const observer of this.observers) observer.onLinkChange?.(at, a, b, isUp);
+  onLinkChange(at: number, a: number, b: number, isUp: boolean, stillCarries?: boolean): void {
+    for (const observer of this.observers) observer.onLinkChange?.(at, a, b, isUp, stillCarries);
     this.notifyListeners();
   }
 

@@ -41,6 +41,11 @@ export class TimeQueue<T> {
     return item;
   }
 
+  /** Yields the queued items in no particular order. */
+  *values(): Iterable<T> {
+    for (const list of this.lists.values()) yield* list === this.first ? list.slice(this.position) : list;
+  }
+
   /** Discards the consumed part of the cached list, because an item with an earlier time has been inserted. */
   private resetFirst(): void {
     if (this.position > 0) this.lists.set(this.next, (this.first as T[]).slice(this.position));

@@ -1,7 +1,8 @@
 // Records when each link was up. Reports use this history to compute lower bounds on the hops and the time that any
-// dissemination strategy needs.
+// dissemination strategy needs. Whenever the history is unsure, it assumes that a link is up, so the bounds stay valid.
 
 import type { NetworkObserver } from '../engines/network-observer.js';
+import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import { CompleteGraph, type Links } from '../scenario/topology/links.js';
 
 /** The times at which a link alternately went up or down, in milliseconds. */
@@ -13,6 +14,20 @@ const NO_CHANGES: Changes = [];
  * assumed to stay up. The computed lower bounds then remain valid but may be less tight.
  */
 const MAX_CHANGES = 1_000_000;
+
+/**
+ * Maximum number of nodes in a complete graph whose changes are recorded. A changed graph must be searched link by link,
+ * so a larger one counts as complete throughout.
+ */
+const MAX_CHANGING_COMPLETE_NODES = 2_000;
+
+/** The minimum delays of the links, in milliseconds. */
+export interface MinDelays {
+  /** Minimum delay of the links in the initial topology, which may have delays of their own. */
+  readonly initial: number;
+  /** Minimum delay of the links that were added later. */
+  readonly added: number;
+}
 
 /** Given the cost of reaching one end of a link, returns the cost of reaching the other end. */
 type EdgeCost = (cost: number, changes: Changes, isInitiallyUp: boolean) => number;
@@ -26,16 +41,24 @@ export class LinkHistory implements NetworkObserver {
   private count = 0;
   private nodes: number;
 
-  /** @param links The topology at the start of the run. */
-  constructor(private readonly links: Links) {
+  /**
+   * @param links The topology at the start of the run.
+   * @param hasExactTimes False if a link can carry datagrams before it is reported as up. Every link then counts as
+   *   always up.
+   */
+  constructor(
+    private readonly links: Links,
+    private readonly hasExactTimes = true,
+  ) {
     this.nodes = links.nodes;
   }
 
-  onLinkChange(at: number, a: number, b: number, isUp: boolean): void {
+  onLinkChange(at: number, a: number, b: number, isUp: boolean, stillCarries = false): void {
+    if (this.isComplete && this.nodes > MAX_CHANGING_COMPLETE_NODES) return;
     const known = this.changes.get(a)?.get(b) ?? [];
     const wasUp = this.isInitiallyUp(a, b) === (known.length % 2 === 0);
-    if (isUp === wasUp || (wasUp && this.count >= MAX_CHANGES)) return;
-    known.push(at);
+    if (isUp === wasUp || (wasUp && (stillCarries || !this.hasExactTimes || this.count >= MAX_CHANGES))) return;
+    known.push(this.hasExactTimes ? at : Number.NEGATIVE_INFINITY);
     this.count++;
     this.nodes = Math.max(this.nodes, a + 1, b + 1);
     this.changesOf(a).set(b, known);
@@ -59,11 +82,13 @@ export class LinkHistory implements NetworkObserver {
   }
 
   /**
-   * Returns the earliest time at which each node can receive a rumor that `source` publishes at time `at`, if every
-   * link takes `delay`. Times are in milliseconds, and unreachable nodes get Infinity.
+   * Returns the earliest time at which each node can receive a rumor that `source` publishes at time `at`. Times are in
+   * milliseconds, and unreachable nodes get Infinity.
    */
-  arrivalsFrom(source: number, at: number, delay: number): Float64Array {
-    return this.search(source, at, (since, changes, isInitiallyUp) => nextUp(since, changes, isInitiallyUp) + delay);
+  arrivalsFrom(source: number, at: number, { initial, added }: MinDelays): Float64Array {
+    return this.search(source, at, (since, changes, isInitiallyUp) =>
+      roundToMicroseconds(nextUp(since, changes, isInitiallyUp) + (isInitiallyUp ? initial : added)),
+    );
   }
 
   private search(source: number, start: number, cross: EdgeCost): Float64Array {
@@ -110,10 +135,11 @@ export class LinkHistory implements NetworkObserver {
 }
 
 /**
- * Returns the earliest time at or after `since` at which a link is up, or Infinity if the link never comes up again.
+ * Returns the earliest time at or after `since` at which a link is up, or Infinity if the link never comes up again. A
+ * link is still up at the time at which it goes down, because a datagram may cross it earlier in the same instant.
  */
 function nextUp(since: number, changes: Changes, isInitiallyUp: boolean): number {
   let past = 0;
-  while (past < changes.length && (changes[past] as number) <= since) past++;
+  while (past < changes.length && (changes[past] as number) < since) past++;
   return isInitiallyUp === (past % 2 === 0) ? since : (changes[past] ?? Number.POSITIVE_INFINITY);
 }

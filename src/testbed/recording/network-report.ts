@@ -7,11 +7,11 @@ import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { GraphMeasures } from '../scenario/topology/measures.js';
 import type { CustomMetricReport } from './custom-metrics.js';
-import type { LinkHistory } from './link-history.js';
+import type { LinkHistory, MinDelays } from './link-history.js';
 import type { MembershipReport } from './membership-monitor.js';
 import type { RecordedAction, Recorder, RumorRecord } from './recorder.js';
 import { type Distribution, distribution, percentile } from './statistics.js';
-import { isStrategyTraffic, type Traffic, type TrafficLoad } from './traffic-load.js';
+import { isEncryptedTraffic, isStrategyTraffic, type Traffic, type TrafficLoad } from './traffic-load.js';
 
 /**
  * The statistics of one run. Times are in milliseconds, and fractions range from 0 to 1. A time is undefined if the
@@ -64,16 +64,21 @@ export interface NetworkReport {
   /** Number of datagrams lost on links. */
   readonly packetsLost: number;
   /**
-   * Cost per delivery: all traffic, the number of rumor transmissions, and the traffic of the dissemination strategy
-   * alone.
+   * Cost per delivery: all traffic, the copies of messages, and the traffic of the dissemination strategy alone. The
+   * last two are NaN if the testbed cannot read them from the datagrams.
    */
   readonly perDelivery: Cost & { readonly rumors: number; readonly strategy: Cost };
-  /** Number of received datagrams that contained only duplicate rumors, divided by the number of deliveries. */
+  /** Relative message redundancy: the copies of messages sent per delivery, minus 1. */
   readonly redundancy: number;
   /** Length of the longest path that a rumor took, in hops. NaN if the length is unknown. */
   readonly maxHops: number;
-  /** Distribution of the traffic that each node sent, in datagrams and in bytes including headers. */
-  readonly load: { readonly packets: Distribution | undefined; readonly bytes: Distribution | undefined };
+  /** The traffic that each of the running nodes sent, in datagrams and in bytes including headers. */
+  readonly load: {
+    readonly packets: Distribution | undefined;
+    readonly bytes: Distribution | undefined;
+    /** Bytes per node and second for which the node ran, rounded to a whole number. NaN if no time has passed. */
+    readonly bytesPerSecond: number;
+  };
   readonly lowerBounds: LowerBounds;
   /** Properties of the initial topology, such as its diameter. Present only if the report will show them. */
   readonly graph?: GraphMeasures | undefined;
@@ -95,14 +100,11 @@ export interface Cost {
 
 /** Theoretical lower bounds that no dissemination strategy can beat. */
 interface LowerBounds {
-  /** Minimum number of rumor transmissions, which is n - 1 per rumor for n running nodes. */
+  /** Copies needed to deliver each rumor to every running node other than its publisher. */
   readonly payloads: number;
-  /** Distance from a source to its farthest node, in hops over all links that ever existed. */
+  /** Largest distance between a publisher and a node that its rumor reached, over all links that ever existed. */
   readonly hops: number;
-  /**
-   * Minimum time for a rumor to reach the last node, given the link changes and the minimum link delay. For a node that
-   * joined after the publication, the time is measured from the join.
-   */
+  /** Lower bound on the highest latency of the expected deliveries, given the links and their minimum delays. */
   readonly ms: number;
 }
 
@@ -116,8 +118,7 @@ export interface ReportContext {
   /** The node of each message that an external node has accepted but not sent. These messages count as missing. */
   readonly unsentSources?: readonly number[];
   readonly linkHistory: LinkHistory;
-  /** Minimum delay of a link, in milliseconds. */
-  readonly minDelay: number;
+  readonly minDelays: MinDelays;
   readonly warmUpTraffic?: NetworkReport['warmUpTraffic'];
   readonly membership?: MembershipReport | undefined;
 }
@@ -137,6 +138,7 @@ export function buildReport(recorder: Recorder, context: ReportContext): Network
   const { load, deliveries, order } = recorder;
   const { engine, seed, ms, upNodes, clockError } = context;
   const rumors = recorder.deliveryTable.published;
+  const costs = perDelivery(load, deliveries);
   return {
     engine,
     seed,
@@ -151,17 +153,15 @@ export function buildReport(recorder: Recorder, context: ReportContext): Network
     traffic: load.traffic(),
     warmUpTraffic: context.warmUpTraffic,
     packetsLost: load.lost,
-    perDelivery: perDelivery(load, deliveries),
-    redundancy: divideByDeliveries(Math.max(0, load.payloadsArrived - recorder.usefulDatagrams), deliveries),
+    perDelivery: costs,
+    redundancy: costs.rumors - 1,
     maxHops: rumors.reduce((max, rumor) => Math.max(max, maxHops(rumor)), 0),
     load: {
       packets: distribution(upNodes.map((node) => load.sentBy(node).packets)),
       bytes: distribution(upNodes.map((node) => load.sentBy(node).bytes)),
+      bytesPerSecond: load.bytesPerSecond(upNodes, ms),
     },
-    lowerBounds: {
-      payloads: Math.max(0, upNodes.length - 1) * rumors.length,
-      ...pathLowerBounds(recorder, context),
-    },
+    lowerBounds: computeLowerBounds(recorder, context),
     ...(context.membership && { membership: context.membership }),
     outOfOrder: order.report(),
     actions: recorder.actions,
@@ -268,10 +268,14 @@ export function coverageCurve(ages: ArrayLike<number>, expected: number): Networ
 
 function perDelivery(load: TrafficLoad, deliveries: number): NetworkReport['perDelivery'] {
   const traffic = load.traffic();
+  const unknown = { packets: Number.NaN, bytes: Number.NaN, bytesWithHeaders: Number.NaN };
   return {
-    rumors: divideByDeliveries(load.rumors, deliveries),
+    // Every delivery needs a copy. A lower count means that encryption or a custom protocol hides the copies.
+    rumors: load.copies < deliveries ? Number.NaN : divideByDeliveries(load.copies, deliveries),
     ...costPerDelivery(traffic, deliveries),
-    strategy: costPerDelivery(traffic.filter(isStrategyTraffic), deliveries),
+    strategy: traffic.some(isEncryptedTraffic)
+      ? unknown
+      : costPerDelivery(traffic.filter(isStrategyTraffic), deliveries),
   };
 }
 
@@ -297,25 +301,26 @@ function maxHops(rumor: RumorRecord): number {
   return rumor.hops().reduce((max, hops) => Math.max(max, hops), 0);
 }
 
-/** Computes the lower bounds on hops and time, using one rumor from each publishing node. */
-function pathLowerBounds(
+/** Computes the lower bounds. Any subset of the rumors gives valid bounds, so paths use one rumor per publisher. */
+function computeLowerBounds(
   recorder: Recorder,
-  { upNodes, linkHistory, minDelay }: ReportContext,
-): Pick<LowerBounds, 'hops' | 'ms'> {
-  const bySource = new Map(recorder.deliveryTable.published.map((rumor) => [rumor.source, rumor]));
+  { upNodes, linkHistory, minDelays, clockError = 0 }: ReportContext,
+): LowerBounds {
+  const { published } = recorder.deliveryTable;
+  const up = new Set(upNodes);
+  const bySource = new Map(published.map((rumor) => [rumor.source, rumor]));
   const sources = Math.max(1, Math.min(MAX_SOURCES, Math.floor(MAX_SEARCH_STEPS / linkHistory.size)));
-  const max = { hops: 0, ms: 0 };
-  for (const { source, publishedAt } of [...bySource.values()].slice(0, sources)) {
-    const [hops, arrivals] = [linkHistory.hopsFrom(source), linkHistory.arrivalsFrom(source, publishedAt, minDelay)];
-    for (const node of upNodes) {
-      const arrival = arrivals[node] ?? Number.POSITIVE_INFINITY;
-      if (arrival === Number.POSITIVE_INFINITY) continue;
-      max.hops = Math.max(max.hops, hops[node] as number);
-      max.ms = Math.max(
-        max.ms,
-        roundToMicroseconds(Math.max(0, arrival - Math.max(publishedAt, recorder.joinedAt(node)))),
-      );
-    }
+  let [hops, ms] = [0, 0];
+  for (const rumor of [...bySource.values()].slice(0, sources)) {
+    const { source, publishedAt } = rumor;
+    const distances = linkHistory.hopsFrom(source);
+    linkHistory.arrivalsFrom(source, publishedAt, minDelays).forEach((arrival, node) => {
+      const isDelivered = rumor.firstAcceptedAt(node) !== Infinity;
+      if (arrival === Infinity || !(isDelivered || up.has(node))) return;
+      if (isDelivered) hops = Math.max(hops, distances[node] as number);
+      ms = Math.max(ms, arrival - Math.max(publishedAt, recorder.joinedAt(node)) - clockError);
+    });
   }
-  return max;
+  const payloads = published.reduce((sum, { source }) => sum + up.size - Number(up.has(source)), 0);
+  return { payloads, hops, ms: roundToMicroseconds(ms) };
 }

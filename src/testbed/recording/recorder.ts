@@ -10,7 +10,7 @@ import type { Peer } from '../../core/protocol/context.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import { OriginFormatter } from '../../text/origin.js';
-import type { NetworkObserver, NodeStateChange } from '../engines/network-observer.js';
+import type { NetworkObserver, NodeStateChange, SentPacket } from '../engines/network-observer.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import { CustomMetricCollector } from './custom-metrics.js';
 import { RecordLimit } from './record-limit.js';
@@ -36,8 +36,6 @@ export class Recorder implements NetworkObserver {
   readonly order = new OrderChecker();
   /** Number of deliveries. A node that reloads a rumor or fetches it again does not add a delivery. */
   deliveries = 0;
-  /** Number of datagrams that delivered at least one new rumor. */
-  usefulDatagrams = 0;
   /** Formats origins, with the epoch if the node has published messages in several runs. */
   readonly origins = new OriginFormatter();
   readonly actions: RecordedAction[] = [];
@@ -46,29 +44,43 @@ export class Recorder implements NetworkObserver {
   private readonly joinTimes = new Map<number, number>();
   /** Times at which each node restarted, in ascending order. */
   private readonly restartTimes = new Map<number, number[]>();
-  private last = { at: -1, node: NO_NODE, from: NO_NODE };
 
   /**
    * @param arrivals Set if the strategy delivers rumors in any order. Rumors then count as delivered on arrival instead
    *   of in ID order.
+   * @param startedAt Time at which the recording starts.
    */
   constructor(
     nodes: number,
     customMetrics = new CustomMetricCollector(),
     private readonly arrivals?: { nodeOf(peer: Peer): number | undefined },
+    startedAt = 0,
   ) {
     this.customMetrics = customMetrics;
     this.deliveryTable = new DeliveryTable(nodes, this.origins);
-    this.load = new TrafficLoad(nodes);
+    this.load = new TrafficLoad(nodes, startedAt);
   }
 
-  onPacket(_at: number, from: number, _to: number, kind: string, bytes: number, delay: number, rumors: number): void {
-    this.load.add(from, kind, bytes, delay, rumors);
+  onPacket(
+    _at: number,
+    from: number,
+    to: number,
+    kind: string,
+    bytes: number,
+    delay: number,
+    messages: number,
+    sent?: SentPacket,
+  ): void {
+    this.load.add(from, to, kind, bytes, delay, messages, sent);
+  }
+
+  onPacketCut(sentAt: number): void {
+    this.load.addCut(sentAt);
   }
 
   onAccepted(at: number, node: number, origin: string, id: number, from: number): void {
     this.order.accept(at, node, origin, id);
-    if (this.deliveryTable.accept(at, node, origin, id, from)) this.countDelivery(at, node, from);
+    if (this.deliveryTable.accept(at, node, origin, id, from)) this.deliveries++;
   }
 
   onSkipped(at: number, node: number, origin: string, firstId: number, lastId: number, isDeleted = false): void {
@@ -90,7 +102,7 @@ export class Recorder implements NetworkObserver {
     const { origin, id } = event.rumor;
     const from = this.arrivals?.nodeOf(event.from);
     if (from === undefined) return;
-    if (this.deliveryTable.accept(at, node, origin, id, from)) this.countDelivery(at, node, from);
+    if (this.deliveryTable.accept(at, node, origin, id, from)) this.deliveries++;
   }
 
   /** Returns whether the node is recorded as having the rumor. */
@@ -98,15 +110,8 @@ export class Recorder implements NetworkObserver {
     return this.deliveryTable.find(origin, id)?.isStoredAt(node) === true;
   }
 
-  private countDelivery(at: number, node: number, from: number): void {
-    this.deliveries++;
-    const { last } = this;
-    if (last.at === at && last.node === node && last.from === from) return;
-    this.last = { at, node, from };
-    this.usefulDatagrams++;
-  }
-
   onNodeChange(at: number, node: number, change: NodeStateChange): void {
+    this.load.onNodeChange(at, node, change);
     if (change === 'added') this.joinTimes.set(node, at);
     if (change !== 'restarted' && change !== 'restarted-without-state') return;
     if (this.restartTimes.get(node)?.push(at) === undefined) this.restartTimes.set(node, [at]);

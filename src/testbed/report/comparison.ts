@@ -72,7 +72,7 @@ export function compareStrategies(strategies: readonly [StrategyRuns, ...Strateg
     return {
       measure,
       values: markBest(strategies, measure.number),
-      bound: resolveLowerBound(measure.bound, strategies[0]),
+      bound: resolveLowerBound(measure.bound, ...strategies),
     };
   });
 }
@@ -93,9 +93,12 @@ function markBest(strategies: readonly StrategyRuns[], name: SummaryMetric): rea
   }));
 }
 
-/** Resolves the lower bound of a metric. The bound does not depend on the strategy, so any strategy's runs will do. */
-export function resolveLowerBound(bound: SummaryMetric | 1 | undefined, { runs }: ScenarioRuns): number | undefined {
-  return typeof bound === 'string' ? metricDistribution(runs, bound).median : bound;
+/** Resolves the lower bound of a metric. Strategies can choose their own links, so the lowest of their bounds applies. */
+export function resolveLowerBound(
+  bound: SummaryMetric | 1 | undefined,
+  ...all: readonly ScenarioRuns[]
+): number | undefined {
+  return typeof bound === 'string' ? Math.min(...all.map(({ runs }) => metricDistribution(runs, bound).median)) : bound;
 }
 
 /** Returns the highest delivery latency of any strategy, in milliseconds. All coverage curves end at this time. */

@@ -15,7 +15,7 @@ import { type Cost, costPerDelivery, type NetworkReport } from '../recording/net
 import type { Recorder } from '../recording/recorder.js';
 import type { HistoryRecorder } from '../recording/run-history.js';
 import { type Distribution, distribution, mean } from '../recording/statistics.js';
-import { isStrategyTraffic, type Traffic } from '../recording/traffic-load.js';
+import { isEncryptedTraffic, isStrategyTraffic, type Traffic } from '../recording/traffic-load.js';
 import type { AssertionResult } from '../scenario/assertion.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
@@ -279,22 +279,26 @@ export function maxDeliveryLatency(runs: Reports): number {
 /**
  * Returns the median traffic per delivery across runs, or the median traffic if no run had deliveries. There is one
  * entry per packet kind, followed by totals for the strategy's packets, for the other packets, and for all packets.
+ * The first two totals are NaN if encryption hides the packet kinds.
  */
 export function trafficPerDelivery(runs: Reports): readonly (Cost & { readonly kind: string })[] {
   const hasDeliveries = runs.some(({ report }) => report.deliveries > 0);
   const kinds = [...new Set(runs.flatMap(({ report }) => report.traffic.map(({ kind }) => kind)))];
-  const costs = (kind: string, matches: (traffic: Traffic) => boolean) => {
+  const hasKinds = !runs.some(({ report }) => report.traffic.some(isEncryptedTraffic));
+  const costs = (kind: string, matches: (traffic: Traffic) => boolean, isKnown = true) => {
     const median = (part: keyof Cost) =>
-      medianOf(
-        runs,
-        (report) => costPerDelivery(report.traffic.filter(matches), hasDeliveries ? report.deliveries : 1)[part],
-      );
+      !isKnown
+        ? Number.NaN
+        : medianOf(
+            runs,
+            (report) => costPerDelivery(report.traffic.filter(matches), hasDeliveries ? report.deliveries : 1)[part],
+          );
     return { kind, packets: median('packets'), bytes: median('bytes'), bytesWithHeaders: median('bytesWithHeaders') };
   };
   return [
     ...kinds.map((kind) => costs(kind, (each) => each.kind === kind)),
-    costs('strategy total', isStrategyTraffic),
-    costs('node total', (each) => !isStrategyTraffic(each)),
+    costs('strategy total', isStrategyTraffic, hasKinds),
+    costs('node total', (each) => !isStrategyTraffic(each), hasKinds),
     costs('all', () => true),
   ];
 }
@@ -331,14 +335,6 @@ export function detectionTimeOf({ undetected, detectionTime = Number.NaN }: Memb
   return undetected > 0 ? Number.POSITIVE_INFINITY : detectionTime;
 }
 
-/**
- * Returns the mean traffic that a running node sent after the warm-up, in whole bytes per second including headers. It
- * is NaN if the run had no duration or no node is running at the end.
- */
-export function bytesPerSecondPerNode({ load, durationMs }: NetworkReport): number {
-  return load.bytes === undefined || durationMs === 0 ? Number.NaN : Math.round((1_000 * load.bytes.mean) / durationMs);
-}
-
 type MembershipRow = readonly [title: string, unit: string, read: (of: MembershipReport, run: NetworkReport) => number];
 
 const MEMBERSHIP_ROWS: readonly MembershipRow[] = [
@@ -348,7 +344,7 @@ const MEMBERSHIP_ROWS: readonly MembershipRow[] = [
   ['false failures', '', ({ falseFailures }) => falseFailures],
   ['undetected at the end', '', ({ undetected }) => undetected],
   ['missing at the end', '', ({ missing }) => missing],
-  ['bytes/s per node', '', (_membership, report) => bytesPerSecondPerNode(report)],
+  ['bytes/s per node', '', (_membership, report) => report.load.bytesPerSecond],
 ];
 
 /** Returns a header row and one row per membership metric, or no rows if the network has no membership. */

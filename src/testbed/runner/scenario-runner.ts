@@ -15,7 +15,7 @@ import { ConvergenceTarget, makeConvergenceCheck } from '../engines/convergence.
 import { InvariantViolationError } from '../engines/emulated/invariants.js';
 import type { Engine } from '../engines/engine.js';
 import type { CustomMetricCollector } from '../recording/custom-metrics.js';
-import { LinkHistory } from '../recording/link-history.js';
+import { LinkHistory, type MinDelays } from '../recording/link-history.js';
 import type { MembershipMonitor } from '../recording/membership-monitor.js';
 import { buildReport, type NetworkReport } from '../recording/network-report.js';
 import { NO_NODE, Recorder, type RumorRecord } from '../recording/recorder.js';
@@ -128,7 +128,12 @@ export class ScenarioRunner {
     this.generator = new WorkloadGenerator(engine, parts.random.fork('workload'), fail, this.evidence.started.start);
     // If any two nodes can exchange datagrams, the lower bounds assume a complete graph.
     const isComplete = isFullyConnected(scenario);
-    this.linkHistory = new LinkHistory(isComplete ? new CompleteGraph(engine.names.length) : parts.links);
+    // Real nodes use a link before it is reported, and members create a link by sending a datagram.
+    const hasExactTimes = engine.time.isVirtual && scenario.membership === undefined;
+    this.linkHistory = new LinkHistory(
+      isComplete ? new CompleteGraph(engine.names.length) : parts.links,
+      hasExactTimes,
+    );
     if (!isComplete) engine.observe(this.linkHistory);
     engine.observe({
       onNodeChange: (_at, node, change) => parts.measures.onNodeChange(engine.names[node] as string, change),
@@ -274,6 +279,7 @@ export class ScenarioRunner {
   /** Returns the metrics that have been recorded since the end of the warm-up. */
   report(): NetworkReport {
     const { engine, recorder, linkHistory } = this;
+    engine.reportCutPackets?.();
     return buildReport(recorder, {
       engine: engine.kind,
       clockError: engine.clockError,
@@ -282,7 +288,7 @@ export class ScenarioRunner {
       upNodes: this.upNodes(),
       unsentSources: engine.names.length === 1 ? [] : this.evidence.listUnsent().map(({ node }) => node),
       linkHistory,
-      minDelay: this.minLinkDelay,
+      minDelays: this.minDelays,
       warmUpTraffic: this.warmUpTraffic,
       membership: this.members?.report(),
     });
@@ -401,15 +407,15 @@ export class ScenarioRunner {
    */
   earliestArrivals({ source, publishedAt }: RumorRecord): Float64Array {
     if (source === NO_NODE) return new Float64Array();
-    return this.linkHistory.arrivalsFrom(source, publishedAt, this.minLinkDelay);
+    return this.linkHistory.arrivalsFrom(source, publishedAt, this.minDelays);
   }
 
-  /** Minimum delay of any link, in milliseconds. */
-  private get minLinkDelay(): number {
-    return (
-      minimumDelay(this.scenario.links) +
-      minimumPerLinkDelay(this.scenario.describedLinks, countLinks(this.parts.links))
-    );
+  private get minDelays(): MinDelays {
+    const { scenario, faults, parts } = this;
+    // Only the faults that have been active since the start have delayed every datagram.
+    const added = minimumDelay(faults.list().filter(({ isBase }) => isBase));
+    const own = isFullyConnected(scenario) ? 0 : minimumPerLinkDelay(scenario.describedLinks, countLinks(parts.links));
+    return { initial: added + own, added };
   }
 
   /** Discards the recorded data and starts recording again from the current time. */
@@ -439,7 +445,7 @@ export class ScenarioRunner {
   private createRecorder(): Recorder {
     const { engine, measures, strategies } = this.parts;
     const takesAnyOrder = [...strategies.values()].some((strategy) => strategy.takesAnyOrder);
-    return new Recorder(engine.names.length, measures, takesAnyOrder ? engine : undefined);
+    return new Recorder(engine.names.length, measures, takesAnyOrder ? engine : undefined, engine.time.now);
   }
 
   private isFinished(shouldStop: (progress: RunProgress) => boolean, limit: number): boolean {
@@ -463,6 +469,7 @@ export class ScenarioRunner {
   private stop(): void {
     this.timeline.stop();
     this.generator.stop();
+    this.engine.reportCutPackets?.();
     this.stopRecording();
   }
 

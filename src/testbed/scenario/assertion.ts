@@ -170,8 +170,8 @@ export const ASSERTION_KINDS = {
   ),
   redundancy: defineBounded(
     'amount',
-    'redundant payloads per delivery',
-    'Asserts that the number of redundant packets per delivery is within the given bounds. A received packet is redundant if it contains only duplicate rumors.',
+    'redundant copies per delivery',
+    'Asserts that the redundancy is within the given bounds. The redundancy is the number of copies of messages sent per delivery, minus 1.',
   ),
   maxHops: defineBounded(
     'amount',

@@ -16,6 +16,8 @@ import { linksBetween } from '../../support/graphs.js';
 
 const LINKS = linksBetween(4, [0, 1, 1, 2, 2, 3]);
 
+const delays = (ms: number) => ({ initial: ms, added: ms });
+
 function contextWith(upNodes: readonly number[], more: Partial<ReportContext> = {}): ReportContext {
   return {
     engine: 'emulated',
@@ -23,7 +25,7 @@ function contextWith(upNodes: readonly number[], more: Partial<ReportContext> = 
     ms: 1_000,
     upNodes,
     linkHistory: new LinkHistory(LINKS),
-    minDelay: 20,
+    minDelays: delays(20),
     ...more,
   };
 }
@@ -76,7 +78,7 @@ describe('buildReport', () => {
 
   test('buildReport computes lower bounds on the payload count, hop count and delivery time for the running nodes', () => {
     const recorder = recordLine();
-    expect(buildReport(recorder, contextWith([0, 1, 2, 3])).lowerBounds).toEqual({ payloads: 3, hops: 3, ms: 60 });
+    expect(buildReport(recorder, contextWith([0, 1, 2, 3])).lowerBounds).toEqual({ payloads: 3, hops: 2, ms: 60 });
     expect(buildReport(recorder, contextWith([0, 1, 2])).lowerBounds).toMatchObject({ payloads: 2, hops: 2, ms: 40 });
   });
 
@@ -93,23 +95,30 @@ describe('buildReport', () => {
     expect(perDelivery).toEqual({ rumors: 1, packets: 1.5, bytes: 80, bytesWithHeaders: 80 + 1.5 * 28, strategy });
   });
 
-  test('buildReport counts a datagram as redundant if it contains only duplicate rumors, but not if it was lost', () => {
+  test('buildReport counts every copy beyond the deliveries as redundant, including lost and bundled copies', () => {
     const recorder = recordLine();
-    for (const delay of [20, 20, 20, DROP]) recorder.onPacket(100, 0, 1, 'rumor', 60, delay, 1);
-    const { redundancy, packetsLost } = buildReport(recorder, contextWith([0, 1, 2, 3]));
-    expect({ redundancy, lost: packetsLost }).toEqual({ redundancy: 0.5, lost: 1 });
+    for (const delay of [20, DROP]) recorder.onPacket(100, 0, 1, 'rumor', 60, delay, 1);
+    recorder.onPacket(100, 0, 1, 'bundle', 100, 20, 3);
+    expect(buildReport(recorder, contextWith([0, 1, 2, 3]))).toMatchObject({ redundancy: 1.5, packetsLost: 1 });
   });
 
-  test('buildReport counts a bundle of new rumors as one useful datagram and a duplicate of the bundle as redundant', () => {
-    const recorder = new Recorder(2);
-    for (const id of [1, 2]) recorder.onAccepted(0, 0, 'a', id, NO_NODE);
-    recorder.onPacket(0, 0, 1, 'bundle', 100, 20, 2);
-    for (const id of [1, 2]) recorder.onAccepted(20, 1, 'a', id, 0);
-    recorder.onPacket(30, 0, 1, 'bundle', 100, 20, 2);
-    expect(buildReport(recorder, contextWith([0, 1]))).toMatchObject({
-      redundancy: 0.5,
-      perDelivery: { rumors: 2, packets: 1 },
+  test('buildReport reports the copies and the cost of the strategy as unknown if encryption hides them', () => {
+    const recorder = recordLine();
+    recorder.onPacket(100, 0, 1, 'encrypted', 60, 20, 0);
+    expect(buildReport(recorder, contextWith([0, 1, 2]))).toMatchObject({
+      redundancy: Number.NaN,
+      perDelivery: { rumors: Number.NaN, packets: 0.5, strategy: { packets: Number.NaN } },
     });
+  });
+
+  test('buildReport divides the bytes per second by the time for which the nodes ran', () => {
+    const recorder = new Recorder(2, undefined, undefined, 1_000);
+    recorder.onNodeChange(1_100, 1, 'paused');
+    recorder.onNodeChange(1_200, 1, 'crashed');
+    recorder.onNodeChange(1_850, 1, 'restarted');
+    recorder.onNodeChange(1_750, 2, 'added');
+    for (const node of [0, 1, 2]) recorder.onPacket(1_900, node, 0, 'status', 72, 20, 0);
+    expect(buildReport(recorder, contextWith([0, 1, 2])).load.bytesPerSecond).toBe(300 / 1.5);
   });
 
   test('buildReport reports the distribution of traffic per node, including headers', () => {
@@ -297,7 +306,7 @@ describe('DeliveryTable', () => {
 test('LinkHistory returns shortest-path hops and arrival times for a static topology', () => {
   const history = new LinkHistory(linksBetween(5, [0, 1, 1, 2, 2, 3]));
   expect([...history.hopsFrom(0)]).toEqual([0, 1, 2, 3, Number.POSITIVE_INFINITY]);
-  expect([...history.arrivalsFrom(0, 100, 20)]).toEqual([100, 120, 140, 160, Number.POSITIVE_INFINITY]);
+  expect([...history.arrivalsFrom(0, 100, delays(20))]).toEqual([100, 120, 140, 160, Number.POSITIVE_INFINITY]);
 });
 
 test('LinkHistory waits for links that come up later and avoids links that are down', () => {
@@ -306,9 +315,13 @@ test('LinkHistory waits for links that come up later and avoids links that are d
   history.onLinkChange(600, 1, 2, false);
   history.onLinkChange(900, 2, 1, true);
   history.onLinkChange(950, 0, 1, false);
-  expect([...history.arrivalsFrom(0, 100, 20)]).toEqual([100, 120, 520]);
-  expect([...history.arrivalsFrom(0, 650, 20)]).toEqual([650, 670, 920]);
-  expect([...history.arrivalsFrom(0, 960, 20)]).toEqual([960, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY]);
+  expect([...history.arrivalsFrom(0, 100, delays(20))]).toEqual([100, 120, 520]);
+  expect([...history.arrivalsFrom(0, 650, delays(20))]).toEqual([650, 670, 920]);
+  expect([...history.arrivalsFrom(0, 960, delays(20))]).toEqual([
+    960,
+    Number.POSITIVE_INFINITY,
+    Number.POSITIVE_INFINITY,
+  ]);
   expect([...history.hopsFrom(0)]).toEqual([0, 1, 2]);
 });
 
@@ -316,7 +329,7 @@ test('LinkHistory prefers a longer path that arrives earlier, and includes nodes
   const history = new LinkHistory(linksBetween(3, [0, 1, 1, 2]));
   history.onLinkChange(300, 0, 2, true);
   history.onLinkChange(400, 2, 3, true);
-  expect([...history.arrivalsFrom(0, 0, 10)]).toEqual([0, 10, 20, 410]);
+  expect([...history.arrivalsFrom(0, 0, delays(10))]).toEqual([0, 10, 20, 410]);
   expect([...history.hopsFrom(0)]).toEqual([0, 1, 1, 2]);
 });
 
@@ -324,6 +337,22 @@ test('LinkHistory finds one-hop paths in a complete graph of 100,000 nodes witho
   const history = new LinkHistory(new CompleteGraph(100_000));
   expect(history.size).toBe(100_000);
   expect(Math.max(...history.hopsFrom(7).slice(0, 1_000))).toBe(1);
+});
+
+test('LinkHistory does not search the links of a large complete graph that has changed', () => {
+  const history = new LinkHistory(new CompleteGraph(100_000));
+  history.onLinkChange(5, 0, 1, false);
+  expect(history.arrivalsFrom(0, 10, delays(20))[1]).toBe(30);
+});
+
+test('LinkHistory keeps a link that still carries datagrams, and ignores the times of changes unless they are exact', () => {
+  const [exact, inexact] = [true, false].map((hasExactTimes) => {
+    const history = new LinkHistory(linksBetween(3, [0, 1]), hasExactTimes);
+    history.onLinkChange(50, 0, 1, false, true);
+    history.onLinkChange(500, 1, 2, true);
+    return [...history.arrivalsFrom(0, 100, { initial: 20, added: 5 })];
+  });
+  expect({ exact, inexact }).toEqual({ exact: [100, 120, 505], inexact: [100, 120, 125] });
 });
 
 test('percentile returns one of the input values without interpolating', () => {

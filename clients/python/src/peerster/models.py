@@ -1033,7 +1033,7 @@ class Report:
         packets_per_delivery: Packets sent per delivery.
         bytes_per_delivery: Bytes sent per delivery, excluding IP and UDP headers.
         bytes_with_headers_per_delivery: Bytes sent per delivery, including IP and UDP headers.
-        redundancy: Received packets that contained only duplicate rumors, per delivery.
+        redundancy: Relative message redundancy, which is the copies of messages sent per delivery, minus 1.
         max_hops: Longest delivery path, in links. 0 if the length is unknown.
         lower_bound_payloads: Minimum number of rumor transmissions needed to reach every node.
         lower_bound_hops: Minimum number of hops needed to reach the farthest node.

@@ -430,11 +430,7 @@ function formatReport(networkReport: api.NetworkReport): string {
   const rows = [
     ['nodes up', formatNumber(networkReport.upNodeCount), ''],
     ['rumors', formatNumber(Number(networkReport.rumorCount)), ''],
-    [
-      'deliveries',
-      formatNumber(Number(networkReport.deliveryCount)),
-      `lower bound ${formatNumber(Number(networkReport.lowerBoundPayloads))}`,
-    ],
+    ['deliveries', formatNumber(Number(networkReport.deliveryCount)), ''],
     ...networkReport.coverage.map(({ fraction, time }) => [
       `time to ${formatPercent(fraction)}`,
       time === undefined ? 'not reached' : formatMs(time),

@@ -213,7 +213,7 @@ export interface SentDatagram {
   delay:
     | Duration
     | undefined;
-  /** The number of rumors in the datagram. */
+  /** The number of rumors in the datagram, not counting route rumors. */
   rumorCount: number;
   /**
    * The encoded GossipPacket if it is a private message, a data request or a data reply, and empty otherwise. Each

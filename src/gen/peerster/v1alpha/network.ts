@@ -2859,10 +2859,7 @@ export interface NetworkReport {
   bytesPerDelivery: number;
   /** The average number of bytes sent per delivery, including IP and UDP headers. */
   bytesWithHeadersPerDelivery: number;
-  /**
-   * The average number of redundant datagrams received per delivery. A datagram is redundant if it contains only rumors
-   * that the receiver already has.
-   */
+  /** The relative message redundancy, which is `rumors_per_delivery` minus 1. */
   redundancy: number;
   /** The largest number of hops that any rumor traveled to reach a node, or 0 if the number is unknown. */
   maxHops: number;
@@ -2872,17 +2869,20 @@ export interface NetworkReport {
    */
   lowerBoundPayloads: bigint;
   /**
-   * The minimum number of hops from the publishers to the farthest nodes, considering every link that existed during
-   * the run.
+   * The minimum number of hops from the publishers to the farthest nodes that their rumors reached, considering every
+   * link that existed during the run.
    */
   lowerBoundHops: number;
   /** The minimum possible time for a rumor to reach the last node, given the links that existed and their minimum delay. */
   lowerBoundTime:
     | Duration
     | undefined;
-  /** The average number of rumor copies sent per delivery. One datagram can carry several rumors. */
+  /**
+   * The average number of copies of messages sent per delivery, including lost copies but not route rumors. One datagram
+   * can carry several copies. NaN if the copies cannot be counted, for example in encrypted datagrams on real sockets.
+   */
   rumorsPerDelivery: number;
-  /** The number of datagrams that the busiest node sent. */
+  /** The number of datagrams that the busiest running node sent. */
   maxPacketsPerNode: bigint;
   /** The accuracy of the member lists. Unset if the network has no membership. */
   membership: MembershipReport | undefined;

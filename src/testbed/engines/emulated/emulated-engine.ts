@@ -386,7 +386,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   private removeLink(a: number, b: number, isCut = true): void {
     this.links.remove(a, b, isCut);
     this.note(`unlink ${a} ${b}`);
-    this.observers.onLinkChange(this.now, a, b, false);
+    this.observers.onLinkChange(this.now, a, b, false, !isCut);
   }
 
   /** Adds and removes links to match a node's peer list after an API call has changed the list. */

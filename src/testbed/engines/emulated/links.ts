@@ -42,6 +42,11 @@ export class LinkTable {
     return (this.linkCount ??= countLinks(this.initial));
   }
 
+  /** Whether any link has ever been cut. */
+  get hasCuts(): boolean {
+    return this.cutLinks.size > 0;
+  }
+
   /** Returns the initial graph if it still describes this node's links, and undefined otherwise. */
   unchanged(node: number): Links | undefined {
     return this.changed.has(node) || node >= this.initial.nodes ? undefined : this.initial;

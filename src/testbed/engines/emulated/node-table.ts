@@ -31,7 +31,7 @@ export interface DatagramInTransit {
   readonly datagram: Datagram;
   /** The datagram as it was sent. It differs from `datagram` if a fault corrupted the datagram. */
   readonly sent: Datagram;
-  /** The packet inside an encrypted datagram. The receiver uses this object if the datagram is authentic. */
+  /** The packet inside an encoded datagram. If the datagram is encrypted and authentic, the receiver uses this object. */
   readonly content: WirePacket | undefined;
   /** Size of the sent datagram in bytes, excluding IP and UDP headers. */
   readonly bytes: number;
@@ -40,6 +40,10 @@ export interface DatagramInTransit {
    * again before it arrives.
    */
   readonly cuts: number;
+  /** Transit time in milliseconds. */
+  readonly delay: number;
+  /** Send time, which is set only in a datagram's fastest copy, until that copy has arrived or is reported as lost. */
+  sentAt: number | undefined;
 }
 
 /** An action that runs as one step of a node. */

@@ -25,7 +25,7 @@ import type { Packet } from '../../../core/protocol/packet.js';
 import { summarize } from '../../../core/rumors/log-entry.js';
 import type { Auditor } from '../../../core/runtime/runtime.js';
 import { checkClusterHeader } from '../../../wire/cluster-header.js';
-import { type Bundle, countRumors, encode, encodedSize, isPathPacket, type WirePacket } from '../../../wire/codec.js';
+import { type Bundle, countMessages, encode, encodedSize, isPathPacket, type WirePacket } from '../../../wire/codec.js';
 import { DecodeCache } from '../../../wire/decode-cache.js';
 import { EncryptionLayer } from '../../../wire/encryption/encryption-layer.js';
 import { BundlingQueue, datagramOverheadBytes, receiveDatagram, receivePathPacket } from '../../../wire/endpoint.js';
@@ -219,11 +219,24 @@ export abstract class Simulator implements Outbox {
     const { to, from, datagram, sent, content, bytes } = arrival;
     // A cut also drops the datagrams that a paused node has buffered. Otherwise the node would discover their sender
     // again when it resumes, and so restore the link.
-    if (arrival.cuts !== this.links.cutsOf(from, to)) return;
+    if (arrival.cuts !== this.links.cutsOf(from, to)) return this.reportCut(arrival);
+    arrival.sentAt = undefined;
     const node = this.nodes.at(to);
     if (node.state === 'paused' && (node.deferred ??= new DeferredInputs()).datagrams.length < MAX_BUFFERED_DATAGRAMS)
       node.deferred.datagrams.push(arrival);
     if (node.state === 'up' || this.leaving.has(to)) this.deliver(to, from, datagram, bytes, sent, content);
+  }
+
+  /** See `Engine.reportCutPackets`. */
+  reportCutPackets(): void {
+    if (!this.links.hasCuts) return;
+    for (const event of this.queue.values())
+      if (typeof event === 'object' && event.cuts !== this.links.cutsOf(event.from, event.to)) this.reportCut(event);
+  }
+
+  private reportCut(arrival: DatagramInTransit): void {
+    if (arrival.sentAt !== undefined) this.observers.onPacketCut(arrival.sentAt);
+    arrival.sentAt = undefined;
   }
 
   /** Delivers a datagram to a node immediately. `sent` is the datagram before any corruption. */
@@ -404,58 +417,53 @@ export abstract class Simulator implements Outbox {
     if (this.datagramObservers.length === 0) return this.transmit(packet, to, sizeWithEnvelope(size, mode));
     const dialect = packet.kind === 'private' ? this.node(this.current).peers.dialect(to) : 'course';
     const bytes = withEnvelope(encode(packet, dialect), mode);
-    this.transmit(bytes, to, bytes.length);
+    this.transmit(bytes, to, bytes.length, packet);
   }
 
   /**
    * Puts a datagram from the current node on a link. `bytes` is the size without IP and UDP headers, and `content` is
-   * the packet inside an encrypted datagram.
+   * the packet inside an encoded or encrypted datagram.
    */
   transmit(datagram: Datagram, { port: to }: Peer, bytes: number, content?: WirePacket): void {
-    const { now, current: from } = this;
+    const { now, current: from, observers, format } = this;
     const { core, counters } = this.nodes.at(from);
+    const packet = content ?? datagram;
     for (const observer of this.datagramObservers) observer.sent?.(now, from, to, datagram as Uint8Array);
-    countPacket(counters, 'countOut', content ?? datagram, bytes);
-    this.invariants?.checkPacket(core, content ?? datagram, now);
-    for (let copies = 1 + this.behavior.extraCopies(from, to, now); copies > 0; copies--)
-      this.sendCopy(datagram, to, bytes, content);
-  }
-
-  private sendCopy(datagram: Datagram, to: number, bytes: number, content: WirePacket | undefined): void {
-    const { now, current: from, links, observers, behavior } = this;
-    this.extraWork += COSTS.sentDatagram;
+    countPacket(counters, 'countOut', packet, bytes);
+    this.invariants?.checkPacket(core, packet, now);
     this.sent.packets++;
     this.sent.bytes += bytes;
+    let fastest: DatagramInTransit | undefined;
+    for (let copies = 1 + this.behavior.extraCopies(from, to, now); copies > 0; copies--) {
+      const copy = this.sendCopy(datagram, to, bytes, content);
+      if (copy !== undefined && (fastest === undefined || copy.delay < fastest.delay)) fastest = copy;
+    }
+    if (fastest !== undefined) fastest.sentAt = now;
+    if (!observers.wantsPackets) return;
+    const isBytes = packet instanceof Uint8Array;
+    const kind = isBytes ? format.kindOf(packet) : counterLabelOf(packet);
+    const messages = isBytes ? format.messagesIn(packet) : countMessages(packet);
+    observers.onPacket(now, from, to, kind, bytes, fastest?.delay ?? DROP, messages, packet);
+  }
+
+  /** Schedules the arrival of one copy of a datagram. Returns the copy, or undefined if the link drops it. */
+  private sendCopy(
+    sent: Datagram,
+    to: number,
+    bytes: number,
+    content: WirePacket | undefined,
+  ): DatagramInTransit | undefined {
+    const { now, current: from, links, behavior } = this;
+    this.extraWork += COSTS.sentDatagram;
     const time = links.carries(from, to) ? behavior.transitTime(from, to, bytes, now) : DROP;
     const delay = this.hasPrograms ? Math.max(MIN_STDIO_TRANSIT_MS, Math.ceil(time)) : time;
-    this.digest?.packet(now, from, to, delay, encodeDatagram(datagram, this.options.mode));
-    if (observers.wantsPackets) {
-      const seen = content ?? datagram;
-      const isBytes = seen instanceof Uint8Array;
-      const kind = isBytes ? this.format.kindOf(seen) : counterLabelOf(seen);
-      observers.onPacket(
-        now,
-        from,
-        to,
-        kind,
-        bytes,
-        delay,
-        isBytes ? this.format.rumorsIn(seen) : countRumors(seen),
-        seen,
-      );
-    }
-    if (delay === DROP) return;
+    this.digest?.packet(now, from, to, delay, encodeDatagram(sent, this.options.mode));
+    if (delay === DROP) return undefined;
     const change = behavior.changeOf(from, to, now);
-    const arriving = change === undefined ? datagram : change(encodeDatagram(datagram, this.options.mode));
-    this.queue.put(roundToMicroseconds(now + delay), {
-      to,
-      from,
-      datagram: arriving,
-      sent: datagram,
-      content,
-      bytes,
-      cuts: links.cutsOf(from, to),
-    });
+    const datagram = change === undefined ? sent : change(encodeDatagram(sent, this.options.mode));
+    const copy = { to, from, datagram, sent, content, bytes, cuts: links.cutsOf(from, to), delay, sentAt: undefined };
+    this.queue.put(roundToMicroseconds(now + delay), copy);
+    return copy;
   }
 
   /** Adds a note to the run's digest. */

@@ -5,7 +5,13 @@ import { coverageChart } from '../charts/coverage.js';
 import { renderInfectionTree } from '../charts/graphs.js';
 import { CARD_SIZE } from '../charts/plot.js';
 import { seriesClass } from '../charts/theme.js';
-import { type ComparisonRow, compareStrategies, getCoverageCurveEndMs, type StrategyRuns } from '../comparison.js';
+import {
+  type ComparisonRow,
+  compareStrategies,
+  getCoverageCurveEndMs,
+  resolveLowerBound,
+  type StrategyRuns,
+} from '../comparison.js';
 import { escapeMarkup } from '../format.js';
 import { formatProvenance, type Provenance } from '../provenance.js';
 import {
@@ -127,7 +133,7 @@ function coverageSection(strategies: Strategies): Section {
     heading: 'Coverage',
     isHalf: true,
     caption: `Fraction of nodes that have received a rumor, by time since publication, averaged over all rumors.${band}`,
-    content: `<p>${keys}</p><figure>${coverageChart(curves, metricDistribution(runs, 'lowerBoundMs').median, { ...CARD_SIZE, height: 340 })}</figure>`,
+    content: `<p>${keys}</p><figure>${coverageChart(curves, resolveLowerBound('lowerBoundMs', ...strategies) ?? 0, { ...CARD_SIZE, height: 340 })}</figure>`,
   };
 }
 

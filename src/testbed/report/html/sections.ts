@@ -16,7 +16,6 @@ import type { StrategyRuns } from '../comparison.js';
 import { escapeMarkup, formatValue } from '../format.js';
 import { formatProvenance, type Provenance, type SourceFile } from '../provenance.js';
 import {
-  bytesPerSecondPerNode,
   computeCoverageCurve,
   customMetricCurve,
   customMetricTable,
@@ -116,7 +115,7 @@ function listKeyFigures({ runs, scenario }: StrategyRuns): KeyFigure[] {
           format('packetsPerDelivery'),
           `${format('bytesWithHeadersPerDelivery')} bytes with headers`,
         ]
-      : ['Bytes/s per node', formatNumber(medianOf(runs, bytesPerSecondPerNode)), 'with headers'],
+      : ['Bytes/s per node', formatNumber(medianOf(runs, ({ load }) => load.bytesPerSecond)), 'with headers'],
   );
   if (runs[0].report.membership !== undefined) {
     const time = medianOf(runs, ({ membership }) => (membership ? detectionTimeOf(membership) : Number.NaN));
@@ -329,12 +328,12 @@ function trafficSection({ runs, summary, scenario }: StrategyRuns): Section {
     .slice(0, -3)
     .filter(({ packets }) => Number.isFinite(packets))
     .map(({ kind, packets }) => ({ name: kind, value: packets }));
-  const { redundancy } = summary.metrics;
-  const heading = redundancy === undefined ? 'Packets sent' : 'Packets per delivery';
+  const hasDeliveries = summary.metrics.packetsPerDelivery !== undefined;
+  const heading = hasDeliveries ? 'Packets per delivery' : 'Packets sent';
   const efficiency = publishesFiles(scenario)
     ? 'Each completed download counts as one delivery.'
-    : `Rumors per delivery: ${formatMedian(runs, 'rumorsPerDelivery')} (the lower bound is 1). Redundant rumor packets received per delivery: ${formatMedian(runs, 'redundancy')}.`;
-  const caption = redundancy === undefined ? 'Nothing was delivered.' : efficiency;
+    : `Rumors per delivery: ${formatMedian(runs, 'rumorsPerDelivery')} (the lower bound is 1). Redundancy: ${formatMedian(runs, 'redundancy')}.`;
+  const caption = hasDeliveries ? efficiency : 'Nothing was delivered.';
   const table = htmlTable(['kind', 'packets', 'bytes', 'bytes with headers'], rows);
   return {
     heading,

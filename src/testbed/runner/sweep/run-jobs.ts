@@ -1,5 +1,5 @@
 // Schedules and executes the runs of a sweep.
-import { bytesPerSecondPerNode, detectionTimeOf, getMetric, summarizeCustomMetrics } from '../../report/results.js';
+import { detectionTimeOf, getMetric, summarizeCustomMetrics } from '../../report/results.js';
 import { type MEMBERSHIP_COLUMNS, SWEEP_METRICS, type SweepRun } from '../../report/sweep/metrics.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
@@ -76,7 +76,7 @@ async function executeSweepRun(
     detection_time_ms: detectionTimeOf(membership),
     detections: membership.detections,
     false_failures: membership.falseFailures,
-    bytes_per_second_per_node: bytesPerSecondPerNode(report),
+    bytes_per_second_per_node: report.load.bytesPerSecond,
   };
   const measured = Object.entries(accuracy ?? {}).filter(([, value]) => !Number.isNaN(value));
   return {

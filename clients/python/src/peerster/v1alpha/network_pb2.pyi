@@ -4942,9 +4942,7 @@ class NetworkReport(google.protobuf.message.Message):
     bytes_with_headers_per_delivery: builtins.float
     """The average number of bytes sent per delivery, including IP and UDP headers."""
     redundancy: builtins.float
-    """The average number of redundant datagrams received per delivery. A datagram is redundant if it contains only rumors
-    that the receiver already has.
-    """
+    """The relative message redundancy, which is `rumors_per_delivery` minus 1."""
     max_hops: builtins.int
     """The largest number of hops that any rumor traveled to reach a node, or 0 if the number is unknown."""
     lower_bound_payloads: builtins.int
@@ -4952,13 +4950,15 @@ class NetworkReport(google.protobuf.message.Message):
     node other than the publisher.
     """
     lower_bound_hops: builtins.int
-    """The minimum number of hops from the publishers to the farthest nodes, considering every link that existed during
-    the run.
+    """The minimum number of hops from the publishers to the farthest nodes that their rumors reached, considering every
+    link that existed during the run.
     """
     rumors_per_delivery: builtins.float
-    """The average number of rumor copies sent per delivery. One datagram can carry several rumors."""
+    """The average number of copies of messages sent per delivery, including lost copies but not route rumors. One datagram
+    can carry several copies. NaN if the copies cannot be counted, for example in encrypted datagrams on real sockets.
+    """
     max_packets_per_node: builtins.int
-    """The number of datagrams that the busiest node sent."""
+    """The number of datagrams that the busiest running node sent."""
     @property
     def time(self) -> google.protobuf.duration_pb2.Duration:
         """The length of the measurement period, in network time."""

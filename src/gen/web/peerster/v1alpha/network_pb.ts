@@ -5454,8 +5454,7 @@ export type NetworkReport = Message<"peerster.v1alpha.NetworkReport"> & {
   bytesWithHeadersPerDelivery: number;
 
   /**
-   * The average number of redundant datagrams received per delivery. A datagram is redundant if it contains only rumors
-   * that the receiver already has.
+   * The relative message redundancy, which is `rumors_per_delivery` minus 1.
    *
    * @generated from field: double redundancy = 15;
    */
@@ -5477,8 +5476,8 @@ export type NetworkReport = Message<"peerster.v1alpha.NetworkReport"> & {
   lowerBoundPayloads: bigint;
 
   /**
-   * The minimum number of hops from the publishers to the farthest nodes, considering every link that existed during
-   * the run.
+   * The minimum number of hops from the publishers to the farthest nodes that their rumors reached, considering every
+   * link that existed during the run.
    *
    * @generated from field: uint32 lower_bound_hops = 18;
    */
@@ -5492,14 +5491,15 @@ export type NetworkReport = Message<"peerster.v1alpha.NetworkReport"> & {
   lowerBoundTime?: Duration | undefined;
 
   /**
-   * The average number of rumor copies sent per delivery. One datagram can carry several rumors.
+   * The average number of copies of messages sent per delivery, including lost copies but not route rumors. One datagram
+   * can carry several copies. NaN if the copies cannot be counted, for example in encrypted datagrams on real sockets.
    *
    * @generated from field: double rumors_per_delivery = 20;
    */
   rumorsPerDelivery: number;
 
   /**
-   * The number of datagrams that the busiest node sent.
+   * The number of datagrams that the busiest running node sent.
    *
    * @generated from field: uint64 max_packets_per_node = 21;
    */

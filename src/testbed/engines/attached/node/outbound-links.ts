@@ -15,7 +15,7 @@ import { canonicalHost } from '../../../../node/udp/addresses/address.js';
 import { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import { SYSTEM_CLOCK } from '../../../../node/udp/system-clock.js';
 import { decode, encode } from '../../../../wire/codec.js';
-import { countRumorsInDatagram, datagramKind } from '../../../scenario/external/courses/peerster.js';
+import { countMessagesInDatagram, datagramKind } from '../../../scenario/external/courses/peerster.js';
 import { type ActiveFault, ActiveFaults } from '../../../scenario/faults/active-faults.js';
 import { LinkEmulator } from '../../sockets/proxy/link-emulator.js';
 
@@ -209,7 +209,7 @@ export class OutboundLinks {
       kind: datagramKind(bytes),
       bytes: bytes.length,
       delay,
-      rumors: countRumorsInDatagram(bytes),
+      rumors: countMessagesInDatagram(bytes),
       unicastPacket: summarizeUnicast(bytes),
     });
   }
@@ -302,6 +302,7 @@ export interface ReportedDatagram {
   readonly bytes: number;
   /** Transit time in milliseconds, or DROP if the datagram is lost. */
   readonly delay: number;
+  /** Number of rumors, not counting route rumors. */
   readonly rumors: number;
   /** The result of `summarizeUnicast`. */
   readonly unicastPacket: Uint8Array;

@@ -10,11 +10,15 @@ interface LinkEmulatorOptions<Link> {
   /** Returns the current time in milliseconds, which is passed to `behavior` as `now`. */
   readonly clock: () => number;
   /**
-   * Called once for every datagram, before any copy is delivered. `delay` is the transit time in milliseconds, or DROP.
+   * Called once for every datagram, before any copy is delivered. `delay` is the transit time of the fastest copy in
+   * milliseconds, or DROP if every copy is lost.
    */
   readonly onSent: (now: number, link: Link, bytes: Uint8Array, delay: number) => void;
-  /** Called to deliver a datagram. `arriving` and `sent` are the same object unless a fault corrupted the datagram. */
-  readonly deliver: (link: Link, arriving: Uint8Array, sent: Uint8Array) => void;
+  /**
+   * Called to deliver a copy of a datagram. `arriving` and `sent` are the same object unless a fault corrupted the copy.
+   * The send time `sentAt` is set only for the fastest copy.
+   */
+  readonly deliver: (link: Link, arriving: Uint8Array, sent: Uint8Array, sentAt: number | undefined) => void;
 }
 
 /** A datagram that is waiting for its delay to elapse. */
@@ -22,6 +26,7 @@ interface DelayedDatagram<Link> {
   readonly arriving: Uint8Array;
   readonly sent: Uint8Array;
   readonly link: Link;
+  readonly sentAt: number | undefined;
 }
 
 /** Applies packet loss, delay, duplication and corruption to datagrams in real time. */
@@ -35,14 +40,24 @@ export class LinkEmulator<Link> {
 
   /** Sends a datagram from node `from` to node `to`. `link` is passed through to `onSent` and `deliver`. */
   send(from: number, to: number, bytes: Uint8Array, link: Link): void {
-    const { behavior, clock, onSent } = this.options;
+    const { behavior, clock, onSent, deliver } = this.options;
     const now = clock();
-    let extraCopies = behavior.extraCopies(from, to, now);
-    const delay = behavior.transitTime(from, to, bytes.length, now);
-    onSent(now, link, bytes, delay);
-    this.forward(from, to, bytes, link, now, delay);
-    for (; extraCopies > 0; extraCopies--)
-      this.forward(from, to, bytes, link, now, behavior.transitTime(from, to, bytes.length, now));
+    const copies: { readonly delay: number; readonly arriving: Uint8Array }[] = [];
+    for (let count = 1 + behavior.extraCopies(from, to, now); count > 0; count--) {
+      const delay = behavior.transitTime(from, to, bytes.length, now);
+      if (delay !== DROP) copies.push({ delay, arriving: behavior.changeOf(from, to, now)?.(bytes) ?? bytes });
+    }
+    const [fastest] = copies.sort((a, b) => a.delay - b.delay);
+    onSent(now, link, bytes, fastest?.delay ?? DROP);
+    for (const copy of copies) {
+      const { delay, arriving } = copy;
+      const sentAt = copy === fastest ? now : undefined;
+      if (delay <= 0) deliver(link, arriving, bytes, sentAt);
+      else {
+        this.delayed.put(now + delay, { arriving, sent: bytes, link, sentAt });
+        this.timer.set(this.delayed.next);
+      }
+    }
   }
 
   /** Stops delivery. Datagrams in flight are lost. */
@@ -50,19 +65,10 @@ export class LinkEmulator<Link> {
     this.timer.stop();
   }
 
-  private forward(from: number, to: number, sent: Uint8Array, link: Link, now: number, delay: number): void {
-    if (delay === DROP) return;
-    const { behavior, deliver } = this.options;
-    const arriving = behavior.changeOf(from, to, now)?.(sent) ?? sent;
-    if (delay <= 0) return deliver(link, arriving, sent);
-    this.delayed.put(now + delay, { arriving, sent, link });
-    this.timer.set(this.delayed.next);
-  }
-
   private deliverDue(): void {
     const now = this.options.clock();
     for (let next = this.delayed.take(now); next !== undefined; next = this.delayed.take(now))
-      this.options.deliver(next.link, next.arriving, next.sent);
+      this.options.deliver(next.link, next.arriving, next.sent, next.sentAt);
     if (this.delayed.size > 0) this.timer.set(this.delayed.next);
   }
 }

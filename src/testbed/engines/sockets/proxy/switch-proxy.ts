@@ -107,7 +107,7 @@ export class SwitchProxy {
         format.kindOf(bytes),
         bytes.length,
         delay,
-        format.rumorsIn(bytes),
+        format.messagesIn(bytes),
         bytes,
       );
     for (const observer of this.observers) observer.sent?.(now, from, to, bytes);

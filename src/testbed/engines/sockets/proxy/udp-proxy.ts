@@ -22,7 +22,7 @@ export interface UdpProxyOptions {
   /** Returns the current time in milliseconds, which is passed to `behavior` and to all observers. */
   readonly clock: () => number;
   /** Observers to notify of every sent datagram, including lost datagrams. */
-  readonly networkObservers?: Pick<NetworkObservers, 'wantsPackets' | 'onPacket'>;
+  readonly networkObservers?: Pick<NetworkObservers, 'wantsPackets' | 'onPacket' | 'onPacketCut'>;
   /** The datagram format. The default is Peerster's own format. */
   readonly format?: DatagramFormat;
 }
@@ -56,7 +56,7 @@ export class UdpProxy {
       behavior: options.behavior,
       clock: options.clock,
       onSent: (now, ingress, bytes, delay) => this.onSent(now, ingress, bytes, delay),
-      deliver: (ingress, arriving, sent) => this.deliver(ingress, arriving, sent),
+      deliver: (ingress, arriving, sent, sentAt) => this.deliver(ingress, arriving, sent, sentAt),
     });
   }
 
@@ -196,16 +196,17 @@ export class UdpProxy {
         format.kindOf(bytes),
         bytes.length,
         delay,
-        format.rumorsIn(bytes),
+        format.messagesIn(bytes),
         bytes,
       );
     for (const observer of this.observers) observer.sent?.(now, from, to, bytes);
   }
 
-  private deliver(ingress: ProxyPort, bytes: Uint8Array, sent: Uint8Array): void {
+  private deliver(ingress: ProxyPort, bytes: Uint8Array, sent: Uint8Array, sentAt: number | undefined): void {
     const egress = this.portOf(ingress.seenBy, ingress.node);
     // A link that was removed and recreated has new ports, so datagrams sent before the removal are dropped.
     const isLinked = this.portOf(ingress.node, ingress.seenBy) === ingress;
+    if (!isLinked && sentAt !== undefined) this.options.networkObservers?.onPacketCut(sentAt);
     const arriving = egress === undefined ? bytes : this.readdress(bytes, ingress, egress.address);
     if (!isLinked || egress?.send(arriving) !== true || this.observers.length === 0) return;
     const now = this.options.clock();

@@ -47,8 +47,8 @@ export interface SocketAddress {
 export interface DatagramFormat {
   /** Returns the packet kind of a datagram, as shown in reports. */
   readonly kindOf: (datagram: Uint8Array) => string;
-  /** Returns the number of rumors in a datagram. */
-  readonly rumorsIn: (datagram: Uint8Array) => number;
+  /** Returns the number of broadcast messages in a datagram. Route rumors and private messages do not count. */
+  readonly messagesIn: (datagram: Uint8Array) => number;
   /**
    * Replaces a node address inside a datagram with `address`. If the protocol identifies nodes by address, every
    * occurrence of `former` is replaced. Otherwise, the sender's address is replaced.

@@ -35,7 +35,7 @@ export const MAELSTROM: Course = {
   isTopologyAdvisory: true,
   datagrams: {
     kindOf: () => 'json',
-    rumorsIn: (message) => findBroadcastNumbers(message).length,
+    messagesIn: (message) => findBroadcastNumbers(message).length,
     readdress: (bytes) => bytes,
     greeting: new Uint8Array(),
   },

@@ -6,7 +6,7 @@
 import { formatAddress } from '../../../../core/protocol/address.js';
 import { simple, status } from '../../../../core/protocol/packet.js';
 import { encryptedKindOf } from '../../../../wire/cluster-header.js';
-import { countRumors, decode, encode, PACKET_FIELD_NUMBERS } from '../../../../wire/codec.js';
+import { countMessages, decode, encode, GREETED_TAG, PACKET_FIELD_NUMBERS } from '../../../../wire/codec.js';
 import { withoutEnvelope } from '../../../../wire/envelope.js';
 import { COUNTER_LABELS, type CounterLabel } from '../../../../wire/packet-counters.js';
 import type { Course, DatagramFormat } from './course.js';
@@ -71,10 +71,7 @@ export function datagramKind(bytes: Uint8Array): CounterLabel | 'encrypted' | 'u
   return kind === 'status' && hasStrategyMessage(datagram) ? 'strategy_message' : kind;
 }
 
-/**
- * Reports whether a datagram that starts with a Status contains more data. Any such data is a message from a
- * dissemination strategy.
- */
+/** Reports whether the Status at the start of a datagram is followed by a message from a dissemination strategy. */
 function hasStrategyMessage(datagram: Uint8Array): boolean {
   let length = 0;
   let at = 1;
@@ -82,15 +79,15 @@ function hasStrategyMessage(datagram: Uint8Array): boolean {
     byte = datagram[at] as number;
     length += (byte & 0x7f) * 128 ** (at - 1);
   }
-  return at + length < datagram.length;
+  return datagram[at + length] === GREETED_TAG;
 }
 
-/** Returns the number of rumors in a datagram. Only bundles and fragments need to be decoded. */
-export function countRumorsInDatagram(datagram: Uint8Array): number {
+/** Returns the result of `countMessages` for a datagram. A malformed rumor counts as one message. */
+export function countMessagesInDatagram(datagram: Uint8Array): number {
   const kind = datagramKind(datagram);
-  if (kind !== 'bundle' && kind !== 'fragment') return kind === 'rumor' || kind === 'simple' ? 1 : 0;
+  if (kind !== 'rumor' && kind !== 'bundle' && kind !== 'fragment') return kind === 'simple' ? 1 : 0;
   const decoded = decode(datagram, 'course');
-  return typeof decoded === 'string' ? 0 : countRumors(decoded);
+  return typeof decoded === 'string' ? Number(kind === 'rumor') : countMessages(decoded);
 }
 
 /**
@@ -115,7 +112,7 @@ export const COURSE_2018 = {
   isOrdered: true,
   datagrams: {
     kindOf: datagramKind,
-    rumorsIn: countRumorsInDatagram,
+    messagesIn: countMessagesInDatagram,
     readdress,
     greeting: encode(status([]), 'course'),
   },
@@ -151,12 +148,12 @@ export const COURSE_2019: Course = {
 
 /**
  * A custom protocol that the testbed cannot decode. Nodes print the messages that they deliver, and every datagram
- * counts as one rumor.
+ * counts as one copy of a message.
  */
 export const CUSTOM_PROTOCOL: Course = {
   ...COURSE_2018,
   remark: 'using a custom protocol',
   usesPeersterProtocol: false,
   isOrdered: false,
-  datagrams: { kindOf: () => 'datagram', rumorsIn: () => 1, readdress: (bytes) => bytes, greeting: new Uint8Array() },
+  datagrams: { kindOf: () => 'datagram', messagesIn: () => 1, readdress: (bytes) => bytes, greeting: new Uint8Array() },
 };

@@ -13,9 +13,9 @@ export const COURSE_SINCE_2021 = {
   isOrdered: true,
   datagrams: {
     kindOf: (datagram) => parseJsonPacket(datagram)?.Msg.Type ?? 'unknown',
-    rumorsIn: (datagram) => {
+    messagesIn: (datagram) => {
       const packet = parseJsonPacket(datagram);
-      return packet === undefined ? 0 : extractJsonRumors(packet).length;
+      return packet === undefined ? 0 : extractJsonRumors(packet).filter(({ Msg }) => Msg.Type === 'chat').length;
     },
     senderOf: (datagram) => {
       // The address is an IPv4 host:port string.
