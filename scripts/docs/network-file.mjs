@@ -191,6 +191,10 @@ A graph file can be GraphML, GML, an edge list (\`ann bob\` or \`ann,bob\`) or a
 In an edge list, a header line such as \`source,target,delay_ms,bandwidth_mbps\` declares per-link properties. A delay set under \`links\` is added to the
 per-link delay. All links are bidirectional, even if the graph is directed.
 
+Columns are separated by tabs, semicolons, commas or spaces, and a name in double quotes can contain any of these. If a line can be split
+in several ways, as \`Perth,AU Darwin,AU 7\` can, the separator of the header decides. Without a header, Peerster uses the reading whose
+weights are numbers, and then the reading in which links share nodes. \`peerster network check\` prints the first link as it was read.
+
 A latency matrix is read only if you state what its numbers mean: \`{ file: rtt.txt, matrix: { values: roundTrip, unit: ms } }\`.
 \`values\` is \`oneWay\` or \`roundTrip\`, and \`unit\` is \`us\`, \`ms\` or \`s\`. The matrix must be square. Node names can be in the first row, the
 first column or both, and default to \`n1\`, \`n2\` and so on. Each measured pair becomes a link whose delay is the mean of the two directions. A

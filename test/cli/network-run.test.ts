@@ -361,11 +361,19 @@ describe('peerster network run', () => {
 describe('peerster network check', () => {
   const GRAPH = 'topology: {file: edges.csv}\nworkload: {once: 0, messages: 1}\n';
 
+  test('network check prints the first link of a topology file as it was read', async () => {
+    file('edges.csv', 'source target delay_ms bandwidth_kbps\nPerth,AU Darwin,AU 0.25 8\n');
+    const { io } = await network('check', file('first.yaml', GRAPH));
+    expect(io.stdout).toContain('  first link: "Perth,AU" to "Darwin,AU", delay 0.25 ms, 1000 bytes/s\n');
+  });
+
   test("network check reports a topology file's connected components and ignored attributes", async () => {
     file('edges.csv', 'Source,Target,Weight\na,b,1\nc,d,1\nd,e,1\n');
     const { status, io } = await network('check', file('parts.yaml', GRAPH));
     expect(status).toBe(0);
-    expect(io.stdout).toMatch(/: 5 nodes, .*\n {2}3 links, 2 disconnected components \(the largest has 3 nodes\)\n$/);
+    expect(io.stdout).toMatch(
+      /: 5 nodes, .*\n {2}3 links, 2 disconnected components \(the largest has 3 nodes\)\n {2}first link: "a" to "b"\n$/,
+    );
     expect(io.stderr).toMatch(/^note: edges\.csv: ignored link attributes: Weight; .*\n$/);
   });
 

@@ -1,5 +1,5 @@
 // A lenient parser for the delimited text files that contain edge lists and traces. The separator is detected for each
-// line.
+// line, unless the caller chooses one.
 
 import { PeersterError } from '../../core/protocol/errors.js';
 
@@ -31,16 +31,17 @@ export interface TraceTimeOrigin {
  */
 const SEPARATORS = ['\t', ';', ','];
 const BAR = /^[^\s|]+(?:\|[^\s|]+)+$|\s\|\s/;
-/** Matches leading spaces atomically. Backtracking would take quadratic time on a long run of spaces. */
-const LEADING_SPACES = '(?=( *))\\1';
 const QUOTED = '"([^"]*(?:""[^"]*)*)"';
 const FIELD_PATTERNS: ReadonlyMap<string, RegExp> = new Map([
-  ...[...SEPARATORS, '|'].map(
-    (separator) =>
-      [separator, new RegExp(`${LEADING_SPACES}(?:${QUOTED}|((?!")[^${separator}]*)) *[${separator}]`, 'y')] as const,
-  ),
-  [' ', new RegExp(`()(?:${QUOTED}|([^\\s;,"][^\\s;,]*))[\\s;,]+`, 'y')] as const,
+  ...[...SEPARATORS, '|'].map((separator) => {
+    // Match the padding atomically. Backtracking would take quadratic time on a long run of spaces.
+    const padding = `(?=([^\\S${separator}]*))\\1`;
+    return [separator, new RegExp(`${padding}(?:${QUOTED}|((?!")[^${separator}]*)) *[${separator}]`, 'y')] as const;
+  }),
+  // A comma or a semicolon next to whitespace belongs to the separator. Elsewhere, it belongs to the field.
+  [' ', new RegExp(`()(?:${QUOTED}|([^\\s;,"](?:\\S*[^\\s;,])?))[\\s;,]+`, 'y')] as const,
 ]);
+const ANY_SEPARATOR = new RegExp(`()(?:${QUOTED}|([^\\s;,"][^\\s;,]*))[\\s;,]+`, 'y');
 /** Matches the text before a trailing comment, which starts with an unquoted `#` that is surrounded by whitespace. */
 const UNCOMMENTED = /^(?:"[^"]*"|[^"])*?(?=\s#(?:\s|$)|$)/;
 /** Matches a line that ends with a Python dictionary, which NetworkX writes after the two node names of a link. */
@@ -51,33 +52,52 @@ const DICTIONARY = /^([^{]+)\{('.*)?\}$/;
  *
  * Fields are separated by tabs, semicolons, commas or vertical bars, or by whitespace if a line has none of these. A
  * double-quoted field can contain separators. Empty lines, lines that start with `#` or `%`, and trailing `#` comments
- * are skipped.
+ * are skipped. A leading tab ends an empty field, unless every line is indented with a tab.
  *
- * @throws INVALID_REQUEST if a quote is unterminated.
+ * @param preferred Separator for every line that contains it. Other separators in such a line are part of the fields.
+ * @throws INVALID_REQUEST if a line has invalid quotes or is a comment in another syntax.
  */
-export function parseRows(text: string): TextRow[] {
-  return text
+export function parseRows(text: string, preferred?: string): TextRow[] {
+  const lines = text
     .split(/\r\n|[\r\n]/)
-    .map((line, at) => ({ line: at + 1, text: line.trim() }))
-    .filter((row) => row.text !== '' && !/^[#%]/.test(row.text))
-    .map((row) => {
-      const [uncommented = row.text] = UNCOMMENTED.exec(row.text) ?? [];
-      const [, content = uncommented, dictionary] = DICTIONARY.exec(uncommented) ?? [];
-      const separator = separatorOf(content);
-      const fields = splitFields(row.line, content.trimEnd(), separator);
-      return { ...row, separator, fields: dictionary === undefined ? fields : [...fields, dictionary] };
-    });
+    .map((raw, at) => ({ line: at + 1, raw, text: raw.trim() }))
+    .filter((row) => row.text !== '' && !/^[#%]/.test(row.text));
+  const isIndented = lines.every(({ raw }) => raw.startsWith('\t'));
+  return lines.map(({ line, raw, text }) => {
+    const [uncommented = text] = UNCOMMENTED.exec(text) ?? [];
+    const [, content = uncommented, dictionary] = DICTIONARY.exec(uncommented) ?? [];
+    const { separator, pattern } = syntaxOf(content.trimEnd(), preferred);
+    const emptyFields = separator === '\t' && !isIndented ? (/^\t*/.exec(raw)?.[0] ?? '') : '';
+    const fields = splitFields(line, emptyFields + content.trimEnd(), separator, pattern);
+    checkForeignSyntax(line, text, fields);
+    return { line, text, separator, fields: dictionary === undefined ? fields : [...fields, dictionary] };
+  });
 }
 
-function separatorOf(text: string): string {
-  const unquoted = text.replaceAll(/"[^"]*"/g, '""');
+function syntaxOf(text: string, preferred?: string): { readonly separator: string; readonly pattern: RegExp } {
+  // A tab after a comma or a semicolon only aligns the columns.
+  const unquoted = text.replaceAll(/"[^"]*"/g, '""').replaceAll(/(?<=[,;])\t+/g, ' ');
+  const hasPreferred =
+    preferred === ' ' ? /\s/.test(unquoted) : preferred !== undefined && unquoted.includes(preferred);
   // "1 2, 5" contains three numbers, but "New York, Boston" contains two names.
-  if (/^[-\d.]+ +[-\d.]+ *[\t;,]/.test(unquoted)) return ' ';
-  return SEPARATORS.find((each) => unquoted.includes(each)) ?? (BAR.test(unquoted) ? '|' : ' ');
+  if ((!hasPreferred || preferred === ' ') && /^[-\d.]+ +[-\d.]+ *[\t;,]/.test(unquoted))
+    return { separator: ' ', pattern: ANY_SEPARATOR };
+  const separator = hasPreferred
+    ? (preferred as string)
+    : (SEPARATORS.find((each) => unquoted.includes(each)) ?? (BAR.test(unquoted) ? '|' : ' '));
+  return { separator, pattern: FIELD_PATTERNS.get(separator) as RegExp };
 }
 
-function splitFields(line: number, text: string, separator: string): string[] {
-  const pattern = FIELD_PATTERNS.get(separator) as RegExp;
+/** Throws INVALID_REQUEST if a line has a comment or quotes that would otherwise become part of its fields. */
+function checkForeignSyntax(line: number, text: string, fields: readonly string[]): void {
+  if (/^\/[/*]|\s\/\/\s/.test(text) && !text.includes('"'))
+    throw lineError(line, `"${text}" seems to contain a comment; start comments with "# "`);
+  const opening = fields.findIndex((field) => /^['\u2018\u201c]/.test(field) && !text.includes(`"${field}"`));
+  if (opening >= 0 && fields.slice(opening).some((field) => /['\u2019\u201d](?:[\s,;|]|$)/.test(field)))
+    throw lineError(line, `unsupported quotes in "${text}"; use straight double quotes (")`);
+}
+
+function splitFields(line: number, text: string, separator: string, pattern: RegExp): string[] {
   const closed = `${text}${separator}`;
   const fields: string[] = [];
   for (pattern.lastIndex = 0; pattern.lastIndex < closed.length; ) {

@@ -393,9 +393,22 @@ export async function checkNetworkFile(file: string, io: Io): Promise<void> {
   const scenario = await parseScenario(await readNetworkText(file, io), [], io, { toRun: () => ({}) });
   const { nodes, engine, timeline, assertions } = scenario;
   io.out(
-    `${networkFileDisplayName(file)}: ${formatNumber(nodes.length)} nodes, ${engine}; ${formatCount(timeline.length, 'timeline entry', 'timeline entries')}, ${formatCount(assertions.length, 'assertion')}\n${describeGraph(scenario)}`,
+    `${networkFileDisplayName(file)}: ${formatNumber(nodes.length)} nodes, ${engine}; ${formatCount(timeline.length, 'timeline entry', 'timeline entries')}, ${formatCount(assertions.length, 'assertion')}\n${describeGraph(scenario)}${describeFirstLink(scenario)}`,
   );
   for (const note of collectScenarioNotes(scenario)) io.err(`note: ${note}\n`);
+}
+
+/** Describes the first link of a list of links, so that users can see whether a graph file was read as they meant it. */
+function describeFirstLink({ topology, describedLinks }: Scenario): string {
+  const [a, b] = typeof topology === 'string' ? [] : (topology[0] ?? []);
+  if (a === undefined) return '';
+  const { delay, bytesPerSecond } = describedLinks.find(({ ends }) => ends[0] === a && ends[1] === b) ?? {};
+  const parts = [
+    `${JSON.stringify(a)} to ${JSON.stringify(b)}`,
+    delay === undefined ? [] : `delay ${delay} ms`,
+    bytesPerSecond === undefined ? [] : `${bytesPerSecond} bytes/s`,
+  ];
+  return `  first link: ${parts.flat().join(', ')}\n`;
 }
 
 /**

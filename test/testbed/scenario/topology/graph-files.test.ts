@@ -53,6 +53,24 @@ describe('parseGraph with an edge list', () => {
     expect(read('1 2, 7\n2 3, 5').links).toEqual(['1-2', '2-3']);
   });
 
+  test.each([
+    ['the header', 'source target\nPerth,AU Darwin', ['Perth,AU-Darwin']],
+    ['the header', 'source,target\nPerth,AU Darwin 7', ['Perth-AU Darwin 7']],
+    ['the weights', 'Perth,AU Darwin,AU 7\nPerth,AU Cairns 9', ['Perth,AU-Darwin,AU', 'Perth,AU-Cairns']],
+    ['the weights', 'New York,Los Angeles,7', ['New York-Los Angeles']],
+    ['shared nodes', 'Room 1,Room 2\nRoom 2,Room 3', ['Room 1-Room 2', 'Room 2-Room 3']],
+    ['shared nodes', 'a b\t5\nb c\t7', ['a-b', 'b-c']],
+  ])('parseGraph uses %s to choose the separator of %j', (_what, text, links) => {
+    expect(read(text).links).toEqual(links);
+  });
+
+  test.each([
+    ['a,b #old\na,c', '"b #old" on line 1 is not treated as a comment'],
+    ['source,target\nsource,a\na,b', 'the first line, "source,target", is treated as a link because it names a node'],
+  ])('parseGraph adds a note about a line that it may have misread: %j', (text, note) => {
+    expect(read(text).notes).toEqual([expect.stringContaining(note)]);
+  });
+
   test('parseGraph reads link delays and bandwidths from named columns and notes the ignored columns', () => {
     expect(read('from,to,delay_ms,Bandwidth (Mbps),km\na,b,20,100,7\nb,c,0.4,,9')).toMatchObject({
       described: [
@@ -171,6 +189,7 @@ describe('parseGraph with an edge list', () => {
 
   test.each([
     ['a b\n, c', 'line 2: missing node name in ", c"; a link requires two names'],
+    ['Room 1,Room 2\nRoom 1,Room 3', 'line 1: "Room 1,Room 2" can be split in more than one way; quote the names'],
     ['a,', 'line 1: missing node name in "a,"'],
     ['# nothing', 'the graph must contain at least one node'],
     ['a "b', 'line 1: cannot parse "a "b": unterminated quote'],

@@ -3,6 +3,7 @@
 // This file contains the parsers for edge lists, adjacency lists and GML. The GraphML parser is in graphml.ts.
 // Ambiguous input produces an error or a note, so that a file is never silently misread.
 
+import { catchError } from '../../catch-error.js';
 import { type AddNote, lineError, parseRows, type TextRow, toLowercaseWords } from '../../text-rows.js';
 import {
   checkEndpoints,
@@ -52,18 +53,21 @@ const SECOND_END = /^(?:target|to|dst|dest|destination)(?: ?node)?(?: ?id)?$|^no
  * @throws INVALID_REQUEST with the line number if the text is invalid or ambiguous.
  */
 function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
-  const rows = withoutArrows(parseRows(withoutBrackets(text)));
-  if (rows.length > 0 && rows.every((row) => WITH_COLON.test(row.text)))
-    return readAdjacencyList(rows.map(withoutColon), addNote);
-  const hasNamedEnds = rows[0] !== undefined && !findEnds(rows[0]).includes(-1);
-  if (!hasNamedEnds) checkMatrix(rows);
+  const plain = withoutBrackets(text);
+  const detected = parseRows(plain);
+  if (detected.length > 0 && detected.every((row) => WITH_COLON.test(row.text)))
+    return readAdjacencyList(detected.map(withoutColon), addNote);
+  const rows = withoutArrows(chooseRows(plain, detected));
+  const isNamed = rows[0] !== undefined && hasNamedEnds(rows[0]);
+  if (!isNamed) checkMatrix(rows);
   checkLinkRows(text, rows, addNote);
-  if (hasNamedEnds) checkHeader(rows);
+  if (isNamed) checkHeader(rows);
   else checkEndpoints(rows);
   const leader = rows.find(({ fields }) => fields.length > 1);
   if (leader !== undefined) {
     for (const row of rows) checkSeparator(row, leader);
     noteComments(text, leader, addNote);
+    noteCommentsInNames(rows, addNote);
   }
   const header = readHeader(rows);
   const neighbors = header === undefined ? detectAdjacencyList(rows) : undefined;
@@ -76,6 +80,10 @@ function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
     addNote(
       `the first line, "${rows[0]?.text}", is treated as a link; if it is a header, name the endpoint columns "source" and "target"`,
     );
+  else if (header === undefined && isNamed && !/^node/i.test(rows[0]?.text ?? ''))
+    addNote(
+      `the first line, "${rows[0]?.text}", is treated as a link because it names a node; remove it if it is a header`,
+    );
   const links = header === undefined ? rows : rows.slice(1);
   const longer =
     header && links.find(({ fields }) => fields.slice(rows[0]?.fields.length).some((value) => value !== ''));
@@ -87,6 +95,85 @@ function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
   const builder = new GraphBuilder();
   for (const row of links) addRow(builder, row, header ?? UNNAMED_COLUMNS);
   return runToCompletion(builder.build(addNote));
+}
+
+/** A file that is split at one separator wherever possible. */
+interface Reading {
+  readonly separator: string;
+  readonly rows: readonly TextRow[];
+  /** The rows that have more than one field. */
+  readonly links: readonly TextRow[];
+}
+
+/**
+ * Splits an edge list whose lines may contain several separators, such as `Perth,AU Darwin,AU 7`. A header decides
+ * first, then the reading whose weights are numbers, and then the reading in which links share nodes.
+ *
+ * @param detected The rows when each line is split at its own separator with the highest precedence.
+ * @throws INVALID_REQUEST if the file remains ambiguous.
+ */
+function chooseRows(text: string, detected: readonly TextRow[]): readonly TextRow[] {
+  const ambiguous = detected.find(({ fields }) => fields.some((field) => /^(?!').*[\s;,]/.test(field)));
+  if (ambiguous === undefined) return detected;
+  const readings = ['\t', ';', ',', '|', ' '].flatMap((separator) => tryReading(text, separator) ?? []);
+  const named = readings.find(({ links: [first] }) => hasNamedEnds(first as TextRow));
+  if (named !== undefined) return named.rows;
+
+  const regular = readings.filter(isRegular);
+  const distinct = regular.filter((one) => one === regular.find((other) => haveSameEnds(one.links, other.links)));
+  const numeric = distinct.filter(({ links }) => links.every(({ fields }) => fields.slice(2).every(isWeight)));
+  const weighted = numeric.filter(({ links }) => links.some(({ fields }) => fields.length > 2));
+  // A reading with only two columns competes with the weights, because `Room 1,Room 2` also ends with a number.
+  if (numeric.length === 1 && weighted[0] !== undefined) return weighted[0].rows;
+  const [connected, ...others] = distinct.filter(({ links }) => sharesNodes(links));
+  if (connected !== undefined && others.length === 0) return connected.rows;
+
+  const links = detected.filter(({ fields }) => fields.length > 1);
+  const separators = new Set(links.map(({ separator }) => separator));
+  const isDetected = (reading: Reading): boolean => haveSameEnds(reading.links, links);
+  const isClear = separators.size <= 1 && (numeric.some(isDetected) ? weighted : distinct).every(isDetected);
+  // `checkSeparator` has a more specific error for a file in which only some lines are separated by spaces.
+  if (isClear || separators.has(' ')) return detected;
+  rejectUnclosedBrackets(detected);
+  throw lineError(
+    ambiguous.line,
+    `"${ambiguous.text}" can be split in more than one way; quote the names, or add a header line with the columns "source" and "target" and the same separator`,
+  );
+}
+
+/** Splits a file at a separator. Returns undefined if the first link lacks the separator or a line cannot be split. */
+function tryReading(text: string, separator: string): Reading | undefined {
+  let rows: readonly TextRow[] = [];
+  if (text.includes(separator)) catchError(() => (rows = parseRows(text, separator)));
+  const links = rows.filter(({ fields }) => fields.length > 1);
+  return links[0]?.separator === separator ? { separator, rows, links } : undefined;
+}
+
+/** Reports whether all links have the separator of the reading and the same number of columns. */
+function isRegular({ separator, links }: Reading): boolean {
+  return links.every((row) => row.separator === separator && row.fields.length === links[0]?.fields.length);
+}
+
+function haveSameEnds(one: readonly TextRow[], other: readonly TextRow[]): boolean {
+  return one.every(({ fields: [a, b] }, at) => a === other[at]?.fields[0] && b === other[at]?.fields[1]);
+}
+
+/** Reports whether a field is a number, with either decimal mark, or the attribute dictionary of NetworkX. */
+function isWeight(field: string): boolean {
+  return isNumber(field) || /^\d+,\d+$|^'.*':/.test(field);
+}
+
+/** Reports whether a node appears in both endpoint columns, which is unlikely if the lines are split wrongly. */
+function sharesNodes(rows: readonly TextRow[]): boolean {
+  const sources = new Set(rows.map(({ fields }) => fields[0]));
+  return rows.some(({ fields }) => sources.has(fields[1]));
+}
+
+/** Adds a note if a name may end with a comment, as in `a,b #old`. Names such as `Room #5` look the same. */
+function noteCommentsInNames(rows: readonly TextRow[], addNote: AddNote): void {
+  const row = rows.find(({ text, fields }) => !text.includes('"') && /\s(?:[#%]|\/\/)|#\s/.test(fields[1] ?? ''));
+  if (row !== undefined)
+    addNote(`"${row.fields[1]}" on line ${row.line} is not treated as a comment; start trailing comments with " # "`);
 }
 
 /**
@@ -192,6 +279,10 @@ function findEnds({ fields }: TextRow): readonly [number, number] {
   return [columns.findIndex((name) => FIRST_END.test(name)), columns.findIndex((name) => SECOND_END.test(name))];
 }
 
+function hasNamedEnds(row: TextRow): boolean {
+  return !findEnds(row).includes(-1);
+}
+
 /** Throws INVALID_REQUEST if the header names a column twice or is repeated, as it is in concatenated files. */
 function checkHeader([header, ...others]: readonly TextRow[]): void {
   const { line, text, fields } = header as TextRow;
@@ -206,18 +297,19 @@ function checkHeader([header, ...others]: readonly TextRow[]): void {
  * either.
  */
 function readHeader([first, ...others]: readonly TextRow[]): Columns | undefined {
-  const names = new Set(first?.fields.slice(0, 2));
-  if (first === undefined || others.some(({ fields }) => fields.slice(0, 2).some((name) => names.has(name))))
-    return undefined;
+  if (first === undefined) return undefined;
+  const names = new Set(first.fields.slice(0, 2));
+  const namesNodes = others.some(({ fields }) => fields.slice(0, 2).some((name) => names.has(name)));
+  const isHeading = (field: string, column: number): boolean =>
+    !isNumber(field) && others.every(({ fields }) => isNumber(fields[column]));
   const ends = findEnds(first);
-  if (!ends.includes(-1))
+  // Nodes can be named "source" or "node1", in which case only the other columns identify a header.
+  if (hasNamedEnds(first) && (!namesNodes || first.fields.some(isLinkAttribute) || first.fields.some(isHeading)))
     return {
       ends,
       attributes: [...first.fields.entries()].flatMap(([at, name]) => (ends.includes(at) ? [] : [[name, at] as const])),
     };
-  const isHeading = (field: string, column: number): boolean =>
-    !isNumber(field) && others.every(({ fields }) => isNumber(fields[column]));
-  if (others.length === 0 || !first.fields.some(isHeading)) return undefined;
+  if (namesNodes || others.length === 0 || !first.fields.some(isHeading)) return undefined;
   throw lineError(
     first.line,
     `"${first.text}" looks like a header; name the endpoint columns "source" and "target", or, if the line is a link, move it further down in the file`,

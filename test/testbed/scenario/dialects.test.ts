@@ -1,0 +1,188 @@
+// Writes known graphs, matrices and traces in randomly chosen dialects of delimited text, and parses them again. Every
+// file must produce the known data or an error. Files in a common dialect must produce the data.
+
+import { describe, expect, test } from 'vitest';
+import { PeersterError } from '../../../src/core/protocol/errors.js';
+import { Random } from '../../../src/core/protocol/random.js';
+import { decodeText } from '../../../src/testbed/scenario/decode-text.js';
+import { parseGraph } from '../../../src/testbed/scenario/topology/formats/graph-file.js';
+import { parseLatencyMatrix } from '../../../src/testbed/scenario/topology/formats/latency-matrix.js';
+import { parseChurnTrace, parsePositionTrace } from '../../../src/testbed/scenario/traces.js';
+import { replayHint, seeds } from '../../support/seeds.js';
+
+const FILES_PER_SEED = 100;
+
+type Names = readonly [string, string, string, string];
+const NAMES: readonly Names[] = [
+  ['ann', 'bob', 'eve', 'dan'],
+  ['11', '12', '13', '14'],
+  ['Perth,+AU1', 'Darwin,+AU2', 'Sydney,+AU3', 'Cairns,+AU4'],
+  ['Perth,+AU1', 'Darwin', 'Sydney', 'Cairns,+AU4'],
+  ['Room 1', 'Room 2', 'Room 3', 'Room 4'],
+  ['New York', 'Boston', 'Washington, D.C.', 'Salt Lake City'],
+  ['R;D', 'sales', 'legal', 'x;y'],
+  ['10.0.0.1:80', '10.0.0.2:80', '10.0.0.3:80', '10.0.0.4:80'],
+  ['Zürich', "L'Aquila", 'the "Hub"', '東京'],
+  ['source', 'relay', 'target', 'sink'],
+];
+
+/** A way to write a table. */
+interface Dialect {
+  readonly names: Names;
+  readonly separator: string;
+  readonly quoting: 'minimal' | 'all' | 'single';
+  readonly decimalMark: string;
+  readonly lineEnd: string;
+  readonly encoding: 'utf8' | 'utf8 with BOM' | 'utf16le';
+  readonly comment: string;
+  readonly hasHeader: boolean;
+}
+
+function choose<const T>(random: Random, values: readonly T[]): T {
+  return values[random.below(values.length)] as T;
+}
+
+function chooseDialect(random: Random): Dialect {
+  return {
+    names: choose(random, NAMES),
+    separator: choose(random, [',', ' ', '\t', ';', ', ', ',\t', '   ', ' | ']),
+    quoting: choose(random, ['minimal', 'minimal', 'minimal', 'all', 'single']),
+    decimalMark: choose(random, ['.', '.', '.', ',']),
+    lineEnd: choose(random, ['\n', '\r\n', '\r']),
+    encoding: choose(random, ['utf8', 'utf8 with BOM', 'utf16le']),
+    comment: choose(random, ['', '', '# measured in May, twice', '% measured; twice', '// measured']),
+    hasHeader: choose(random, [true, false]),
+  };
+}
+
+type Table = readonly (readonly (string | number)[])[];
+
+/** Writes a table as a CSV library would: with minimal quoting, a cell is quoted only if it contains the separator. */
+function write(header: readonly string[], rows: Table, dialect: Dialect): string {
+  const { separator, quoting, decimalMark, lineEnd, encoding, comment, hasHeader } = dialect;
+  const writeCell = (cell: string | number): string => {
+    const text = typeof cell === 'number' ? String(cell).replace('.', decimalMark) : cell;
+    if (quoting === 'single' && typeof cell === 'string') return `'${text}'`;
+    const needsQuotes = text.includes('"') || text.includes(separator.trim() || separator.charAt(0));
+    return quoting === 'all' || needsQuotes || (text === '' && separator.startsWith(' '))
+      ? `"${text.replaceAll('"', '""')}"`
+      : text;
+  };
+  const lines = [...(hasHeader ? [header] : []), ...rows].map((row) => row.map(writeCell).join(separator));
+  const text = [...lines.slice(0, 2), comment, ...lines.slice(2), ''].join(lineEnd);
+  return decodeText(
+    encoding === 'utf8' ? Buffer.from(text) : Buffer.from(`\uFEFF${text}`, encoding === 'utf16le' ? encoding : 'utf8'),
+  );
+}
+
+function isCommon({ names, quoting, decimalMark, comment }: Dialect): boolean {
+  const hasPlainNames = names === NAMES[0] || (quoting === 'all' && names !== NAMES[1] && names !== NAMES.at(-1));
+  return hasPlainNames && quoting !== 'single' && decimalMark === '.' && comment !== '// measured';
+}
+
+interface Sample {
+  readonly text: string;
+  readonly parse: (text: string) => unknown;
+  readonly expected: unknown;
+}
+
+function edgeList(dialect: Dialect, random: Random): Sample {
+  const [a, b, c, d] = dialect.names;
+  const links = choose(random, [
+    [
+      [a, b],
+      [b, c],
+      [c, d],
+      [d, a],
+      [a, c],
+    ],
+    [
+      [a, b],
+      [a, d],
+      [a, c],
+    ],
+  ]);
+  // A two-column header that consists of node names cannot be told from a link, so the parser adds a note instead.
+  const layouts = [
+    ['source', 'target', 'delay_ms'],
+    ['source', 'target', 'delay_ms', 'km'],
+  ];
+  if (a !== 'source') layouts.push(['source', 'target']);
+  if (dialect.hasHeader) layouts.push(['remark', 'source', 'target', 'delay_ms', 'km']);
+  const header = choose(random, layouts);
+  const cells = links.map(([source, target], at) => ({
+    source,
+    target,
+    delay_ms: 20.25 + at,
+    km: 70.5,
+    remark: at === 1 ? '' : 'old',
+  }));
+  const rows = cells.map((row) => header.map((column) => row[column as keyof typeof row]));
+  const hasDelays = dialect.hasHeader && header.includes('delay_ms');
+  return {
+    text: write(header, rows, dialect),
+    parse(text) {
+      const graph = parseGraph(text);
+      return { names: graph.names.toSorted(), links: graph.links, delays: graph.described?.map(({ delay }) => delay) };
+    },
+    expected: {
+      names: dialect.names.toSorted(),
+      links,
+      delays: hasDelays ? cells.map((row) => row.delay_ms) : undefined,
+    },
+  };
+}
+
+function latencyMatrix(dialect: Dialect, random: Random): Sample {
+  const hasRowNames = dialect.names === NAMES[1] ? dialect.hasHeader : choose(random, [true, false]);
+  const names = dialect.hasHeader || hasRowNames ? dialect.names : ['n1', 'n2', 'n3', 'n4'];
+  const latency = (from: number, to: number): number => (from === to ? 0 : 2 ** from + 2 ** to + 0.25);
+  const rows = names.map((name, from) => [...(hasRowNames ? [name] : []), ...names.map((_, to) => latency(from, to))]);
+  return {
+    text: write([...(hasRowNames ? [choose(random, ['', 'node'])] : []), ...names], rows, dialect),
+    parse: (text) => parseLatencyMatrix(text, { values: 'oneWay', unit: 'ms' }, () => {}).described,
+    expected: names.flatMap((one, from) =>
+      names.flatMap((other, to) => (to > from ? [{ ends: [one, other], delay: latency(from, to) }] : [])),
+    ),
+  };
+}
+
+function positionTrace(dialect: Dialect): Sample {
+  const paths = dialect.names.map((node, at) => ({ node, waypoints: [{ at: 1_500 * at, x: at - 0.5, y: 7 }] }));
+  const rows = paths.flatMap(({ node, waypoints }) =>
+    waypoints.map(({ at, x, y }) => [dialect.hasHeader ? at / 1_000 : at, node, x, y]),
+  );
+  return { text: write(['time_s', 'node', 'x', 'y'], rows, dialect), parse: parsePositionTrace, expected: paths };
+}
+
+function churnTrace(dialect: Dialect): Sample {
+  const rows = dialect.names.map((node, at) => [(dialect.hasHeader ? 1.5 : 1_500) * at, node, 'down']);
+  return {
+    text: write(['time_s', 'node', 'state'], rows, dialect),
+    parse: parseChurnTrace,
+    expected: dialect.names.map((node, at) => ({ at: 1_500 * at, action: { do: 'crash', nodes: [node] } })),
+  };
+}
+
+describe.each([
+  ['an edge list', edgeList],
+  ['a latency matrix', latencyMatrix],
+  ['a position trace', positionTrace],
+  ['a churn trace', churnTrace],
+])('%s', (_format, createSample) => {
+  test.each(seeds(5))('a file in any dialect is read as it was written or is rejected (seed %i)', (seed) => {
+    const random = new Random(seed);
+    const misread: string[] = [];
+    for (let count = 0; count < FILES_PER_SEED; count++) {
+      const dialect = chooseDialect(random);
+      const { text, parse, expected } = createSample(dialect, random);
+      try {
+        expect(parse(text)).toEqual(expected);
+      } catch (error) {
+        if (!(error instanceof PeersterError)) misread.push(`misread ${JSON.stringify(text)}`);
+        else if (isCommon(dialect)) misread.push(`rejected ${JSON.stringify(text)}: ${error.message}`);
+      }
+    }
+    expect(misread, replayHint(seed)).toEqual([]);
+  });
+});
