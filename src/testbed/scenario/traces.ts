@@ -175,5 +175,23 @@ export function parsePositionTrace(text: string, addNote?: AddNote, clock?: Trac
     paths.set(node, waypoints);
     waypoints.push(waypoint);
   }
-  return [...paths].map(([node, waypoints]) => ({ node, waypoints }));
+  const all = [...paths].map(([node, waypoints]) => ({ node, waypoints }));
+  notePartialPaths(all, addNote);
+  return all;
+}
+
+/** Adds a note if nodes enter or leave the trace, as cars do in a traffic simulation, because they keep running. */
+function notePartialPaths(paths: readonly MovementPath[], addNote?: AddNote): void {
+  const spans = paths.map(({ node, waypoints }) => ({
+    node,
+    from: waypoints[0]?.at ?? 0,
+    to: waypoints.at(-1)?.at ?? 0,
+  }));
+  const end = spans.reduce((latest, { to }) => Math.max(latest, to), 0);
+  const partial = spans.filter(({ from, to }) => from > 0 || to < end);
+  const [first] = partial;
+  if (first === undefined) return;
+  addNote?.(
+    `the positions of ${partial.length} of ${paths.length} nodes cover only part of the trace (for example, ${first.node} from ${first.from} to ${first.to} ms); nodes stand still and keep gossiping before their first and after their last position; use a churn trace to take them down at those times`,
+  );
 }

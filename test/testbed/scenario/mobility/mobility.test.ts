@@ -145,4 +145,14 @@ describe('planMobility', () => {
   ])('parsePositionTrace rejects %j and reports the line number', (text, message) => {
     expect(() => parsePositionTrace(text)).toThrow(message);
   });
+
+  test.each([
+    ['0 a 0 0\n5 a 1 0\n0 b 0 0\n9 b 1 0', [expect.stringMatching(/1 of 2 nodes .* a from 0 to 5000 ms.*churn trace/)]],
+    ['0 a 0 0\n9 a 1 0\n5 b 0 0\n9 b 1 0', [expect.stringMatching(/b from 5000 to 9000 ms.*keep gossiping/)]],
+    ['0 a 0 0\n9 a 1 0\n0 b 0 0\n9 b 1 0', []],
+  ])('parsePositionTrace adds a note if a node enters late or leaves early: %j', (text, expected) => {
+    const notes: string[] = [];
+    parsePositionTrace(`time_s node x y\n${text}`, (note) => notes.push(note));
+    expect(notes).toEqual(expected);
+  });
 });

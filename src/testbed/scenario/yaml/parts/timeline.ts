@@ -419,7 +419,7 @@ const movement = variant(
     positions: {
       shape: referencedFile('a position trace', parsePositionTrace),
       description:
-        'Path to a trace file in which each line has a time, a node, x and y, separated by spaces or commas, for example "1000 car1 20 5". Times are in milliseconds unless a header line such as "time_s node x y" sets the unit.',
+        'Path to a trace file in which each line has a time, a node, x and y, separated by spaces or commas, for example "1000 car1 20 5". Times are in milliseconds unless a header line such as "time_s node x y" sets the unit. Before its first and after its last position, a node stands still and keeps gossiping. Use a churn trace to take it down at those times.',
     },
     randomWaypoint: {
       shape: schemaForFieldMap('a random waypoint model', RANDOM_WAYPOINT_FIELDS),
