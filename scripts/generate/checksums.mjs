@@ -17,7 +17,7 @@ const PATHS_BY_LANGUAGE = {
   typescript: [
     ...['proto/peerster', 'proto/grpc', 'scripts/generate/descriptors.mjs', 'scripts/generate/gossip-schema.mjs'],
     ...['scripts/generate/typescript.sh', 'scripts/generate/program.yaml', 'scripts/generate/web.yaml'],
-    ...['scripts/generate/flatten-payload.mjs', 'scripts/generate/duration-json.mjs', 'src/gen'],
+    ...['scripts/generate/flatten-payload.mjs', 'scripts/generate/time-json.mjs', 'src/gen'],
   ],
   python: [
     'proto/peerster',

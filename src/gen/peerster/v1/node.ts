@@ -3711,7 +3711,7 @@ export const NodeMessage: MessageFns<NodeMessage> = {
       obj.receivedFrom = message.receivedFrom;
     }
     if (message.acceptTime !== undefined) {
-      obj.acceptTime = fromTimestamp(message.acceptTime).toISOString();
+      obj.acceptTime = Timestamp.toJSON(message.acceptTime);
     }
     if (message.offset !== 0n) {
       obj.offset = message.offset.toString();
@@ -4110,7 +4110,7 @@ export const Peer: MessageFns<Peer> = {
       obj.configured = message.configured;
     }
     if (message.lastHeardTime !== undefined) {
-      obj.lastHeardTime = fromTimestamp(message.lastHeardTime).toISOString();
+      obj.lastHeardTime = Timestamp.toJSON(message.lastHeardTime);
     }
     if (message.dialect !== 0) {
       obj.dialect = peerDialectToJSON(message.dialect);
@@ -5612,7 +5612,7 @@ export const Node: MessageFns<Node> = {
       obj.settings = message.settings.map((e) => Setting.toJSON(e));
     }
     if (message.startTime !== undefined) {
-      obj.startTime = fromTimestamp(message.startTime).toISOString();
+      obj.startTime = Timestamp.toJSON(message.startTime);
     }
     if (message.counters !== undefined) {
       obj.counters = Counters.toJSON(message.counters);
@@ -5642,7 +5642,7 @@ export const Node: MessageFns<Node> = {
       obj.encrypted = message.encrypted;
     }
     if (message.currentTime !== undefined) {
-      obj.currentTime = fromTimestamp(message.currentTime).toISOString();
+      obj.currentTime = Timestamp.toJSON(message.currentTime);
     }
     if (message.newestOffset !== 0n) {
       obj.newestOffset = message.newestOffset.toString();
@@ -7257,7 +7257,7 @@ export const Member: MessageFns<Member> = {
       obj.reason = memberChangeReasonToJSON(message.reason);
     }
     if (message.changeTime !== undefined) {
-      obj.changeTime = fromTimestamp(message.changeTime).toISOString();
+      obj.changeTime = Timestamp.toJSON(message.changeTime);
     }
     if (message.tags) {
       const entries = globalThis.Object.entries(message.tags) as [string, string][];
@@ -8241,7 +8241,7 @@ export const MemberChange: MessageFns<MemberChange> = {
       obj.reason = memberChangeReasonToJSON(message.reason);
     }
     if (message.time !== undefined) {
-      obj.time = fromTimestamp(message.time).toISOString();
+      obj.time = Timestamp.toJSON(message.time);
     }
     return obj;
   },
@@ -12435,7 +12435,7 @@ export const TraceEvent: MessageFns<TraceEvent> = {
       obj.kind = eventKindToJSON(message.kind);
     }
     if (message.time !== undefined) {
-      obj.time = fromTimestamp(message.time).toISOString();
+      obj.time = Timestamp.toJSON(message.time);
     }
     if (message.peer !== "") {
       obj.peer = message.peer;
@@ -13725,12 +13725,6 @@ function toTimestamp(date: Date): Timestamp {
   const seconds = BigInt(Math.trunc(date.getTime() / 1_000));
   const nanos = (date.getTime() % 1_000) * 1_000_000;
   return { seconds, nanos };
-}
-
-function fromTimestamp(t: Timestamp): Date {
-  let millis = (globalThis.Number(t.seconds.toString()) || 0) * 1_000;
-  millis += (t.nanos || 0) / 1_000_000;
-  return new globalThis.Date(millis);
 }
 
 const timestampFractionRegex = /:\d{2}\.\d+/;

@@ -1186,7 +1186,7 @@ export const UpdateAttachmentResponse: MessageFns<UpdateAttachmentResponse> = {
   toJSON(message: UpdateAttachmentResponse): unknown {
     const obj: any = {};
     if (message.time !== undefined) {
-      obj.time = fromTimestamp(message.time).toISOString();
+      obj.time = Timestamp.toJSON(message.time);
     }
     if (message.instance !== 0) {
       obj.instance = Math.round(message.instance);
@@ -1761,7 +1761,7 @@ export const SentDatagram: MessageFns<SentDatagram> = {
   toJSON(message: SentDatagram): unknown {
     const obj: any = {};
     if (message.time !== undefined) {
-      obj.time = fromTimestamp(message.time).toISOString();
+      obj.time = Timestamp.toJSON(message.time);
     }
     if (message.receiverIndex !== 0) {
       obj.receiverIndex = Math.round(message.receiverIndex);
@@ -2190,12 +2190,6 @@ function toTimestamp(date: Date): Timestamp {
   const seconds = BigInt(Math.trunc(date.getTime() / 1_000));
   const nanos = (date.getTime() % 1_000) * 1_000_000;
   return { seconds, nanos };
-}
-
-function fromTimestamp(t: Timestamp): Date {
-  let millis = (globalThis.Number(t.seconds.toString()) || 0) * 1_000;
-  millis += (t.nanos || 0) / 1_000_000;
-  return new globalThis.Date(millis);
 }
 
 const timestampFractionRegex = /:\d{2}\.\d+/;

@@ -3313,7 +3313,7 @@ export const Network: MessageFns<Network> = {
       obj.time = Duration.toJSON(message.time);
     }
     if (message.createTime !== undefined) {
-      obj.createTime = fromTimestamp(message.createTime).toISOString();
+      obj.createTime = Timestamp.toJSON(message.createTime);
     }
     if (message.nodeCount !== 0) {
       obj.nodeCount = Math.round(message.nodeCount);
@@ -12994,7 +12994,7 @@ export const LoopOpened: MessageFns<LoopOpened> = {
       obj.seed = message.seed.toString();
     }
     if (message.virtualStartTime !== undefined) {
-      obj.virtualStartTime = fromTimestamp(message.virtualStartTime).toISOString();
+      obj.virtualStartTime = Timestamp.toJSON(message.virtualStartTime);
     }
     return obj;
   },
@@ -21353,12 +21353,6 @@ function toTimestamp(date: Date): Timestamp {
   const seconds = BigInt(Math.trunc(date.getTime() / 1_000));
   const nanos = (date.getTime() % 1_000) * 1_000_000;
   return { seconds, nanos };
-}
-
-function fromTimestamp(t: Timestamp): Date {
-  let millis = (globalThis.Number(t.seconds.toString()) || 0) * 1_000;
-  millis += (t.nanos || 0) / 1_000_000;
-  return new globalThis.Date(millis);
 }
 
 const timestampFractionRegex = /:\d{2}\.\d+/;

@@ -1,6 +1,7 @@
-// Gives the generated Duration its proto3 JSON form, for example "1.500s". ts-proto treats Duration as an ordinary
-// message, so it would write `{ seconds, nanos }` and read every string as 0.
-import { readFileSync, writeFileSync } from 'node:fs';
+// Gives the generated Duration and Timestamp their proto3 JSON forms. ts-proto treats Duration as an ordinary message,
+// so it would write `{ seconds, nanos }` instead of "1.500s" and read every string as 0. It writes Timestamp fields
+// through Date, which would truncate them to milliseconds.
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 
 const FILE = 'src/gen/google/protobuf/duration.ts';
 /** The two JSON methods, and the helper that only the original `fromJSON` uses. */
@@ -30,3 +31,16 @@ const METHODS = String.raw`  fromJSON(object: any): Duration {
 const source = readFileSync(FILE, 'utf8');
 if (!GENERATED_METHODS.test(source)) throw new Error(`${FILE} has no fromJSON method to replace`);
 writeFileSync(FILE, source.replace(GENERATED_METHODS, () => METHODS).replace(UNUSED_HELPER, ''));
+
+const TIMESTAMP_THROUGH_DATE = /fromTimestamp\(([\w.]+)\)\.toISOString\(\)/g;
+const DATE_HELPER = /function fromTimestamp\(.*?\n}\n\n/s;
+
+for (const name of readdirSync('src/gen/peerster', { recursive: true, encoding: 'utf8' })) {
+  if (!name.endsWith('.ts')) continue;
+  const path = `src/gen/peerster/${name}`;
+  const patched = readFileSync(path, 'utf8')
+    .replace(TIMESTAMP_THROUGH_DATE, 'Timestamp.toJSON($1)')
+    .replace(DATE_HELPER, '');
+  if (patched.includes('fromTimestamp(')) throw new Error(`${path} still converts a Timestamp to a Date`);
+  writeFileSync(path, patched);
+}
