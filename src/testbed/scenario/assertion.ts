@@ -4,7 +4,6 @@
 // generated reference and the shrinker all read it. Except for `inOrder`, `conforms` and `detected`, an assertion specifies a
 // delivery deadline, bounds on a metric, or both.
 
-import { formatPercent } from '../../text/format.js';
 import type { DefinedFieldValues, FieldDefinitions, KindDefinition } from './kinds.js';
 import type { NodePatterns } from './node-patterns.js';
 
@@ -44,7 +43,7 @@ function defineBounded<const U extends 'fraction' | 'amount'>(unit: U, name: str
       atMost: { unit, description: 'Maximum allowed value, inclusive.', isOptional: true },
     },
     description,
-    describe: (bounds) => `${name} ${describeBounds(bounds, unit === 'fraction' ? formatPercent : String)}`,
+    describe: (bounds) => `${name} ${describeBounds(bounds, unit === 'fraction' ? formatThreshold : String)}`,
   });
 }
 
@@ -84,10 +83,10 @@ export const ASSERTION_KINDS = {
     deadline: (value) => value,
     describe: ({ to, fraction, within, by }) => {
       const when = [
-        within === undefined ? '' : ` within ${formatMs(within)}`,
-        by === undefined ? '' : ` by ${formatMs(by)}`,
+        within === undefined ? '' : ` within ${formatTimeLimit(within)}`,
+        by === undefined ? '' : ` by ${formatTimeLimit(by)}`,
       ].join('');
-      return `${fraction === 1 ? '' : `${formatPercent(fraction)} `}delivered to ${describeNodes(to)}${when}`;
+      return `${fraction === 1 ? '' : `${formatThreshold(fraction)} `}delivered to ${describeNodes(to)}${when}`;
     },
   }),
   coverage: define({
@@ -113,7 +112,7 @@ export const ASSERTION_KINDS = {
       'Asserts that the fraction of (rumor, running node) pairs in which the node has the rumor at a given time is within the given bounds.',
     deadline: ({ to, at }) => ({ to, fraction: 1, by: at }),
     describe: ({ to, at, ...bounds }) =>
-      `coverage of ${describeNodes(to)} at ${formatMs(at)} ${describeBounds(bounds, formatPercent)}`,
+      `coverage of ${describeNodes(to)} at ${formatTimeLimit(at)} ${describeBounds(bounds, formatThreshold)}`,
   }),
   converged: define({
     fields: {
@@ -124,7 +123,7 @@ export const ASSERTION_KINDS = {
     },
     description: 'Asserts that every running node has every rumor, or has reported a gap for it, at a given time.',
     deadline: ({ by }) => ({ ...FULL_DELIVERY, by, acceptsGaps: true }),
-    describe: ({ by }) => `converged by ${formatMs(by)}`,
+    describe: ({ by }) => `converged by ${formatTimeLimit(by)}`,
   }),
   inOrder: define({
     fields: {},
@@ -192,7 +191,7 @@ export const ASSERTION_KINDS = {
     },
     description:
       'Asserts that every running node reports each crashed, paused, removed or cut-off member in time. Requires membership.',
-    describe: ({ within }) => `failures detected within ${formatMs(within)}`,
+    describe: ({ within }) => `failures detected within ${formatTimeLimit(within)}`,
   }),
   detections: defineBounded(
     'amount',
@@ -265,6 +264,16 @@ export function assertionTimes(assertion: Assertion): readonly (readonly [name: 
 
 function describeNodes(to: NodePatterns): string {
   return to.includes('*') ? 'all' : to.join(', ');
+}
+
+/** Formats a fraction as a percentage without rounding it, so that 99.99% and 99.999% remain different assertions. */
+function formatThreshold(fraction: number): string {
+  return `${Number((fraction * 100).toPrecision(12))}%`;
+}
+
+/** Formats a time in milliseconds without rounding it, for example `250 ms` or `12.25 s`. */
+function formatTimeLimit(ms: number): string {
+  return ms < 10_000 ? `${ms} ms` : `${ms / 1_000} s`;
 }
 
 function describeBounds({ atLeast, atMost }: Bounds, format: (value: number) => string): string {

@@ -33,7 +33,7 @@ export function writeSize(bytes: number): string | number | undefined {
  */
 export function writeFraction(fraction: number): string | number {
   const percent = Number((fraction * 100).toPrecision(12));
-  return percent / 100 === fraction && /^[\d.]+$/.test(String(percent)) ? `${percent}%` : fraction;
+  return Number(`${percent}e-2`) === fraction ? `${percent}%` : fraction;
 }
 
 /** Returns the only item of a one-item list, or otherwise the list itself. */

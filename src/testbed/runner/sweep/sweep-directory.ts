@@ -17,7 +17,7 @@ import { formatProvenance, type Provenance } from '../../report/provenance.js';
 import { isPreciseEnough, type SweepParameter, type SweepResults, type SweepRun } from '../../report/sweep/metrics.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
 import { type FileOverride, findOverrideKeyPath, parseAssignment } from '../../scenario/yaml/overrides.js';
-import { bytes, duration, fraction } from '../../scenario/yaml/shape/units.js';
+import { bytes, duration, fraction, linkDelay } from '../../scenario/yaml/shape/units.js';
 
 /** Defines the runs of a sweep: every combination of parameter values, each with the same seeds. */
 interface SweepPlan {
@@ -106,9 +106,13 @@ interface Cells {
  * Normalizes parameter values for CSV: durations become milliseconds, sizes become bytes, and percentages become
  * fractions. Other values are left as written, because a value such as `007` may be a name.
  *
- * @param unit Unit of values that are written as plain numbers.
+ * @param path Key path of the parameter, which determines the unit of plain numbers and the precision of durations.
  */
-export function toCsvCells(written: readonly string[], unit?: string): Cells {
+export function toCsvCells(written: readonly string[], path: readonly string[] = []): Cells {
+  const unit = path[0] === 'settings' ? unitOfSetting(path[1]) : undefined;
+  // Round as the run does: link delays to microseconds, and other durations to milliseconds. A custom strategy parses
+  // its own parameters, so they keep the finer precision too.
+  const time = path.some((key) => ['delay', 'slow', 'parameters'].includes(key)) ? linkDelay : duration;
   const values = written.map((value) => value.replaceAll(/^["']|["']$/g, ''));
   const numbers = values.map((value) => (/^[-+]?[\d.]+(e[-+]?\d+)?$/i.test(value) ? Number(value) : undefined));
   const convert = (parse: (value: unknown) => number | undefined): readonly string[] | undefined => {
@@ -117,7 +121,7 @@ export function toCsvCells(written: readonly string[], unit?: string): Cells {
   };
   const hasUnits = numbers.includes(undefined);
   if (!hasUnits && unit === undefined) return { unit, cells: values };
-  const ms = hasUnits || unit === 'ms' ? convert((value) => duration.parse(value)) : undefined;
+  const ms = hasUnits || unit === 'ms' ? convert((value) => time.parse(value)) : undefined;
   if (ms !== undefined) return { unit: 'ms', cells: ms };
   const sizes = hasUnits || unit === 'bytes' ? convert((value) => bytes.parse(value)) : undefined;
   if (sizes !== undefined) return { unit: 'bytes', cells: sizes };
@@ -138,8 +142,7 @@ export function parseParameter(text: string): SweepParameter {
   const { name, values } = parseAssignment(text);
   const instead = FIXED_KEYS[name];
   if (instead !== undefined) throw invalidRequest(`cannot vary ${name}: ${instead}`);
-  const [part, setting] = findOverrideKeyPath(name);
-  const { unit, cells } = toCsvCells(values, part === 'settings' ? unitOfSetting(setting) : undefined);
+  const { unit, cells } = toCsvCells(values, findOverrideKeyPath(name));
   const duplicate = values.find((_, at) => cells.indexOf(cells[at] as string) < at);
   if (duplicate !== undefined)
     throw invalidRequest(`duplicate value ${duplicate} for parameter ${name}; list each value once`);
@@ -327,7 +330,9 @@ interface ShardHeader {
 /** Atomically replaces a shard file with a header line and one JSON line per run. Throws DISK_FAILED on failure. */
 function writeShard(path: string, header: ShardHeader, runs: FinishedRuns): void {
   const lines = [...runs].sort(([one], [other]) => one - other).map(([number, run]) => ({ run: number, ...run }));
-  writeResult(path, [header, ...lines].map((line) => `${JSON.stringify(line)}\n`).join(''));
+  // JSON would write both NaN and Infinity as null, so unknown values are omitted.
+  const omitUnknown = (_key: string, value: unknown): unknown => (Number.isNaN(value) ? undefined : value);
+  writeResult(path, [header, ...lines].map((line) => `${JSON.stringify(line, omitUnknown)}\n`).join(''));
 }
 
 /**

@@ -64,7 +64,8 @@ export const fraction: ScalarSchema<number> = quantity(
   },
   (value) => {
     const match = typeof value === 'string' ? /^(\d+(?:\.\d+)?) ?%$/.exec(value) : null;
-    const parsed = match === null ? value : Number(match[1]) / 100;
+    // Shift the decimal point instead of dividing, because 0.7 / 100 is 0.006999999999999999.
+    const parsed = match === null ? value : Number(`${match[1]}e-2`);
     return typeof parsed === 'number' && parsed >= 0 && parsed <= 1 ? parsed : undefined;
   },
 );
