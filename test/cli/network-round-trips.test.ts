@@ -137,9 +137,8 @@ describe('peerster network sweep', { tags: ['slow'] }, () => {
         rows.map((row) => Number(row['delay_ms'])),
         io.stderr,
       ).toEqual(DELAYS.flatMap(([, ms]) => [ms, ms]));
-      for (const { loss, delay_ms, time_to_100_ms } of rows)
-        if (loss === '1') expect(time_to_100_ms).toBe('inf');
-        else expect(Number(time_to_100_ms)).toBeCloseTo(Number(delay_ms), 6);
+      const times = rows.map(({ time_to_100_ms: cell }) => (cell === 'inf' ? cell : Number(cell)));
+      expect(times).toEqual(DELAYS.flatMap(([, ms]) => [expect.closeTo(ms, 6), 'inf']));
     }
     const { command, parameters } = JSON.parse(readFileSync(join(first, 'provenance.json'), 'utf8'));
     expect(parameters[0].values).toEqual(DELAYS.map(([written]) => written));
@@ -202,6 +201,31 @@ describe('peerster network run', { tags: ['slow'] }, () => {
       expect(JSON.parse((await runPrinted(command, '--json')).io.stdout).summary.metrics).toEqual(summary.metrics);
   });
 });
+
+test.each([0, 1e-9, -0.25, 1e21])(
+  'the strategy parameter %d reaches the custom metrics in JSON and CSV',
+  { tags: ['slow'] },
+  async (value) => {
+    const code =
+      "export const parameters = { x: 0.5 }; export default (node) => (node.record('x', node.parameters.x), {});";
+    const file = write('recorded.yaml', `${PAIR.replace('timeout', 'end')}strategy: ${write('record.ts', code)}`);
+    const csv = join(directory, 'recorded.csv');
+    const { io } = await run(
+      'network',
+      'run',
+      file,
+      '--set',
+      `strategy.parameters.x=${value}`,
+      '--json',
+      '--custom-metrics',
+      csv,
+    );
+    const { strategy, runs } = JSON.parse(io.stdout);
+    expect([Number(strategy.parameters.x), ...runs[0].report.customMetrics.x.values]).toEqual([value, value, value]);
+    const row = readCsv(csv).at(-1) ?? {};
+    expect([row['node'], Number(row['x'])]).toEqual([RECEIVER, value]);
+  },
+);
 
 test.each(DELAYS)('GetNetwork, GetReport and GetReplay preserve the link delay %s', async (written, ms) => {
   const { address, networks } = await startTestServer();
