@@ -40,6 +40,8 @@ export class LinkHistory implements NetworkObserver {
   private readonly changes = new Map<number, Map<number, number[]>>();
   private count = 0;
   private nodes: number;
+  /** Last time at which a message crossed a link without any delay. */
+  private instantCrossingAt = -1;
 
   /**
    * @param links The topology at the start of the run.
@@ -53,12 +55,26 @@ export class LinkHistory implements NetworkObserver {
     this.nodes = links.nodes;
   }
 
+  onPacket(
+    at: number,
+    _from: number,
+    _to: number,
+    _kind: string,
+    _bytes: number,
+    delay: number,
+    messages: number,
+  ): void {
+    if (delay === 0 && messages > 0) this.instantCrossingAt = at;
+  }
+
   onLinkChange(at: number, a: number, b: number, isUp: boolean, stillCarries = false): void {
     if (this.isComplete && this.nodes > MAX_CHANGING_COMPLETE_NODES) return;
     const known = this.changes.get(a)?.get(b) ?? [];
     const wasUp = this.isInitiallyUp(a, b) === (known.length % 2 === 0);
     if (isUp === wasUp || (wasUp && (stillCarries || !this.hasExactTimes || this.count >= MAX_CHANGES))) return;
-    known.push(this.hasExactTimes ? at : Number.NEGATIVE_INFINITY);
+    // If a message may have crossed the link earlier in this instant, the link stays up for another microsecond.
+    const time = wasUp && at === this.instantCrossingAt ? roundToMicroseconds(at + 0.001) : at;
+    known.push(this.hasExactTimes ? time : Number.NEGATIVE_INFINITY);
     this.count++;
     this.nodes = Math.max(this.nodes, a + 1, b + 1);
     this.changesOf(a).set(b, known);
@@ -135,11 +151,10 @@ export class LinkHistory implements NetworkObserver {
 }
 
 /**
- * Returns the earliest time at or after `since` at which a link is up, or Infinity if the link never comes up again. A
- * link is still up at the time at which it goes down, because a datagram may cross it earlier in the same instant.
+ * Returns the earliest time at or after `since` at which a link is up, or Infinity if the link never comes up again.
  */
 function nextUp(since: number, changes: Changes, isInitiallyUp: boolean): number {
   let past = 0;
-  while (past < changes.length && (changes[past] as number) < since) past++;
+  while (past < changes.length && (changes[past] as number) <= since) past++;
   return isInitiallyUp === (past % 2 === 0) ? since : (changes[past] ?? Number.POSITIVE_INFINITY);
 }

@@ -339,6 +339,17 @@ test('LinkHistory finds one-hop paths in a complete graph of 100,000 nodes witho
   expect(Math.max(...history.hopsFrom(7).slice(0, 1_000))).toBe(1);
 });
 
+test('LinkHistory uses a link in the instant in which it goes down only if a message has crossed in that instant', () => {
+  const arrivals = [0, 1].map((messages) => {
+    const history = new LinkHistory(linksBetween(2, [0, 1]));
+    history.onPacket(100, 0, 1, 'rumor', 60, 0, messages);
+    history.onLinkChange(100, 0, 1, false);
+    history.onLinkChange(500, 0, 1, true);
+    return history.arrivalsFrom(0, 100, delays(0))[1];
+  });
+  expect(arrivals).toEqual([500, 100]);
+});
+
 test('LinkHistory does not search the links of a large complete graph that has changed', () => {
   const history = new LinkHistory(new CompleteGraph(100_000));
   history.onLinkChange(5, 0, 1, false);
