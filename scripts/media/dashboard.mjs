@@ -27,7 +27,7 @@ const PANELS = [
   'Messages accepted per second',
   'Time since last datagram',
   'Datagrams sent per second, by kind',
-  'Rumor redundancy',
+  'Copies received per rumor',
   'Retransmissions and errors per second',
   'RPC latency (p99)',
   'Memory',

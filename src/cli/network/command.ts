@@ -447,7 +447,7 @@ function createRunParser(io: Io): Parser {
     .option('--html <file>', 'write the report as an HTML page with charts')
     .option(
       '--deliveries <file>',
-      'write the deliveries as CSV, one row per message and receiving node; a comment on the first line records the command',
+      'write the deliveries as CSV, one row per publication and per delivery; a comment on the first line records the version and the settings',
     )
     .option('--custom-metrics <file>', 'write periodic per-node samples of the custom strategy metrics to a CSV file')
     .option('--pcap <dir>', 'write packet captures of the datagrams sent and received on all links')

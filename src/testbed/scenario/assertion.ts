@@ -153,7 +153,7 @@ export const ASSERTION_KINDS = {
     ...defineBounded(
       'fraction',
       'residue',
-      'Asserts that the fraction of (rumor, running node) pairs still undelivered at the end of the run is within the given bounds.',
+      'Asserts that the fraction of (rumor, running node) pairs in which the node does not have the rumor at the end of the run is within the given bounds.',
     ),
     deadline: () => FULL_DELIVERY,
   }),
@@ -169,12 +169,12 @@ export const ASSERTION_KINDS = {
   ),
   redundancy: defineBounded(
     'amount',
-    'redundant copies per delivery',
+    'redundancy',
     'Asserts that the redundancy is within the given bounds. The redundancy is the number of copies of messages sent per delivery, minus 1.',
   ),
   maxHops: defineBounded(
     'amount',
-    'maximum hop count',
+    'max hops',
     'Asserts that the largest number of hops that any rumor traveled is within the given bounds.',
   ),
   packetsLost: defineBounded(

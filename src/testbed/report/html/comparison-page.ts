@@ -132,7 +132,7 @@ function coverageSection(strategies: Strategies): Section {
   return {
     heading: 'Coverage',
     isHalf: true,
-    caption: `Fraction of nodes that have received a rumor, by time since publication, averaged over all rumors.${band}`,
+    caption: `Fraction of the expected deliveries that happened within a given latency. The publisher’s own copy does not count.${band}`,
     content: `<p>${keys}</p><figure>${coverageChart(curves, resolveLowerBound('lowerBoundMs', ...strategies) ?? 0, { ...CARD_SIZE, height: 340 })}</figure>`,
   };
 }

@@ -286,7 +286,7 @@ function coverageSection({ runs }: StrategyRuns): Section | undefined {
   return {
     heading: 'Coverage',
     isHalf: true,
-    caption: `Fraction of nodes that have received a rumor, by time since publication, averaged over all rumors.${band}`,
+    caption: `Fraction of the expected deliveries that happened within a given latency. The publisher’s own copy does not count.${band}`,
     content: `<figure>${coverageChart([meanCoverageCurve(runs)], bound, CARD_SIZE)}</figure>${coverageTable(runs, bound)}`,
   };
 }
@@ -385,7 +385,7 @@ function infectionSection({ chartData }: StrategyRuns): Section | undefined {
 function mapSection({ chartData, runs }: StrategyRuns): Section | undefined {
   if (chartData?.map === undefined || runs[0].report.rumors === 0) return undefined;
   const caption =
-    'The network at the end of the first run. Paler nodes took longer to receive all rumors. A red ring marks a node that is missing a rumor.';
+    'The network at the end of the first run. Paler nodes have a higher maximum latency. A red ring marks a node to which a rumor was never delivered.';
   return {
     heading: 'Network',
     isHalf: true,

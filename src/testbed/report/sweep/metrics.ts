@@ -20,13 +20,9 @@ export const SWEEP_METRICS = [
   { column: 'time_to_50_ms', title: 'time to 50% coverage', number: 'timeTo50' },
   { column: 'time_to_95_ms', title: 'time to 95% coverage', number: 'timeTo95' },
   { column: 'time_to_100_ms', title: 'time to 100% coverage', number: 'timeTo100' },
-  { column: 'mean_delay_ms', title: 'mean delivery latency', number: 'meanDelay' },
-  {
-    column: 'last_delivery_ms',
-    title: 'time to the last delivery (even if coverage is incomplete)',
-    number: 'lastDelivery',
-  },
-  { column: 'residue', title: 'residue (deliveries missing at the end)', number: 'residue' },
+  { column: 'mean_delay_ms', title: 'mean delay', number: 'meanDelay' },
+  { column: 'last_delivery_ms', title: 'last delivery time', number: 'lastDelivery' },
+  { column: 'residue', title: 'residue', number: 'residue' },
   { column: 'rumors_per_delivery', title: 'rumors per delivery', number: 'rumorsPerDelivery' },
   { column: 'packets_per_delivery', title: 'packets per delivery', number: 'packetsPerDelivery' },
   {

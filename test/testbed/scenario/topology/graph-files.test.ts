@@ -202,7 +202,7 @@ describe('parseGraph with an edge list', () => {
     ['source,target,delay\na,b,soon', 'line 2: invalid link delay "soon": must be a non-negative number'],
     [
       'source,target,delay\na,b,1,5',
-      'line 2: "a,b,1,5" has more columns than the header; name every column, and use a decimal point',
+      'line 2: "a,b,1,5" has more columns than the header; name every column, put names that contain the separator in double quotes, and use a decimal point',
     ],
     ['"from" "to"\n"1" "a" "b"\n"2" "b" "c"', 'name every column'],
     [

@@ -90,7 +90,7 @@ function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
   if (longer !== undefined)
     throw lineError(
       longer.line,
-      `"${longer.text}" has more columns than the header; name every column, and use a decimal point (1.5) instead of a decimal comma`,
+      `"${longer.text}" has more columns than the header; name every column, put names that contain the separator in double quotes, and use a decimal point (1.5) instead of a decimal comma`,
     );
   const builder = new GraphBuilder();
   for (const row of links) addRow(builder, row, header ?? UNNAMED_COLUMNS);
