@@ -4,6 +4,7 @@
 // A deadline judges what a node has at that time, and only if the node is running then. A pair can have several
 // deadlines, because the time for `within` starts again when the node restarts. The first missed deadline decides.
 
+import { lowerBound } from '../../core/collections.js';
 import type { AcceptedMessage } from '../engines/external/inferred-state.js';
 import { NO_NODE, type Possession, type Recorder, RumorRecord } from '../recording/recorder.js';
 import type { DeliveryDeadline } from '../scenario/assertion.js';
@@ -134,7 +135,9 @@ function findDecisiveDelivery(
   let next = 0;
   let startedAt = publishedAt;
   let slowest: ExpectedDelivery | undefined;
-  for (const uptime of uptimes) {
+  const earliestDueAt = roundToMicroseconds(Math.min(publishedAt + allowedMs, warmUpEnd + by));
+  for (let index = findFirstRelevantUptime(uptimes, publishedAt, earliestDueAt); index < uptimes.length; index++) {
+    const uptime = uptimes[index] as Uptime;
     if (uptime.since > warmUpEnd + by) break;
     // A pause gives a node more time only if the deadline passed during the pause.
     if (!uptime.isResumed || startedAt + allowedMs < uptime.since) startedAt = Math.max(startedAt, uptime.since);
@@ -149,8 +152,21 @@ function findDecisiveDelivery(
     const delivery = { rumor, source, node, startedAt, dueAt, receivedAt };
     if (!isInTime(delivery)) return delivery;
     if (slowest === undefined || measureLatency(delivery) > measureLatency(slowest)) slowest = delivery;
+    // A node that never loses the message meets all later deadlines at once.
+    if (possessions[next]?.until === Infinity) break;
   }
   return slowest;
+}
+
+/**
+ * Returns the index of the first uptime that can affect a deadline. Skipping the earlier ones keeps a long run with churn
+ * from taking quadratic time.
+ */
+function findFirstRelevantUptime(uptimes: readonly Uptime[], publishedAt: number, earliestDueAt: number): number {
+  let index = lowerBound(0, uptimes.length, (at) => !lastsPast(uptimes[at] as Uptime, earliestDueAt));
+  // The allowed time may have started at a restart before the pause.
+  while (index > 0 && uptimes[index]?.isResumed && (uptimes[index] as Uptime).since > publishedAt) index--;
+  return index;
 }
 
 /** Reports whether a period ends after a time. A period that has not ended includes the end of the run. */
