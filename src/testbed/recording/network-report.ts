@@ -238,27 +238,31 @@ function propagationQuantiles(times: readonly number[]): NetworkReport['propagat
  * Returns the time by which a fraction of the expected deliveries had happened, or undefined if that fraction was never
  * reached.
  *
- * @param ages Latencies of the actual deliveries in ascending order, in milliseconds.
+ * @param latencies The finite latencies in ascending order, in milliseconds.
  */
-export function timeToReachCoverage(ages: ArrayLike<number>, fraction: number, expected: number): number | undefined {
-  return expected === 0 ? undefined : ages[Math.max(1, Math.ceil(fraction * expected)) - 1];
+export function timeToReachCoverage(
+  latencies: ArrayLike<number>,
+  fraction: number,
+  expected: number,
+): number | undefined {
+  return expected === 0 ? undefined : latencies[Math.max(1, Math.ceil(fraction * expected)) - 1];
 }
 
 /**
  * Returns the fraction of the expected deliveries that had happened at evenly spaced times up to the slowest delivery.
  *
- * @param ages Latencies of the actual deliveries in ascending order, in milliseconds.
+ * @param latencies The finite latencies in ascending order, in milliseconds.
  */
-export function coverageCurve(ages: ArrayLike<number>, expected: number): NetworkReport['curve'] {
-  const step = percentile(ages, 1) / CURVE_STEPS;
+export function coverageCurve(latencies: ArrayLike<number>, expected: number): NetworkReport['curve'] {
+  const step = percentile(latencies, 1) / CURVE_STEPS;
   // There were no deliveries, or all of them happened at the time of publication.
-  if (!(step > 0)) return { step: 0, fractions: ages.length === 0 ? [] : [ages.length / expected] };
+  if (!(step > 0)) return { step: 0, fractions: latencies.length === 0 ? [] : [latencies.length / expected] };
   const fractions: number[] = [];
   let reached = 0;
   for (let at = 1; at <= CURVE_STEPS; at++) {
     while (
-      reached < ages.length &&
-      (ages[reached] as number) <= (at === CURVE_STEPS ? Number.POSITIVE_INFINITY : at * step)
+      reached < latencies.length &&
+      (latencies[reached] as number) <= (at === CURVE_STEPS ? Number.POSITIVE_INFINITY : at * step)
     )
       reached++;
     fractions.push(reached / expected);

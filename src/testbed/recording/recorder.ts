@@ -42,8 +42,8 @@ export class Recorder implements NetworkObserver {
   private omittedActionCount = 0;
   /** Time at which each node was added. The initial nodes have no entry. */
   private readonly joinTimes = new Map<number, number>();
-  /** Times at which each node restarted, in ascending order. */
-  private readonly restartTimes = new Map<number, number[]>();
+  /** Time of each node's last restart. */
+  private readonly restartTimes = new Map<number, number>();
 
   /**
    * @param arrivals Set if the strategy delivers rumors in any order. Rumors then count as delivered on arrival instead
@@ -114,7 +114,7 @@ export class Recorder implements NetworkObserver {
     this.load.onNodeChange(at, node, change);
     if (change === 'added') this.joinTimes.set(node, at);
     if (change !== 'restarted' && change !== 'restarted-without-state') return;
-    if (this.restartTimes.get(node)?.push(at) === undefined) this.restartTimes.set(node, [at]);
+    this.restartTimes.set(node, at);
     if (change === 'restarted') return;
     this.deliveryTable.resetNode(node, at);
     this.order.resetNode(node);
@@ -125,9 +125,9 @@ export class Recorder implements NetworkObserver {
     return this.joinTimes.get(node) ?? 0;
   }
 
-  /** Returns the time of the node's last restart up to and including the time `until`, or else `joinedAt`. */
-  startedAt(node: number, until = Infinity): number {
-    return this.restartTimes.get(node)?.findLast((at) => at <= until) ?? this.joinedAt(node);
+  /** Returns the time of the node's last restart, or else `joinedAt`. */
+  startedAt(node: number): number {
+    return this.restartTimes.get(node) ?? this.joinedAt(node);
   }
 
   /**
@@ -161,7 +161,7 @@ class DeliveryTable {
    */
   overflow: string | undefined;
   private readonly limit = new RecordLimit();
-  /** The sum of `RumorRecord.copyCount` at the time of the last restart. */
+  /** The sum of `RumorRecord.copyCount` at the time of the last restart without memory. */
   private copyCount = 0;
   /** Called after a node has accepted, reloaded or fetched again a rumor that it did not have. */
   onStored: ((at: number, rumor: RumorRecord, node: number, isDelivery: boolean) => void) | undefined;
@@ -506,11 +506,6 @@ export class RumorRecord {
     return this.copies?.get(node, 'until') ?? Infinity;
   }
 
-  /** Returns the time since which the node has had the rumor without interruption, or -1 if it is missing the rumor. */
-  acceptedAt(node: number): number {
-    return this.isStoredAt(node) ? (this.copies?.get(node, 'since') ?? this.firstAcceptedAt(node)) : NEVER;
-  }
-
   /**
    * Returns the periods in which the node had the rumor, in chronological order. A period ends when the node restarts
    * without the rumor, so it continues while the node is down, and across a restart from disk.
@@ -521,8 +516,11 @@ export class RumorRecord {
     return periods;
   }
 
-  /** Returns the start of the period in which the node had the rumor just before the time `before`, or Infinity. */
-  storedSince(node: number, before: number): number {
+  /**
+   * Returns the start of the period in which the node had the rumor just before the time `before`, or Infinity if there
+   * is no such period. The default is the current period.
+   */
+  storedSince(node: number, before = Infinity): number {
     return this.possessions(node).find(({ since, until }) => since < before && before <= until)?.since ?? Infinity;
   }
 }

@@ -30,7 +30,7 @@ export function collectChartData(network: ReportSource): ChartData {
     history: network.history?.snapshot(network.scenario.timeline),
     infection: first === undefined ? undefined : buildPropagationTree(first, network),
     map: upNodes.length > MAX_MAP_NODES ? undefined : buildMap(network, upNodes),
-    hops: rumors.flatMap((rumor) => [...rumor.hops()].filter((hops) => hops > 0)),
+    hops: rumors.flatMap((rumor) => rumor.hops().filter((hops) => hops > 0)),
     load: upNodes.map((node) => recorder.load.sentBy(node).packets),
   };
 }
@@ -69,9 +69,9 @@ function buildMap({ engine, recorder }: ReportSource, upNodes: readonly number[]
   );
   const { published } = recorder.deliveryTable;
   const nodes = upNodes.map((node) => {
-    const ages = published.map((rumor) => recorder.latencyOf(rumor, node) ?? 0);
-    const slowest = ages.reduce((max, age) => Math.max(max, age), 0);
-    const isReached = ages.length > 0 && slowest < Number.POSITIVE_INFINITY;
+    const latencies = published.map((rumor) => recorder.latencyOf(rumor, node) ?? 0);
+    const slowest = latencies.reduce((max, latency) => Math.max(max, latency), 0);
+    const isReached = latencies.length > 0 && slowest < Number.POSITIVE_INFINITY;
     return { name: engine.names[node] as string, reached: isReached ? slowest : undefined };
   });
   return { nodes, links };

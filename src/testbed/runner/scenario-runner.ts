@@ -99,7 +99,7 @@ export class ScenarioRunner {
   private graphMeasures: GraphMeasures | undefined;
   /** The datagrams that were sent before the recording started. */
   private warmUpTraffic: NetworkReport['warmUpTraffic'];
-  /** The reused IDs at each time `by` of an assertion that has passed. Later restarts can create or hide them. */
+  /** The reused IDs at each deadline `by` that the run has reached. Later restarts can create or hide them. */
   private readonly conflictsAtDeadlines = new Map<number | undefined, readonly IdConflict[]>();
   private stopRecording: () => void = () => {};
   /** Reports whether the running nodes have converged. Paused nodes are ignored. */

@@ -274,7 +274,7 @@ class MessageSpread {
   }
 
   private ageAt(node: number): number {
-    return this.message.isStoredAt(node) ? this.age(this.message.acceptedAt(node)) : Number.POSITIVE_INFINITY;
+    return this.age(this.message.storedSince(node));
   }
 
   private age(at: number): number {

@@ -270,7 +270,7 @@ describe('DeliveryTable', () => {
     const recorder = new Recorder(1);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     recorder.onAccepted(10, 4_000, 'a', 1, 0);
-    expect(recorder.deliveryTable.get('a', 1).acceptedAt(4_000)).toBe(10);
+    expect(recorder.deliveryTable.get('a', 1).firstAcceptedAt(4_000)).toBe(10);
   });
 
   test('DeliveryTable ends a possession only at a restart after which the node does not reload the rumor', () => {
@@ -289,7 +289,8 @@ describe('DeliveryTable', () => {
       { since: 450, until: Infinity },
     ]);
     expect([150, 300, 301, 600].map((at) => rumor.storedSince(2, at))).toEqual([Infinity, 150, Infinity, 450]);
-    expect([100, 300, 450].map((at) => recorder.startedAt(2, at))).toEqual([0, 300, 400]);
+    expect([rumor.storedSince(2), rumor.storedSince(3)]).toEqual([450, Infinity]);
+    expect([recorder.startedAt(1), recorder.startedAt(2)]).toEqual([0, 500]);
   });
 
   test('DeliveryTable keeps the possession of deleted rumors across a restart, but not of skipped rumors', () => {

@@ -293,10 +293,7 @@ function mentionsNode(happened: string, node: string): boolean {
 function findSlowestRumor({ recorder, engine }: ScenarioRunner): RumorRecord | undefined {
   const upNodes = [...engine.names.keys()].filter((node) => engine.state(node) === 'up');
   const completion = (rumor: RumorRecord): number =>
-    upNodes.reduce(
-      (latest, node) => Math.max(latest, rumor.isStoredAt(node) ? rumor.acceptedAt(node) : Number.POSITIVE_INFINITY),
-      0,
-    );
+    upNodes.reduce((latest, node) => Math.max(latest, rumor.storedSince(node)), 0);
   return recorder.deliveryTable.published.reduce<RumorRecord | undefined>(
     (latest, rumor) => (latest === undefined || completion(rumor) > completion(latest) ? rumor : latest),
     undefined,

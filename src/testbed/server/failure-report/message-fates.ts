@@ -81,7 +81,7 @@ export class MessageFates {
 }
 
 /**
- * Returns a function that gives the time at which a node accepted a broadcast, or undefined if the node is missing the
+ * Returns a function that gives the time since which a node has had a broadcast, or undefined if the node is missing the
  * broadcast. Returns undefined if the deliveries of the message are not recorded.
  */
 export function makeArrivalLookup({ recorder, reusedIds }: HostedNetwork['network'], { rumor }: SentMessage) {
@@ -90,7 +90,9 @@ export function makeArrivalLookup({ recorder, reusedIds }: HostedNetwork['networ
   const record = recorder.deliveryTable.find(origin, id);
   if (record === undefined) return undefined;
   return (node: number): number | undefined =>
-    record.isStoredAt(node) && !reusedIds.hasOtherMessage(node, origin, id, hash) ? record.acceptedAt(node) : undefined;
+    record.isStoredAt(node) && !reusedIds.hasOtherMessage(node, origin, id, hash)
+      ? record.storedSince(node)
+      : undefined;
 }
 
 /** Returns the nodes that are missing a broadcast or received it late, and the time of the last late arrival. */
@@ -102,7 +104,7 @@ export function findDeliveryProblems({ engine, network }: HostedNetwork, message
     if (engine.state(node) === 'removed') return;
     const at = arrivalAt(node);
     if (at === undefined) problems.missing.push(name);
-    // A node that restarted may have had the message before, so its latency counts from the restart.
+    // A node that restarted may have had the message before, so it is late only if it took long after the restart.
     else if (at - Math.max(message.sentAt, network.recorder.startedAt(node)) >= LATE_MS) {
       problems.late.push(name);
       problems.lastArrival = Math.max(problems.lastArrival, at);
