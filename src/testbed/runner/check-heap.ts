@@ -4,7 +4,7 @@ import { getHeapStatistics } from 'node:v8';
 import { invalidSetting } from '../../core/protocol/errors.js';
 import { RecordLimit } from '../recording/record-limit.js';
 import { latestEndTimeMs, type Scenario } from '../scenario/scenario.js';
-import { countMessages, countSenders } from '../scenario/workload.js';
+import { estimateMessagesPerSender, countSenders } from '../scenario/workload.js';
 
 /**
  * Minimum heap space that each emulated node needs in a run with a single rumor. With less space, the process spends
@@ -29,7 +29,7 @@ export function checkRecordFitsInHeap(scenario: Scenario): void {
   const { nodes, workload: workloads } = scenario;
   const messages = workloads.reduce((sum, workload) => {
     const end = Math.min(workload.end ?? Infinity, latestEndTimeMs(scenario));
-    return sum + countSenders(workload, nodes) * countMessages({ ...workload, end });
+    return sum + countSenders(workload, nodes) * estimateMessagesPerSender({ ...workload, end });
   }, 0);
   const excess = new RecordLimit().describeExcess(messages, nodes.length);
   if (excess !== undefined) throw invalidSetting(excess);

@@ -64,7 +64,7 @@ export function countSenders({ from }: Workload, nodes: readonly { readonly name
  * Returns the number of messages that one sender publishes, or about that number for a Poisson process. An endless
  * workload counts with one burst, because its size depends on how long a client runs the network.
  */
-export function countMessages({ process, start, end, messages }: Workload): number {
+export function estimateMessagesPerSender({ process, start, end, messages }: Workload): number {
   const burst = process.kind === 'burst' ? process.messages : 1;
   if (end === undefined) return messages ?? burst;
   const bursts = Math.max(0, 1 + Math.floor((end - start) / Math.max(process.every, 0.001)));

@@ -10,7 +10,7 @@ import type { Scenario } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
 import { countGeneratedLinks } from '../scenario/topology/registry.js';
-import { countMessages, countSenders, type Workload } from '../scenario/workload.js';
+import { estimateMessagesPerSender, countSenders, type Workload } from '../scenario/workload.js';
 import { MAX_TRAFFIC_EVENTS } from './failure-report/trace.js';
 import type { MemoryEstimate } from './memory-budget.js';
 
@@ -151,7 +151,7 @@ function estimateWorkloads({ engine, nodes }: Scenario, workloads: readonly Work
   for (const workload of workloads) {
     const { from, size = { min: 32, max: 32 }, text } = workload;
     const senders = countSenders(workload, nodes);
-    const count = senders * countMessages(workload);
+    const count = senders * estimateMessagesPerSender(workload);
     messages += count;
     textBytes += count * (text?.length ?? (size.min + size.max) / 2);
     origins += from === 'any' ? count : senders;

@@ -18,14 +18,14 @@ import type { RumorRecord } from '../../recording/recorder.js';
 import { courseOfNetwork } from '../../scenario/external/external-program.js';
 import { ActiveFaults } from '../../scenario/faults/active-faults.js';
 import { describeFault, faultDefinition, type LinkFault } from '../../scenario/faults/fault.js';
-import { formatNames, matchesPatterns } from '../../scenario/node-patterns.js';
+import { formatNames } from '../../scenario/node-patterns.js';
 import { hasExternalNodes, latestEndTimeMs, type Scenario } from '../../scenario/scenario.js';
 import type { RestartMemory } from '../../scenario/scenario-node.js';
 import { pairKey, planTimeline } from '../../scenario/timeline/plan-timeline.js';
 import { describeAction, type TimelineAction, type TimelineEntry } from '../../scenario/timeline/timeline-entry.js';
 import type { Links } from '../../scenario/topology/links.js';
 import { linksOf } from '../../scenario/topology/resolve-links.js';
-import { publicationTimes, type Workload } from '../../scenario/workload.js';
+import { countSenders, publicationTimes, type Workload } from '../../scenario/workload.js';
 import { withProgramPool } from '../open-network.js';
 import type { ScenarioRunner } from '../scenario-runner.js';
 import { currentNetworkState } from '../timeline-executor.js';
@@ -199,8 +199,8 @@ export function sizeOf(scenario: Scenario): ScenarioSize {
 }
 
 function countMessages(workload: Workload, scenario: Scenario): number {
-  const { from, end = latestEndTimeMs(scenario) } = workload;
-  const senders = from === 'any' ? 1 : scenario.nodes.filter(({ name }) => matchesPatterns(from, name)).length;
+  const { end = latestEndTimeMs(scenario) } = workload;
+  const senders = countSenders(workload, scenario.nodes);
   return senders * Array.from(publicationTimes({ ...workload, end }, new Random(scenario.seed ?? 1))).length;
 }
 
