@@ -176,8 +176,16 @@ interface DeliveryTotals {
   hasRecipient: boolean;
   /** The longest latency if the deadline sets `within`. Otherwise, the time of the last delivery since the warm-up. */
   lastMs: number;
-  /** For each rumor with missing deliveries, their number and the first nodes that are missing it. */
-  readonly missing: Map<RumorRecord, { count: number; readonly nodes: number[] }>;
+  readonly missing: Map<RumorRecord, MissingNodes>;
+}
+
+/** The nodes that are missing one rumor. */
+interface MissingNodes {
+  count: number;
+  /** The first `MAX_LISTED` nodes. */
+  readonly nodes: number[];
+  /** Whether any of the nodes had the rumor earlier. */
+  wasLost: boolean;
 }
 
 function sumDeliveries(deadline: DeliveryDeadline, run: RecordedRun): DeliveryTotals {
@@ -188,9 +196,10 @@ function sumDeliveries(deadline: DeliveryDeadline, run: RecordedRun): DeliveryTo
     if (isInTime(delivery)) totals.inTime++;
     totals.hasRecipient ||= source !== node;
     if (receivedAt === undefined) {
-      const missing = totals.missing.get(rumor) ?? { count: 0, nodes: [] };
+      const missing = totals.missing.get(rumor) ?? { count: 0, nodes: [], wasLost: false };
       totals.missing.set(rumor, missing);
       if (missing.count++ < MAX_LISTED) missing.nodes.push(node);
+      missing.wasLost ||= rumor.firstAcceptedAt(node) < Infinity;
     } else {
       const ms = deadline.within === undefined ? receivedAt - run.warmUpEnd : measureLatency(delivery);
       totals.lastMs = Math.max(totals.lastMs, ms);
@@ -226,7 +235,7 @@ function measureDelivered(deadline: DeliveryDeadline, totals: DeliveryTotals, ru
 }
 
 /**
- * Lists missing deliveries, for example `message 7 from n1 never reached n3, n5; message 8 from n1 never reached n3`.
+ * Lists missing deliveries, for example `message 7 from n1 never reached n3, n5; message 8 from n1 is missing at n3`.
  * Omits unsent messages and reused IDs, because no ID identifies them. `checkAssertion` describes them.
  */
 function formatMissing(
@@ -236,9 +245,10 @@ function formatMissing(
 ): string {
   const reused = new Set(conflicts.map(({ origin, id }) => recorder.deliveryTable.find(origin, id)));
   const rumors = [...missing].filter(([rumor]) => rumor.id > 0 && !reused.has(rumor));
-  const listed = rumors.slice(0, MAX_LISTED).map(([rumor, { count, nodes }]) => {
+  const listed = rumors.slice(0, MAX_LISTED).map(([rumor, { count, nodes, wasLost }]) => {
+    const symptom = wasLost ? 'is missing at' : 'never reached';
     const more = count > nodes.length ? ` and ${count - nodes.length} more` : '';
-    return `message ${rumor.id} from ${recorder.origins.format(rumor.origin)} never reached ${nodes.map((node) => names[node]).join(', ')}${more}`;
+    return `message ${rumor.id} from ${recorder.origins.format(rumor.origin)} ${symptom} ${nodes.map((node) => names[node]).join(', ')}${more}`;
   });
   return [...listed, ...(rumors.length > MAX_LISTED ? [`and ${rumors.length - MAX_LISTED} more messages`] : [])].join(
     '; ',

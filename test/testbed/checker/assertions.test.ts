@@ -95,6 +95,12 @@ describe('deadlines of a node that restarts', () => {
     return checkAssertion(assertion, run as unknown as RecordedRun);
   };
 
+  test('a failure distinguishes a message that a node has lost from a message that never arrived', () => {
+    const deliver = (recorder: Recorder) => recorder.onAccepted(200, 1, 'a', 1, 0);
+    expect(check({ kind: 'noneLost' }, deliver).measured).toMatch(/message 1 from a is missing at b$/);
+    expect(check({ kind: 'noneLost' }, () => {}).measured).toMatch(/message 1 from a never reached b$/);
+  });
+
   test('a gap counts until the node loses its memory', () => {
     const skip = (recorder: Recorder) => recorder.onSkipped(200, 1, 'a', 1, 1);
     expect([150, 500, 2_500].map((by) => check({ kind: 'converged', by }, skip).passed)).toEqual([false, true, false]);

@@ -98,7 +98,7 @@ assert: [inOrder, noneLost, delivered]`);
       expect(assertionResults.map(({ passed, measured }) => passed || measured)).toEqual([
         true,
         true,
-        expect.stringContaining('never reached n3'),
+        expect.stringMatching(/(never reached|is missing at) n3/),
       ]);
       expect(result.violations).toEqual([]);
     },
