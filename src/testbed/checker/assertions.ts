@@ -210,8 +210,11 @@ function sumDeliveries(deadline: DeliveryDeadline, run: RecordedRun): DeliveryTo
 
 /** Checks an assertion about deliveries, which needs a recipient other than the origin unless there is only one node. */
 function measureDeliveries(assertion: Assertion, run: RecordedRun): Measurement {
-  if (run.recorder.deliveryTable.published.length + run.unsent.length === 0)
-    return withoutEvidence('no messages were published', run);
+  if (run.recorder.deliveryTable.published.length + run.unsent.length === 0) {
+    const hasSimpleMessages = run.recorder.load.traffic().some(({ kind }) => kind === 'simple');
+    const simple = 'simple messages have no IDs, so their deliveries cannot be checked';
+    return withoutEvidence(hasSimpleMessages ? simple : 'no messages were published', run);
+  }
   const deadline = deadlineOf(assertion) as DeliveryDeadline;
   const totals = sumDeliveries(deadline, run);
   const { count, inTime, hasRecipient } = totals;

@@ -2,7 +2,8 @@
 // running and the periods in which it had each message. See "Deadlines" in docs/concepts/outcomes.md.
 //
 // A deadline judges what a node has at that time, and only if the node is running then. A pair can have several
-// deadlines, because the time for `within` starts again when the node restarts. The first missed deadline decides.
+// deadlines, because the time for `within` starts again when the node restarts. The first missed deadline decides. A
+// pause does not extend the time for `within`.
 
 import { lowerBound } from '../../core/collections.js';
 import type { AcceptedMessage } from '../engines/external/inferred-state.js';
@@ -35,6 +36,8 @@ export interface DeliveryRecords {
   /** Network time at which the warm-up ended, in milliseconds. */
   readonly warmUpEnd: number;
   readonly unsent: readonly UnsentMessage[];
+  /** Returns the time at which an external node accepted a rumor from a user, if the node had no neighbor then. */
+  readonly heldSince: (rumor: RumorRecord) => number | undefined;
   /** Returns the periods in which a node was running, in chronological order. */
   readonly uptimesOf: (node: number) => readonly Uptime[];
   /** Time after a deadline for which a missing delivery may merely be unreported, in milliseconds. */
@@ -62,6 +65,9 @@ export interface ExpectedDelivery {
 
 /** A message that a node has accepted from a user. */
 interface Message extends Pick<ExpectedDelivery, 'rumor' | 'source'> {
+  /** Time at which the node accepted the message. */
+  readonly acceptedAt: number;
+  /** Start of the time for `within`. It follows `acceptedAt` if an external node had to wait for a neighbor. */
   readonly publishedAt: number;
   /** Whether the node has not had a neighbor to send the message to, so that the time for `within` has not started. */
   readonly isHeld?: boolean;
@@ -78,7 +84,7 @@ export function measureLatency({ startedAt, receivedAt = startedAt }: ExpectedDe
 
 /** Counts the messages that a deadline cannot examine because they were published after its time `by`. */
 export function countLaterMessages({ by = Infinity }: DeliveryDeadline, records: DeliveryRecords): number {
-  return listMessages(records).filter(({ publishedAt }) => publishedAt > records.warmUpEnd + by).length;
+  return listMessages(records).filter(({ acceptedAt }) => acceptedAt > records.warmUpEnd + by).length;
 }
 
 /**
@@ -96,7 +102,7 @@ export function* listDeliveries(deadline: DeliveryDeadline, records: DeliveryRec
     ]),
   );
   for (const message of listMessages(records)) {
-    if (message.publishedAt > warmUpEnd + (deadline.by ?? Infinity)) continue;
+    if (message.acceptedAt > warmUpEnd + (deadline.by ?? Infinity)) continue;
     const conflicting = conflicts.get(message.rumor);
     for (const [index, node] of nodes.entries()) {
       const delivery = findDecisiveDelivery(deadline, records, message, node, uptimes[index] as readonly Uptime[]);
@@ -105,16 +111,20 @@ export function* listDeliveries(deadline: DeliveryDeadline, records: DeliveryRec
   }
 }
 
-function listMessages({ recorder: { deliveryTable: table }, names, unsent }: DeliveryRecords): Message[] {
+function listMessages({ recorder: { deliveryTable: table }, names, unsent, heldSince }: DeliveryRecords): Message[] {
   return [
-    ...table.published.map((rumor) => ({ rumor, source: rumor.source, publishedAt: rumor.publishedAt })),
+    ...table.published.map((rumor) => {
+      const { source, publishedAt } = rumor;
+      return { rumor, source, publishedAt, acceptedAt: Math.min(publishedAt, heldSince(rumor) ?? Infinity) };
+    }),
     ...unsent.map(({ node, submission: { acceptedAt, dueAt }, id = 0 }) => {
       const origin = names[node] as string;
       const unseen = new RumorRecord(origin, 0, 0);
       const isHeld = dueAt === undefined;
       // A node without a neighbor cannot show that it has its own message.
       if (isHeld) unseen.accept(node, acceptedAt, NO_NODE);
-      return { rumor: table.find(origin, id) ?? unseen, source: node, publishedAt: dueAt ?? acceptedAt, isHeld };
+      const rumor = table.find(origin, id) ?? unseen;
+      return { rumor, source: node, acceptedAt, publishedAt: dueAt ?? acceptedAt, isHeld };
     }),
   ];
 }
@@ -126,7 +136,7 @@ function listMessages({ recorder: { deliveryTable: table }, names, unsent }: Del
 function findDecisiveDelivery(
   { within = Infinity, by = Infinity, acceptsGaps }: DeliveryDeadline,
   { recorder, warmUpEnd, reportLagMs }: DeliveryRecords,
-  { rumor, source, publishedAt, isHeld }: Message,
+  { rumor, source, acceptedAt, publishedAt, isHeld }: Message,
   node: number,
   uptimes: readonly Uptime[],
 ): ExpectedDelivery | undefined {
@@ -139,12 +149,15 @@ function findDecisiveDelivery(
   for (let index = findFirstRelevantUptime(uptimes, publishedAt, earliestDueAt); index < uptimes.length; index++) {
     const uptime = uptimes[index] as Uptime;
     if (uptime.since > warmUpEnd + by) break;
-    // A pause gives a node more time only if the deadline passed during the pause.
-    if (!uptime.isResumed || startedAt + allowedMs < uptime.since) startedAt = Math.max(startedAt, uptime.since);
+    if (!uptime.isResumed) startedAt = Math.max(startedAt, uptime.since);
     const dueAt = roundToMicroseconds(Math.min(startedAt + allowedMs, warmUpEnd + by));
     if (!lastsPast(uptime, dueAt)) continue;
+    // A deadline that passed during a pause counts if the node is running at the time `by`, or else at the end.
+    if (dueAt < uptime.since && !lastsPast(uptime, warmUpEnd + by)) continue;
     while (next < possessions.length && !lastsPast(possessions[next] as Possession, dueAt)) next++;
-    const storedAt = possessions[next]?.since;
+    const since = possessions[next]?.since;
+    // A publisher also has its message while it waits for a neighbor.
+    const storedAt = node === source && since === publishedAt ? acceptedAt : since;
     const skippedAt = acceptsGaps && rumor.id > 0 ? recorder.deliveryTable.skippedAt(rumor, node, dueAt) : undefined;
     const receivedAt = skippedAt === undefined ? storedAt : Math.min(skippedAt, storedAt ?? Infinity);
     // A node that stops right after the deadline may have had no time to report the delivery.

@@ -6,7 +6,10 @@
 // - Possession: the periods in which the node had the rumor. A period ends only if the node restarts without the rumor.
 //   The residue and the assertions derive from possession.
 
+import { fingerprint } from '../../core/hashing/fingerprint.js';
+import { type Content, contentKey } from '../../core/protocol/content.js';
 import type { Peer } from '../../core/protocol/context.js';
+import { hasEpoch } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import { OriginFormatter } from '../../text/origin.js';
@@ -78,8 +81,12 @@ export class Recorder implements NetworkObserver {
     this.load.addCut(sentAt);
   }
 
-  onAccepted(at: number, node: number, origin: string, id: number, from: number): void {
+  onAccepted(at: number, node: number, origin: string, id: number, from: number, content?: Content): void {
+    // Nodes on real sockets also report simple messages, which cannot be distinguished because they all have ID 0.
+    if (id === 0) return;
     this.order.accept(at, node, origin, id);
+    if (from === NO_NODE && content !== undefined && !hasEpoch(origin))
+      this.deliveryTable.checkReuse(node, origin, id, fingerprint(contentKey(content)));
     if (this.deliveryTable.accept(at, node, origin, id, from)) this.deliveries++;
   }
 
@@ -187,6 +194,19 @@ class DeliveryTable {
     const isDelivery = isFirst && node !== rumor.source;
     this.onStored?.(at, rumor, node, isDelivery);
     return isDelivery;
+  }
+
+  /**
+   * Starts a new record if a publisher without an epoch has reused the ID of a rumor that no node has anymore.
+   * Otherwise, the new rumor would hide the loss. `ReusedIdDetector` covers the rumors that a node still has.
+   *
+   * @param hash Hash of the payload that the node has published or reloaded.
+   */
+  checkReuse(node: number, origin: string, id: number, hash: number): void {
+    const known = this.find(origin, id);
+    const isReused = known?.source === node && (known.hash ?? hash) !== hash && known.isLost;
+    const rumor = known === undefined || isReused ? this.add(origin, id) : known;
+    if (rumor !== undefined) rumor.hash ??= hash;
   }
 
   /** Records that a node has skipped the rumors of an origin that it was missing, up to `lastId`. */
@@ -412,6 +432,8 @@ export class RumorRecord {
   /** Index of the node that published the rumor, or NO_NODE until the publication is reported. */
   source = NO_NODE;
   publishedAt = NEVER;
+  /** Hash of the payload. It is recorded only if the origin has no epoch, and can therefore reuse the ID. */
+  hash: number | undefined = undefined;
   /** The first acceptance at each node. These three arrays are written once per node. */
   private readonly firstTimes: number[];
   private readonly senders: number[];
@@ -499,6 +521,11 @@ export class RumorRecord {
   /** Returns whether the node has the rumor now. */
   isStoredAt(node: number): boolean {
     return this.firstAcceptedAt(node) < Infinity && this.lostAt(node) === Infinity;
+  }
+
+  /** Whether no node has the rumor now. */
+  get isLost(): boolean {
+    return !this.firstTimes.some((_, node) => this.isStoredAt(node));
   }
 
   /** Returns the time of the restart at which the node lost its latest copy, or Infinity if there is no such restart. */

@@ -349,6 +349,7 @@ export class ScenarioRunner {
       isOrdered: courseOfNetwork(scenario.programs).isOrdered,
       violations: this.violations,
       unsent: evidence.listUnsent(),
+      heldSince: ({ source, id }) => engine.externalNode?.(source)?.inferredState.heldSince(id),
       uptimesOf: evidence.uptimesOf,
       reportLagMs: evidence.reportLagMs,
       hasCheckedTraffic: this.parts.observers?.hasCheckedTraffic === true,

@@ -23,6 +23,7 @@ const UNEVENTFUL_RUN = {
   violations: [],
   findIdConflicts: () => [],
   unsent: [],
+  heldSince: () => undefined,
   uptimesOf: () => [{ since: 0, until: Infinity, isResumed: false }],
   reportLagMs: 0,
   hasCheckedTraffic: false,

@@ -3,7 +3,9 @@
 import { afterEach, expect, test } from 'vitest';
 import { setMaxHeapBytes } from '../../../src/testbed/recording/record-limit.js';
 import { NO_NODE, Recorder } from '../../../src/testbed/recording/recorder.js';
-import { runScenarioOnce } from '../../support/scenarios.js';
+import { HostedNetwork } from '../../../src/testbed/server/hosted-network.js';
+import { getReport } from '../../../src/testbed/server/methods/queries.js';
+import { openScenario, runScenarioOnce } from '../../support/scenarios.js';
 import { read } from '../scenario/yaml/files.js';
 
 const LIMIT = /exceeds the limit of 9.8 KiB, a third of the heap; use fewer messages/;
@@ -32,6 +34,20 @@ test.each([
   const { result } = await runWithSmallHeap(`workload: {from: n1, every: 100 ms, messages: 23}\ntimeline: ${timeline}`);
   expect(result.outcome).toBe('INVALID');
   expect(result.reasons).toEqual([expect.stringContaining('not checked'), expect.stringMatching(LIMIT)]);
+});
+
+test.each([
+  [23, { outcome: 'PASS' }],
+  [24, { outcome: 'INVALID', reasons: [expect.stringMatching(LIMIT)] }],
+])('GetReport names the limit only if a client has exceeded it (%i messages)', async (messages, result) => {
+  setMaxHeapBytes(30_000);
+  const network = await openScenario(read('nodes: 5\ntopology: ring'), { seed: 1 });
+  const hosted = new HostedNetwork('test', network);
+  network.startSchedule();
+  for (let count = 0; count < messages; count++) await network.engine.publish(0, 'message');
+  await network.engine.time.until(() => false, 5_000);
+  const { json } = await getReport(hosted, { network: '', failures: [] }, {} as never);
+  expect(JSON.parse(json).result).toMatchObject(result);
 });
 
 test('DeliveryTable names the limit when asked for a rumor that it could not record', () => {

@@ -334,9 +334,53 @@ describe('deadlines of stopped nodes', () => {
     expect(await measure('{ delivered: { within: 3 s } }', timeline)).toMatchObject({ passed: true });
   });
 
-  test('a node that is paused at a deadline must catch up after it resumes', async () => {
-    const timeline = "{ at: 0, pause: n2 }, { at: 0, partition: [[n2], '*'], for: 9 s }, { at: 5 s, resume: n2 }";
+  test('a pause gives a node that runs at the end no more time', async () => {
+    const timeline = '{ at: 0, pause: n2 }, { at: 5 s, resume: n2 }';
     expect(await measure('{ delivered: { within: 3 s } }', timeline)).toMatchObject({ passed: false });
+  });
+
+  test.each([
+    ['built-in nodes', '', '{ at: 8 s, link: [n1, n2] }'],
+    ['programs that send it later', PROGRAMS, '{ at: 8 s, link: [n1, n2] }'],
+    ['programs that never get a neighbor', PROGRAMS, ''],
+  ])('"by" counts a message that a node accepted without a neighbor, with %s', async (_, programs, link) => {
+    const { assertionResults } = await runFile(`nodes: 3
+topology: line
+${programs}
+timeline: [{ at: 0, unlink: [n1, n2] }, { at: 2 s, publish: { from: n1, text: held } }, ${link}]
+end: 20 s
+assert: { converged: { by: 5 s } }`);
+    expect(assertionResults).toMatchObject([{ passed: false, measured: expect.stringMatching(/^33.33%/) }]);
+  });
+
+  test('a lost message stays lost if its publisher reuses the ID', async () => {
+    const { report, result } = await runFile(`nodes: 3
+topology: line
+links: { delay: 100 ms }
+course: true
+settings: { idRecoveryTimeout: 0 }
+timeline:
+  - { at: 0, partition: [[n1], '*'], for: 2 s }
+  - { at: 0, publish: { from: n1, text: lost } }
+  - { at: 500 ms, crash: n1 }
+  - { at: 1 s, restart: n1, memory: lost }
+  - { at: 3 s, publish: { from: n1, text: other } }
+assert: noneLost`);
+    expect(report).toMatchObject({ rumors: 2, deliveries: 2, residue: 0.5, meanDelay: 150 });
+    expect(result.outcome).toBe('FAIL');
+  });
+
+  test.each(['emulated', 'local'] as const)('simple messages cannot pass noneLost on the %s engine', async (engine) => {
+    const file = `nodes: 2
+topology: line
+strategy: simple
+workload: { from: n1, every: 100 ms, messages: 2 }
+timeline: { at: 50 ms, linkFailure: all }
+end: 300 ms
+assert: noneLost`;
+    const { report, assertionResults } = await runScenarioOnce(read(file), { engine, seed: 1 });
+    expect(report).toMatchObject({ rumors: 0, outOfOrder: { count: 0 } });
+    expect(assertionResults).toMatchObject([{ isInconclusive: true, measured: expect.stringContaining('simple') }]);
   });
 
   test('a result mentions the messages that were published too late to be checked', async () => {
@@ -431,10 +475,12 @@ describe('deadlines under random outages', { tags: ['slow'] }, () => {
     const publishedAt = PUBLICATION_TIMES[message] as number;
     let [dueAt, previous] = [publishedAt + within, 'up' as Poll['state']];
     let verdict: boolean | undefined;
+    let wasStored = false;
     for (const { at, state, messageCount } of polls.filter((poll) => poll.at >= publishedAt && poll.at <= by)) {
-      if (state === 'up' && previous !== 'up' && (previous !== 'paused' || dueAt < at)) dueAt = at + within;
+      if (state === 'up' && previous !== 'up' && previous !== 'paused') dueAt = at + within;
       previous = state;
-      if (state === 'up' && at === Math.min(dueAt, by)) verdict = verdict !== false && messageCount > message;
+      if (at <= dueAt) wasStored = messageCount > message;
+      if (state === 'up' && (at === dueAt || at === by)) verdict = verdict !== false && wasStored;
     }
     return verdict;
   }
@@ -460,7 +506,8 @@ timeline: [${drawTimeline(new Random(seed)).join(', ')}]`;
         await engine.time.until(() => false, at - engine.time.now);
         for (const [node, ofNode] of polls.entries()) {
           const state = node < engine.names.length ? engine.state(node) : undefined;
-          ofNode.push({ at, state, messageCount: state === 'up' ? engine.nextId(node, origin) - 1 : 0 });
+          const hasMemory = state === 'up' || state === 'paused';
+          ofNode.push({ at, state, messageCount: hasMemory ? engine.nextId(node, origin) - 1 : 0 });
         }
       }
       const expected = Object.values(DEADLINES).map((deadline) => {

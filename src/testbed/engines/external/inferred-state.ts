@@ -32,6 +32,8 @@ export abstract class InferredState {
   private readonly waiters = new Set<{ readonly text: string; readonly resolve: (id: number) => void }>();
   /** The unpublished messages of all instances of the node, oldest first. */
   private submissions = new Set<SubmittedMessage>();
+  /** For each published message that had to wait for a neighbor, the time at which the node accepted it, by ID. */
+  private heldTimes = new Map<number, number>();
   /** The part of the error message that explains why a submitted message is considered unpublished. */
   readonly missingEvidence: string = 'the node did not send the message as a rumor with a new ID (1 or higher)';
 
@@ -42,7 +44,9 @@ export abstract class InferredState {
 
   /** Takes over the submissions of the node's previous instance. A program with a disk can still publish them. */
   inheritSubmissions(previous: InferredState | undefined): void {
-    if (previous !== undefined) this.submissions = previous.submissions;
+    if (previous === undefined) return;
+    this.submissions = previous.submissions;
+    this.heldTimes = previous.heldTimes;
   }
 
   /** Tracks a message until the node publishes it. Call this method before the program receives the message. */
@@ -67,6 +71,11 @@ export abstract class InferredState {
     return this.listUnsent().some(({ instance }) => instance === this);
   }
 
+  /** Returns the time at which the node accepted one of its published messages, if it had no neighbor then. */
+  heldSince(id: number): number | undefined {
+    return this.heldTimes.get(id);
+  }
+
   /** Returns the ID of an unpublished message, if the testbed assigns the IDs. */
   idOf(_text: string): number | undefined {
     return undefined;
@@ -79,6 +88,8 @@ export abstract class InferredState {
     if (submission === undefined) return undefined;
     this.submissions.delete(submission);
     submission.id = id;
+    const { acceptedAt, dueAt } = submission;
+    if (acceptedAt !== undefined && dueAt !== acceptedAt) this.heldTimes.set(id, acceptedAt);
     return submission;
   }
 
