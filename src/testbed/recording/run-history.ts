@@ -82,6 +82,11 @@ export class HistoryRecorder {
   private readonly ongoing = new Map<string | number, Disruption>();
   private readonly delivered = new SeriesBuilder();
   private readonly pending = new SeriesBuilder();
+  /**
+   * The latest number of pending deliveries, which enters the series only after time has advanced. A node that restarts
+   * from disk would otherwise cause a spike, because it reports the restart before it reports its rumors again.
+   */
+  private readonly latestPending = { at: 0, value: 0 };
   private readonly undetected = new SeriesBuilder();
   private readonly published = new Set<RumorRecord>();
   private readonly running: Set<number>;
@@ -125,6 +130,7 @@ export class HistoryRecorder {
    */
   snapshot(timeline: readonly TimelineEntry[]): RunHistory {
     const { conditions, omitted, delivered, pending } = this;
+    pending.set(this.latestPending.at, this.latestPending.value);
     const now = this.engine.time.now - this.startedAt;
     const linkChanges = timeline.flatMap(({ at, action }) =>
       'ends' in action && at <= now ? { kind: action.do, subject: action.ends.join(' and '), start: at, end: at } : [],
@@ -174,7 +180,12 @@ export class HistoryRecorder {
   }
 
   private updatePending(at: number): void {
-    this.pending.set(at, this.published.size * this.running.size - this.storedByRunning);
+    const latest = this.latestPending;
+    if (at > latest.at) {
+      this.pending.set(latest.at, latest.value);
+      latest.at = at;
+    }
+    latest.value = this.published.size * this.running.size - this.storedByRunning;
   }
 
   private add(disruption: Disruption, key?: string | number): void {
