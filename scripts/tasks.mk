@@ -4,7 +4,7 @@
 CHECKS := $(shell sed -n 's/^verify-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 # The checks that use PEERSTER_DEFAULT_SEED. `make verify` draws and prints a random seed only for these checks.
 SEEDED_CHECKS := extended simulation membership engines clients determinism fuzz crash-recovery soak exactly-once \
-	sweep-resume checker-accuracy false-positives
+	sweep-resume checker-accuracy false-positives figures
 FIGURES := $(shell sed -n 's/^figure-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 TASKS := $(CHECKS:%=verify-%) $(FIGURES:%=figure-%)
 .PHONY: $(TASKS)
@@ -96,6 +96,13 @@ verify-several-hosts: venv
 ## ARGS: [--seeds=200 | --seed=N]
 verify-engines:
 	@node scripts/verify/engines.mjs $(ARGS)
+
+## Recomputes every reported figure of 1,000 generated runs from their events and packets, or replays one run.
+## Duration: 10 minutes
+## Requires: Python
+## ARGS: [--seeds=1000 | --seed=N] [--jobs=N]
+verify-figures: venv
+	@node scripts/verify/figures.mjs $(ARGS)
 
 ## Checks the watches and the node lifecycle of every client against a model in 1,000 scenarios, or replays one.
 ## Duration: 40 minutes

@@ -8,8 +8,8 @@ NODE_STEPS := $(OTHER_NODE_MAJORS:%=test-node-%)
 TEST_STEPS := dev-build check-format check-types check-proto check-generated test-core test-smoke test-python-smoke
 ALL_STEPS := $(TEST_STEPS) check-tsc check-references check-spelling check-unused check-python-style \
 	check-python-types check-go-style check-go-platforms test-in-process test-slow test-python test-python-slow \
-	test-go test-go-gossipnode test-go-grader test-go-counter test-go-rapid test-e2e test-tutorials test-web \
-	$(NODE_STEPS) check-site
+	test-python-figures test-go test-go-gossipnode test-go-grader test-go-counter test-go-rapid test-e2e \
+	test-tutorials test-web $(NODE_STEPS) check-site
 EXTENDED_STEPS := $(ALL_STEPS) test-web-delayed check-regenerated check-npm-package release
 .PHONY: $(EXTENDED_STEPS)
 
@@ -138,6 +138,10 @@ test-python: dev-build venv
 
 test-python-slow: dev-build venv
 	$(PYTEST) clients/python -m '$(if $(EXTENDED),slow or extended,slow and not extended)'
+
+# Recomputes the figures of a sample of generated runs.
+test-python-figures: dev-build venv
+	$(PYTEST) test/figures $(if $(EXTENDED),,-m 'not extended')
 
 # gotestsum runs `go test` and writes a JUnit report. The version must build with the client's oldest Go.
 GOTESTSUM := .cache/go/bin/gotestsum

@@ -72,6 +72,7 @@ describe('task arguments', () => {
     ['exactly-once', '0'],
     ['false-positives', '--concurrency=0'],
     ['false-positives', '--loads=half'],
+    ['figures', '--seeds=0'],
     ['fuzz', '10M'],
     ['mutants', 'misspelled'],
     ['screenshots', 'misspelled'],
