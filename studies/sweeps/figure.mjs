@@ -21,14 +21,14 @@ export function drawFigure(combinations) {
   // Draw a separate chart with its own time axis for each loss rate, because packet loss has the largest effect on
   // latency.
   const rows = distinct('loss').map((loss, row) =>
-    charts.renderChart(`Time to the last delivery against packets per delivery, with ${loss * 100}% loss`, {
+    charts.renderChart(`Time to 100% against packets per delivery, with ${loss * 100}% loss`, {
       width: 940,
       height: 240,
       marginTop: 30,
       marginRight: LEGEND_WIDTH_PX + 10,
       fx: { label: null, domain: distinct('topology'), tickFormat: (topology) => `${topology}, loss ${loss * 100}%` },
       x: { label: 'packets per delivery', domain: [0, maxCost * 1.05], ticks: 5 },
-      y: { label: 'last delivery (s)', zero: true, nice: true, ticks: 5 },
+      y: { label: 'time to 100% (s)', zero: true, nice: true, ticks: 5 },
       marks: [
         legend.map(({ label }, index) => {
           const series = points.filter((point) => point.loss === loss && point.strategy === label);

@@ -62,8 +62,8 @@ function losses(select) {
   ];
   return {
     text:
-      `**Packet loss slows trees more than mongering** in every topology. With 20% loss, the last delivery takes ${range(tree, TIME)} ms with trees. With a mongering ` +
-      `fan-out of 4, it takes ${range(four, TIME)} ms. Mongering sends redundant copies, whereas a tree must detect a loss and request the message again. Trees still send the fewest datagrams per delivery: ${range(tree, COST)} compared with ${range(four, COST)}.`,
+      `**Packet loss slows trees more than mongering** in every topology. With 20% loss, the time to 100% is ${range(tree, TIME)} ms with trees. With a mongering ` +
+      `fan-out of 4, it is ${range(four, TIME)} ms. Mongering sends redundant copies, whereas a tree must detect a loss and request the message again. Trees still send the fewest datagrams per delivery: ${range(tree, COST)} compared with ${range(four, COST)}.`,
     holds:
       tree.every((each, at) =>
         withSameTopology(four, each).every((other) => slowedTree[at] > slowedFour[four.indexOf(other)]),

@@ -26,10 +26,10 @@ packet loss, in three topologies that have about the same number of links:
 
 ${topologies.join('\n')}
 
-![Time to the last delivery against packets per delivery, for each topology and loss rate](../media/dissemination-study.svg)
+![Time to 100% against packets per delivery, for each topology and loss rate](../media/dissemination-study.svg)
 
-Each point plots a configuration's time to the last delivery against datagrams per delivery. The points are medians of
-${combinations[0].runs} seeds, and the bars are 95% confidence intervals.
+Each point plots a configuration's [time to 100%](../reference/figures.md#latency) against datagrams per delivery.
+The points are medians of ${combinations[0].runs} seeds, and the bars are 95% confidence intervals.
 
 ## Findings
 
