@@ -4,12 +4,21 @@ import { build } from 'esbuild';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
+/** @type {Promise<typeof import('./charts.js')> | undefined} */
+let charts;
+
 /**
- * Bundles and imports charts.ts, because Node.js 20 cannot import TypeScript.
+ * Bundles and imports charts.ts, because Node.js 20 cannot import TypeScript. All callers share one build, because a
+ * second build could truncate the bundle while it is being imported.
  *
  * @returns {Promise<typeof import('./charts.js')>}
  */
-export async function loadCharts() {
+export function loadCharts() {
+  charts ??= bundleCharts();
+  return charts;
+}
+
+async function bundleCharts() {
   const outfile = `${root}.cache/charts.mjs`;
   await build({
     entryPoints: [`${root}scripts/media/charts.ts`],
