@@ -4,7 +4,7 @@ import { getHeapStatistics } from 'node:v8';
 import { invalidSetting } from '../../core/protocol/errors.js';
 import { RecordLimit } from '../recording/record-limit.js';
 import { latestEndTimeMs, type Scenario } from '../scenario/scenario.js';
-import { estimateMessagesPerSender, countSenders } from '../scenario/workload.js';
+import { countSenders, estimateMessagesPerSender } from '../scenario/workload.js';
 
 /**
  * Minimum heap space that each emulated node needs in a run with a single rumor. With less space, the process spends

@@ -10,7 +10,7 @@ import type { Scenario } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
 import { countGeneratedLinks } from '../scenario/topology/registry.js';
-import { estimateMessagesPerSender, countSenders, type Workload } from '../scenario/workload.js';
+import { countSenders, estimateMessagesPerSender, type Workload } from '../scenario/workload.js';
 import { MAX_TRAFFIC_EVENTS } from './failure-report/trace.js';
 import type { MemoryEstimate } from './memory-budget.js';
 
