@@ -63,8 +63,6 @@ class History:
                 self._trace(at, event.node, event.trace)
             else:
                 continue
-            if self.pending and self.pending[-1][0] == at:
-                self.pending.pop()
             self.pending.append((at, sum(len(self.publications) - len(self.possessions[n]) for n in self._running)))
 
     def _find_identities(self) -> None:

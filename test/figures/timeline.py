@@ -42,6 +42,8 @@ def expected_plots(network: Network, history: History, membership: Membership | 
 
 def _backlog(network: Network, series: Series) -> dict[str, Any]:
     """Returns a plot whose label has the peak, and then the final count or the second at which the count became 0."""
+    # Only the last count of each instant is plotted.
+    series = list(dict(series).items())
     counts = _counts(network, series)
     values = _values_between(series, network.warm_up_ms, network.end_ms)
     if max(values) == 0:

@@ -73,6 +73,30 @@ export class SeriesBuilder implements Series {
   }
 }
 
+/**
+ * A count of which only the last value of each instant enters the series. The intermediate values would be false peaks.
+ * For example, a node reports its restart before the rumors on its disk, and a crash starts some outages before it ends
+ * others.
+ */
+class Backlog {
+  private readonly builder = new SeriesBuilder();
+  private at = 0;
+  private value = 0;
+
+  set(at: number, value: number): void {
+    if (at > this.at) {
+      this.builder.set(this.at, this.value);
+      this.at = at;
+    }
+    this.value = value;
+  }
+
+  series(): Series {
+    this.builder.set(this.at, this.value);
+    return this.builder;
+  }
+}
+
 /** Records the history of a run from the time of its construction until `stop` is called. */
 export class HistoryRecorder {
   private readonly conditions: readonly string[];
@@ -81,13 +105,8 @@ export class HistoryRecorder {
   /** The disruptions that have not ended, by fault ID or node index. */
   private readonly ongoing = new Map<string | number, Disruption>();
   private readonly delivered = new SeriesBuilder();
-  private readonly pending = new SeriesBuilder();
-  /**
-   * The latest number of pending deliveries, which enters the series only after time has advanced. A node that restarts
-   * from disk would otherwise cause a spike, because it reports the restart before it reports its rumors again.
-   */
-  private readonly latestPending = { at: 0, value: 0 };
-  private readonly undetected = new SeriesBuilder();
+  private readonly pending = new Backlog();
+  private readonly undetected = new Backlog();
   private readonly published = new Set<RumorRecord>();
   private readonly running: Set<number>;
   /** Number of published rumors that each node has, and the sum of those numbers over the running nodes. */
@@ -129,14 +148,14 @@ export class HistoryRecorder {
    *   because they include every link of a node that joins or leaves.
    */
   snapshot(timeline: readonly TimelineEntry[]): RunHistory {
-    const { conditions, omitted, delivered, pending } = this;
-    pending.set(this.latestPending.at, this.latestPending.value);
+    const { conditions, omitted, delivered } = this;
+    const [pending, undetected] = [this.pending.series(), this.members && this.undetected.series()];
     const now = this.engine.time.now - this.startedAt;
     const linkChanges = timeline.flatMap(({ at, action }) =>
       'ends' in action && at <= now ? { kind: action.do, subject: action.ends.join(' and '), start: at, end: at } : [],
     );
     const disruptions = [...this.disruptions, ...linkChanges].sort((a, b) => a.start - b.start);
-    return { conditions, disruptions, omitted, delivered, pending, undetected: this.members && this.undetected };
+    return { conditions, disruptions, omitted, delivered, pending, undetected };
   }
 
   private onFaultChange(at: number, changed: ActiveFault, isActive: boolean): void {
@@ -180,12 +199,7 @@ export class HistoryRecorder {
   }
 
   private updatePending(at: number): void {
-    const latest = this.latestPending;
-    if (at > latest.at) {
-      this.pending.set(latest.at, latest.value);
-      latest.at = at;
-    }
-    latest.value = this.published.size * this.running.size - this.storedByRunning;
+    this.pending.set(at, this.published.size * this.running.size - this.storedByRunning);
   }
 
   private add(disruption: Disruption, key?: string | number): void {
