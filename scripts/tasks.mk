@@ -98,7 +98,7 @@ verify-engines:
 	@node scripts/verify/engines.mjs $(ARGS)
 
 ## Recomputes every reported figure of 1,000 generated runs from their events and packets, or replays one run.
-## Duration: 10 minutes
+## Duration: 15 minutes
 ## Requires: Python
 ## ARGS: [--seeds=1000 | --seed=N] [--jobs=N]
 verify-figures: venv

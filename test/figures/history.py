@@ -66,12 +66,15 @@ class History:
             self.pending.append((at, sum(len(self.publications) - len(self.possessions[n]) for n in self._running)))
 
     def _find_identities(self) -> None:
+        """Pairs the texts that each node published with the messages of its own that it accepted, in order."""
+        texts: defaultdict[str, list[str]] = defaultdict(list)
         for _, event in self._evidence.events:
-            trace = event.trace
-            if trace.kind in (node_pb2.EVENT_KIND_CLIENT, node_pb2.EVENT_KIND_RUMOR) and trace.text and trace.id:
-                self.identities[trace.text] = Identity(trace.origin, trace.epoch, trace.id)
-        for log in self._evidence.logs.values():
-            self.identities.update({m.text: Identity(m.origin, m.epoch, m.id) for m in log.messages if m.text})
+            identity = Identity(event.accepted.origin, event.accepted.epoch, event.accepted.id)
+            if event.trace.kind == node_pb2.EVENT_KIND_CLIENT:
+                texts[event.node].append(event.trace.text)
+            elif event.HasField("accepted") and identity.origin == event.node:
+                if identity not in self.identities.values():
+                    self.identities[texts[event.node].pop(0)] = identity
 
     def _change_node(self, at: float, event: network_pb2.NetworkEvent, index: int) -> None:
         node = event.node
