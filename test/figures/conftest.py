@@ -10,8 +10,11 @@ from collections.abc import Generator, Iterator
 
 import pytest
 
-from .generator import FEATURES, generate
+from .generator import generate
 from .program import Server, start_server
+
+# Number of seeds in `make test-all`, each of which takes one to two seconds.
+SAMPLE_SEEDS = 12
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
@@ -19,7 +22,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     if "seed" not in metafunc.fixturenames:
         return
     first = int(os.environ.get("PEERSTER_SEED") or os.environ.get("PEERSTER_DEFAULT_SEED") or 1)
-    count = 1 if "PEERSTER_SEED" in os.environ else int(os.environ.get("PEERSTER_SEEDS") or len(FEATURES))
+    count = 1 if "PEERSTER_SEED" in os.environ else int(os.environ.get("PEERSTER_SEEDS") or SAMPLE_SEEDS)
     marker = metafunc.definition.get_closest_marker("one_in")
     metafunc.parametrize("seed", range(first, first + count, marker.args[0] if marker else 1))
 
