@@ -29,6 +29,7 @@ test.each([{}, { within: 100 }, { by: 500_000 }])(
         names: ['n1'],
         warmUpEnd: 0,
         unsent: [],
+        heldSince: () => undefined,
         uptimesOf: () => uptimes,
         reportLagMs: 0,
         findIdConflicts: () => [],
