@@ -31,7 +31,7 @@ def test_data_frame_has_no_values_for_a_node_that_is_missing_the_rumor(create_ne
 
 
 @pytest.mark.parametrize("storage", [False, True])
-def test_restart_replaces_an_arrival_only_if_the_node_loses_the_rumor(
+def test_restart_keeps_the_first_arrival_even_if_the_node_loses_the_rumor(
     create_network: StartNetwork, storage: bool
 ) -> None:
     network = create_network("line", nodes=2, storage=storage)
@@ -43,7 +43,7 @@ def test_restart_replaces_an_arrival_only_if_the_node_loses_the_rumor(
     new = network["n1"].send("new")
     network.await_converged()
     after = network.arrivals(old)
-    assert (after[0].sender, after[1]) == (None if storage else "n2", before[1])
+    assert (after[0].sender, after[1]) == (None, before[1])
     assert (network.arrivals(new)[1].time or 0) > 5
 
 
