@@ -342,7 +342,7 @@ const MEMBERSHIP_ROWS: readonly MembershipRow[] = [
   ['mean detection time', ' ms', ({ meanDetectionTime = Number.NaN }) => meanDetectionTime],
   ['detections', '', ({ detections }) => detections],
   ['false failures', '', ({ falseFailures }) => falseFailures],
-  ['undetected at the end', '', ({ undetected }) => undetected],
+  ['undetected outages', '', ({ undetected }) => undetected],
   ['missing at the end', '', ({ missing }) => missing],
   ['bytes/s per node', '', (_membership, report) => report.load.bytesPerSecond],
 ];
