@@ -37,7 +37,7 @@ STRATEGIES = {
     PLUMTREE: (Path(__file__).parents[2] / "examples/strategies/plumtree.ts").read_text(encoding="utf-8"),
 }
 
-# The features that each need a node of their own.
+# Each of these faults is injected into a different node.
 _ROLES = ("pause", "crash", "remove")
 
 # No generated publication, fault or recovery happens after this time.

@@ -66,7 +66,7 @@ class History:
             self.pending.append((at, sum(len(self.publications) - len(self.possessions[n]) for n in self._running)))
 
     def _find_identities(self) -> None:
-        """Pairs the texts that each node published with the messages of its own that it accepted, in order."""
+        """Assigns an ID to each published message. A node accepts its own messages in the order of publication."""
         texts: defaultdict[str, list[str]] = defaultdict(list)
         for _, event in self._evidence.events:
             identity = Identity(event.accepted.origin, event.accepted.epoch, event.accepted.id)

@@ -23,7 +23,7 @@ const MAX_CHANGING_COMPLETE_NODES = 2_000;
 
 /** The minimum delays of the links, in milliseconds. */
 export interface MinDelays {
-  /** Minimum delay of the links in the initial topology, which may have delays of their own. */
+  /** Minimum delay of the links in the initial topology, which may set per-link delays. */
   readonly initial: number;
   /** Minimum delay of the links that were added later. */
   readonly added: number;

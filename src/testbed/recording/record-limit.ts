@@ -11,7 +11,7 @@ const RECORD_FRACTION = 1 / 3;
 
 /** Approximate sizes, in bytes. */
 const BYTES = {
-  /** The record of a message, without its nodes. */
+  /** Fixed overhead of each message's record. */
   message: 300,
   /** The time, sender and hop count of a delivery. */
   pair: 24,

@@ -132,7 +132,7 @@ describe('lower bounds', () => {
   const chain = [1, 2, 3, 4, 5].map((at) => ({ link: [`n${at}`, `n${at + 1}`], delay: '33.3334 ms' }));
   const hub = { at: 0, add: { name: 'hub', neighbors: ['n1', 'n6'] } };
   test.each([
-    ['links with delays of their own', { topology: chain, links: [] }],
+    ['per-link delays', { topology: chain, links: [] }],
     ['a node with faster links', { topology: chain, links: [], timeline: hub }],
     ['a faster link', { topology: chain, links: [], timeline: { at: 0, link: ['n1', 'n6'] } }],
     ['a healed delay', { links: { delay: '100 ms', id: 'slow' }, timeline: { at: 0, heal: 'slow' } }],
