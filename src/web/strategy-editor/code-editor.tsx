@@ -15,7 +15,6 @@ import {
   highlightSpecialChars,
   keymap,
   lineNumbers,
-  WidgetType,
 } from '@codemirror/view';
 import { classHighlighter } from '@lezer/highlight';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
@@ -65,17 +64,6 @@ function lineAt(doc: Text, line: number) {
   return doc.line(Math.min(Math.max(Math.trunc(line) || 1, 1), doc.lines));
 }
 
-/** The message at the end of a line that has an error. */
-class ErrorMessage extends WidgetType {
-  constructor(private readonly message: string) {
-    super();
-  }
-
-  toDOM(): HTMLElement {
-    return Object.assign(document.createElement('span'), { className: 'error-message', textContent: this.message });
-  }
-}
-
 const setError = StateEffect.define<StrategyError | undefined>();
 
 /** The decorations for the current error. Any edit removes them, because the edit may have fixed the error. */
@@ -91,11 +79,10 @@ const errorMarks = StateField.define<DecorationSet>({
 
 function markError(doc: Text, error: StrategyError | undefined): DecorationSet {
   if (error?.line === undefined) return Decoration.none;
-  const { from, to } = lineAt(doc, error.line);
-  return Decoration.set([
-    Decoration.line({ class: 'error-line' }).range(from),
-    Decoration.widget({ widget: new ErrorMessage(error.message), side: 1 }).range(to),
-  ]);
+  // The style sheet displays the message. An element would be part of the editable content, and Chromium can copy its
+  // text into the code when the user replaces a selection.
+  const mark = Decoration.line({ class: 'error-line', attributes: { 'data-error': error.message } });
+  return Decoration.set(mark.range(lineAt(doc, error.line).from));
 }
 
 /** Time after Escape during which Tab moves the focus, in milliseconds. Any other key ends this period early. */

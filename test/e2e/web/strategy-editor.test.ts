@@ -16,9 +16,14 @@ const FLOOD = `export default (node) => ({
   },
 });`;
 
-/** Returns the code in the editor, which must have no inline error. */
+/** Returns the code in the editor. */
 async function codeOf(page: Page): Promise<string> {
   return (await page.locator('.cm-line').allTextContents()).join('\n');
+}
+
+/** Waits until the line that contains `code` is marked with an error that contains `message`. */
+async function waitForError(page: Page, code: string, message: string): Promise<void> {
+  await page.locator(`.error-line[data-error*='${message}']`, { hasText: code }).waitFor();
 }
 
 const resultsOf = (page: Page) => page.getByRole('region', { name: 'Results' });
@@ -89,9 +94,9 @@ test('the strategy editor shows the line of a syntax or runtime error and stops 
   await resultsOf(page).getByText('SyntaxError').waitFor();
   await page.getByText('Remove any imports and type annotations').waitFor();
   await runStrategy(page, FLOOD.replace('node.peers', 'node.friends'), 'Error on line 3');
-  await page.locator('.error-line', { hasText: /for \(const.*TypeError: node.friends is not iterable/ }).waitFor();
+  await waitForError(page, 'for (const', 'TypeError: node.friends is not iterable');
   await runStrategy(page, FLOOD.replace('onRumor', 'onRumors'), 'Error on line 2');
-  await page.locator('.error-line', { hasText: /onRumors\(.*did you mean "onRumor"/ }).waitFor();
+  await waitForError(page, 'onRumors(', 'did you mean "onRumor"');
   await runStrategy(page, FLOOD.replace('for (const', 'for (;;); for (const'), 'The strategy failed to run');
   await expect.poll(() => page.workers().length).toBe(1); // Only the playground's emulator worker remains.
 });
@@ -112,16 +117,18 @@ test('editing a running strategy cancels the run, keeps the edit and shows no st
 });
 
 test('the editor opens from disk, marks syntax errors without running the code, and does not trap the keyboard', async ({
-  page,
+  pages,
 }) => {
+  // Chromium sometimes loses the local storage of a file URL on reload if an init script has used the storage.
+  const page = await pages.open({ hasTools: false });
   await page.goto(`${pathToFileURL(`${ROOT}dist/playground.html`).href}#strategy`);
   const field = page.getByRole('textbox', { name: 'Strategy code' });
   await field.fill('for (;;);\nlet a = ;');
-  await page.locator('.error-line', { hasText: /^let a = ;SyntaxError/ }).waitFor();
+  await waitForError(page, 'let a = ;', 'SyntaxError');
+  expect(await codeOf(page)).toBe('for (;;);\nlet a = ;');
   await field.fill('let a;');
   await field.press('Tab');
-  // The previous error stays in the editor until the next syntax check.
-  await expect.poll(() => codeOf(page)).toBe('  let a;');
+  expect(await codeOf(page)).toBe('  let a;');
   await field.press('Control+z');
   expect(await codeOf(page)).toBe('let a;');
   await field.press('Control+a');
