@@ -43,7 +43,9 @@ def test_a_fault_after_the_last_delivery_changes_no_latency(server: Server, seed
     taken = {entry.get(action) for entry in timeline for action in ("crash", "pause", "remove")}
     taken.update(network.keys.get("churn", {}).get("nodes", []))
     nodes = rng.sample([node for node in network.keys["nodes"] if node not in taken], 2)
-    actions = late_actions(LATE_FAULTS[seed % len(LATE_FAULTS)], nodes)
+    # A moving node cannot be removed.
+    faults = [fault for fault in LATE_FAULTS if fault != "remove" or "mobility" not in network.keys]
+    actions = late_actions(faults[seed % len(faults)], nodes)
     with_fault = replace(network, keys={**network.keys, "timeline": timeline + actions}, duration_ms=LATE_MS + 3000)
     print("Network with the fault:", with_fault.file)
     assert_figures(latencies_of(server.run(with_fault)), latencies_of(before))
