@@ -83,7 +83,7 @@ const forwardingCheck: Check = {
       const expected = [`rumor ${id} forwarded to a peer`, sent] as const;
       receivers.add(await harness.expect('G3', expected, () => recipients()[0], harness.deadlines.afterAckTimeout));
       if (id > 1) continue;
-      const observationMs = harness.deadlines.profile.ack / 3;
+      const observationMs = Math.min(harness.deadlines.profile.ack, SHORTEST_ACK_TIMEOUT_MS) / 3;
       await harness.wait(observationMs);
       if (recipients().length > 1)
         throw timingViolation('G3', 'a new rumor to be sent to only one peer', observationMs);
@@ -98,6 +98,12 @@ const forwardingCheck: Check = {
       );
   },
 };
+
+/**
+ * Acknowledgment timeout of G7, in milliseconds. A node may use it even if the course year allows a longer timeout, and
+ * its coin flips must not be mistaken for flooding.
+ */
+const SHORTEST_ACK_TIMEOUT_MS = 1_000;
 
 /** Number of rumors in the forwarding check. The number is below the limit on rumors in flight to one peer (L2). */
 const FORWARDED_RUMOR_COUNT = 4;
