@@ -52,15 +52,20 @@ export class ChunkedFile {
 export const UNALIGNED_FILE = ChunkedFile.ofLength(20_000);
 /** A file whose size is an exact multiple of the 8,192-byte chunk size. */
 export const ALIGNED_FILE = ChunkedFile.ofLength(16_384);
+/** A file that is much shorter than one chunk. */
+export const SHORT_FILE = ChunkedFile.ofLength(500);
 
 /**
  * Files that are created in the node's working directory so that the client can share them. Maps relative paths to
  * contents.
  */
 export const SHARED_FILES = Object.fromEntries(
-  Object.entries({ 'odd.bin': UNALIGNED_FILE, 'even.bin': ALIGNED_FILE, 'reading-list.txt': UNALIGNED_FILE }).map(
-    ([name, { bytes }]) => [`_SharedFiles/${name}`, Buffer.from(bytes).toString('latin1')],
-  ),
+  Object.entries({
+    'odd.bin': UNALIGNED_FILE,
+    'even.bin': ALIGNED_FILE,
+    'short.bin': SHORT_FILE,
+    'reading-list.txt': UNALIGNED_FILE,
+  }).map(([name, { bytes }]) => [`_SharedFiles/${name}`, Buffer.from(bytes).toString('latin1')]),
 );
 
 export function bytesEqual(one: Uint8Array, other: Uint8Array): boolean {

@@ -107,8 +107,8 @@ function sumPoints(grading: Omit<GradingConfig, 'maxPoints'>): number {
 }
 
 /**
- * Returns the YAML of the default grading file. The file is worth 100 points. From homework 2 onward, half of the
- * points are for the features that follow gossip.
+ * Returns the YAML of the default grading file. The file is worth 100 points, of which the three gossip
+ * networks have a smaller part from homework 2 onward.
  *
  * The 2019 networks have a longer timeout because 2019 nodes wait ten times as long as 2018 nodes. The workload
  * includes one non-ASCII message and one long message that still fits in the receive buffer of every known node of the
@@ -116,9 +116,10 @@ function sumPoints(grading: Omit<GradingConfig, 'maxPoints'>): number {
  */
 export function defaultGradingFile(year: CourseYear = 2018, homework = 3): string {
   const { usesPeersterProtocol: isOurs, times } = COURSES_BY_YEAR[year];
-  const gossipPoints = homework > 1 ? 50 : 100;
+  const [firstPoints, laterPoints] = isOurs ? [70, 30] : [100, 50];
+  const gossipPoints = homework > 1 ? laterPoints : firstPoints;
   const downloadNetworks = homework > 1 ? DOWNLOAD_NETWORKS_YAML : '';
-  const features = isOurs ? `conformance: true${FEATURE_POINTS_YAML[homework] ?? ''}` : downloadNetworks;
+  const features = isOurs ? `conformance: true\nrequirements: ${REQUIREMENT_POINTS_YAML[homework]}` : downloadNetworks;
   const common = `
       profile: ${year}
       nodes: 10
@@ -147,13 +148,18 @@ ${features}
 }
 
 /**
- * Points for the features of the 2018 and 2019 courses, by homework: routing private messages (M1), route rumors (R2),
- * sharing (F2), downloading (F10), answering searches (Q2) and starting searches (Q4). An untested requirement earns
- * its points, so each check must observe its feature before it can stop at the violation of another requirement.
+ * Points for single requirements of the 2018 and 2019 courses, by homework. They cover the behavior that the gossip
+ * networks cannot observe: anti-entropy alone delivers every message, even if the node neither forwards nor acknowledges
+ * rumors.
+ *
+ * Whole sections have no points, because they include details in which correct programs differ. O16 is the only output
+ * format with points, because no packet shows whether a node processes search results. An untested requirement earns its
+ * points, so each check must observe its subject before it can stop at the violation of another requirement.
  */
-const FEATURE_POINTS_YAML: Readonly<Record<number, string>> = {
-  2: '\nrequirements: { M1: 15, R2: 5, F2: 10, F10: 20 }',
-  3: '\nrequirements: { M1: 10, R2: 5, F2: 5, F10: 10, Q2: 10, Q4: 10 }',
+const REQUIREMENT_POINTS_YAML: Readonly<Record<number, string>> = {
+  1: '{ G3: 10, G5: 10, G11: 4, S1: 3, S2: 3 }',
+  2: '{ G3: 3, G5: 3, G11: 2, S1: 1, S2: 1, M1: 14, M2: 2, R2: 5, F1: 3, F2: 8, F3: 5, F4: 4, F10: 19 }',
+  3: '{ G3: 3, G5: 3, G11: 1, S1: 1, S2: 1, M1: 10, M2: 1, R2: 5, F1: 3, F2: 4, F3: 4, F4: 3, F10: 10, Q2: 10, Q4: 8, O16: 3 }',
 };
 
 const FILE_SHARING_NETWORK_YAML = `

@@ -198,7 +198,7 @@ test('hashGradingInputs depends on the files, networks, commands and grader, but
   ];
   const fingerprint = await hashGradingInputs(submissionIn(directory), conditions);
   const otherPoints = gradingOf(
-    `${defaultGradingFile().replace('points: 20', 'points: 12').replace('M1: 10', 'M1: 10, G5: 8')}waive: O8`,
+    `${defaultGradingFile().replace('points: 12', 'points: 4').replace('M1: 10', 'M1: 10, G2: 8')}waive: O8`,
   );
   expect(await hashGradingInputs(submissionIn(copy), { ...conditions, grading: otherPoints })).toBe(fingerprint);
   const otherNetworks = gradingOf(defaultGradingFile().replace('loss: 20%', 'loss: 21%'));

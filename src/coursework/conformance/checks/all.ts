@@ -8,7 +8,9 @@ import { FILE_CHECKS } from './files.js';
 import { GOSSIP_CHECKS } from './gossip.js';
 import { DISSEMINATION_CHECKS } from './mongering.js';
 import { OUTPUT_CHECKS } from './output.js';
+import { RELAYING_CHECKS } from './relaying.js';
 import { HOP_LIMIT_CHECK, ROUTING_CHECKS } from './routing.js';
+import { SEARCH_CHECKS } from './search.js';
 import { WIRE_CHECKS } from './wire.js';
 
 /** All conformance checks. The slowest checks come first, so that a parallel run does not end with one long check. */
@@ -16,6 +18,8 @@ export const CONFORMANCE_CHECKS: readonly Check[] = [
   ...DISSEMINATION_CHECKS,
   ...ROUTING_CHECKS,
   ...FILE_CHECKS,
+  ...SEARCH_CHECKS,
+  ...RELAYING_CHECKS,
   ...GOSSIP_CHECKS,
   ...OUTPUT_CHECKS,
   ...WIRE_CHECKS,
