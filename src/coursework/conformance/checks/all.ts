@@ -47,7 +47,7 @@ const UNCHECKED_BY_REASON: Readonly<Record<string, string>> = {
   'the requirement is optional (SHOULD or MAY)':
     'W13 W16 X2 X4 X5 X15 X16 X17 X20 P4 P7 G15 L1 L2 L3 L4 L5 L6 L7 L8 L9 A4 I7 I8 R10 R11 F11',
   'the requirement only explains how generated code satisfies W6': 'W18',
-  'the requirement is a definition or a statement of fact': 'D1 X8 X10 X19 P8 R6 R12 M5 F14 Q11 Q13',
+  'the requirement is a definition or a statement of fact': 'D1 X8 X10 X19 P8 R6 R12 M5 F14 Q11',
   'the requirement applies only to reference nodes and to nodes that support them': 'D2 D3 D4 D5 D6 D7 R7',
   'the requirement is specific to this implementation; W5 and W6 cover the encoding': 'X1',
   'the requirement is specific to this implementation':
@@ -59,7 +59,7 @@ const UNCHECKED_BY_REASON: Readonly<Record<string, string>> = {
   'the requirement applies only to nodes that keep a member table': 'V1 V2 V3 V4 V5 V6 V7 V8 V9 V10 V11 V12 V13 V14',
   'the requirement applies only to nodes that support streams': 'L10 L11 L12 L13 L14 L15',
   'the requirement applies only to nodes with the history capability': 'H1 H2 H3 H4 H5 H6 H7 H8 H9 H10',
-  'testing the requirement would take too much time or memory': 'P5 G17 R5 F5 B2',
+  'testing the requirement would take too much time or memory': 'P5 G17 R5 B2',
   'the requirement cannot be checked because L4 allows retransmissions': 'G8',
   'covered by G1, which checks that rumors carry the configured node name': 'I1',
   'the requirement concerns client calls, not traffic between nodes': 'I3',

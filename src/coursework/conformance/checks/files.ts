@@ -10,7 +10,7 @@ import { type Check, expectLine, type Harness, type ScriptedPeer, SETTLE_TIME_MS
 import { InconclusiveError, type Requirement, timingViolation, ViolationError } from '../requirement.js';
 
 /** Interval for polling a downloaded file, in milliseconds. */
-const POLL_INTERVAL_MS = 50;
+const POLL_INTERVAL_MS = 100;
 /** Interval for repeating a request while the node may still be indexing a file, in milliseconds. */
 const REQUEST_INTERVAL_MS = 300;
 /** Time after which nodes of the EPFL course retransmit a data request (F5), in milliseconds. */
@@ -46,7 +46,12 @@ async function requestAny(
   return undefined;
 }
 
-async function isServed(harness: Harness, file: ChunkedFile, ...hashes: readonly Uint8Array[]): Promise<boolean> {
+/** Returns whether the node serves at least one of the given blocks of `file` to Ann. */
+export async function isServed(
+  harness: Harness,
+  file: ChunkedFile,
+  ...hashes: readonly Uint8Array[]
+): Promise<boolean> {
   return (await requestAny(harness, file, hashes)) !== undefined;
 }
 
@@ -79,21 +84,25 @@ async function shareUnalignedFile(harness: Harness): Promise<void> {
   await harness.runClient({ file: 'odd.bin' });
 }
 
-/** Returns whether the node splits `UNALIGNED_FILE` correctly. Either the metafile or the last chunk proves that. */
-function hasCorrectChunks(harness: Harness): Promise<boolean> {
-  return isServed(harness, UNALIGNED_FILE, UNALIGNED_FILE.metahash, UNALIGNED_FILE.hashes.at(-1) as Uint8Array);
+/**
+ * Returns the hash of a chunk that shows that the node splits `UNALIGNED_FILE` incorrectly, or undefined if there is
+ * none. The node can prove a chunk by serving either the chunk or the metafile that lists it.
+ */
+async function findWrongChunk(harness: Harness): Promise<Uint8Array | undefined> {
+  const { metahash, hashes } = UNALIGNED_FILE;
+  for (const hash of hashes) if (!(await isServed(harness, UNALIGNED_FILE, metahash, hash))) return hash;
+  return undefined;
 }
 
-/** Shares the file with which to test a node that violates F1. It fits in one chunk of any plausible size. */
-async function shareShortFile(harness: Harness): Promise<ChunkedFile> {
-  await harness.runClient({ file: 'short.bin' });
-  return SHORT_FILE;
-}
-
-/** Shares a file that the node splits into the expected chunks, if there is such a file. */
+/**
+ * Shares a file that the node splits as expected. For a node that violates F1, this is a file that fits in one chunk of
+ * any plausible size.
+ */
 async function shareSplittableFile(harness: Harness): Promise<ChunkedFile> {
   await shareUnalignedFile(harness);
-  return (await hasCorrectChunks(harness)) ? UNALIGNED_FILE : shareShortFile(harness);
+  if ((await findWrongChunk(harness)) === undefined) return UNALIGNED_FILE;
+  await harness.runClient({ file: 'short.bin' });
+  return SHORT_FILE;
 }
 
 const chunkSizeCheck: Check = {
@@ -102,8 +111,8 @@ const chunkSizeCheck: Check = {
   setup: { sharesFiles: true },
   async run(harness) {
     await shareUnalignedFile(harness);
-    if (!(await hasCorrectChunks(harness)))
-      throw createUnservedError(harness, 'F1', UNALIGNED_FILE, UNALIGNED_FILE.hashes.at(-1) as Uint8Array);
+    const hash = await findWrongChunk(harness);
+    if (hash !== undefined) throw createUnservedError(harness, 'F1', UNALIGNED_FILE, hash);
   },
 };
 
@@ -174,15 +183,15 @@ export class Download {
    * Makes `source` answer the node's requests to Ann for the blocks of `file`.
    *
    * @param name File name under which the node saves the download.
-   * @param toFirstReplies Returns the payloads with which to answer the first request for a block. Repeated requests
-   *   get the correct block.
+   * @param toReplies Returns the payloads with which to answer a request for a block. `isFirst` is false if the node
+   *   has requested the block before.
    */
   constructor(
     private readonly harness: Harness,
     private readonly source: ScriptedPeer,
     private readonly name: string,
     private readonly file: ChunkedFile,
-    toFirstReplies: (block: Uint8Array) => readonly Uint8Array[] = (block) => [block],
+    toReplies: (block: Uint8Array, isFirst: boolean) => readonly Uint8Array[] = (block) => [block],
   ) {
     source.onPacket = (packet) => {
       if (packet.kind !== 'dataRequest' || packet.destination !== 'Ann') return;
@@ -190,7 +199,7 @@ export class Download {
       const block = file.block(hashValue);
       if (block === undefined) return;
       const key = Buffer.from(hashValue).toString('hex');
-      const payloads = this.requested.has(key) ? [block] : toFirstReplies(block);
+      const payloads = toReplies(block, !this.requested.has(key));
       this.requested.add(key);
       for (const data of payloads) source.send(dataReply('Ann', origin, 9, hashValue, data));
     };
@@ -212,9 +221,9 @@ export class Download {
     if (!(await this.start())) throw new InconclusiveError('the node sent no DataRequest (F10)', { kind: 'silent' });
   }
 
-  /** Returns whether the node has requested `hash` from the source. */
-  hasRequested(hash: Uint8Array): boolean {
-    return this.source.packetsOf('dataRequest').some(({ hashValue }) => bytesEqual(hashValue, hash));
+  /** Returns how often the node has requested `hash` from the source. */
+  countRequests(hash: Uint8Array): number {
+    return this.source.packetsOf('dataRequest').filter(({ hashValue }) => bytesEqual(hashValue, hash)).length;
   }
 
   /**
@@ -302,11 +311,11 @@ const corruptedDownloadCheck: Check = {
   needsSockets: true,
   async run(harness) {
     const { bytes, metafile, chunks, hashes } = UNALIGNED_FILE;
-    const download = new Download(harness, await announceAnn(harness), 'odd.bin', UNALIGNED_FILE, (block) =>
-      block === metafile || block === chunks[0] ? [corrupt(block), block] : [block],
+    const download = new Download(harness, await announceAnn(harness), 'odd.bin', UNALIGNED_FILE, (block, isFirst) =>
+      isFirst && (block === metafile || block === chunks[0]) ? [corrupt(block), block] : [block],
     );
     await download.startAsPrerequisite();
-    const hasCorruptedRequest = () => download.hasRequested(corrupt(hashes[0] as Uint8Array));
+    const hasCorruptedRequest = () => download.countRequests(corrupt(hashes[0] as Uint8Array)) > 0;
     const corruptedChunk = Buffer.from(corrupt(chunks[0] as Uint8Array));
     const hasCorruptedChunk = (contents: Uint8Array) => Buffer.from(contents).includes(corruptedChunk);
     const result = await download.waitForFile((contents) => hasCorruptedRequest() || hasCorruptedChunk(contents));
@@ -338,7 +347,24 @@ const duplicateReplyCheck: Check = {
   },
 };
 
+const retransmissionCheck: Check = {
+  requirements: { F5: 'A node must retransmit a data request that gets no reply.' },
+  needsSockets: true,
+  async run(harness) {
+    const { metahash } = UNALIGNED_FILE;
+    const download = new Download(harness, await announceAnn(harness), 'odd.bin', UNALIGNED_FILE, () => []);
+    await download.startAsPrerequisite();
+    await harness.expect(
+      'F5',
+      ['the unanswered DataRequest to be sent again', dataRequest(harness.name, 'Ann', 9, metahash)],
+      () => download.countRequests(metahash) > 1,
+      getStallTimeout(harness),
+    );
+  },
+};
+
 export const FILE_CHECKS: readonly Check[] = [
+  retransmissionCheck,
   corruptedDownloadCheck,
   duplicateReplyCheck,
   downloadCheck,

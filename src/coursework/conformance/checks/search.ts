@@ -2,37 +2,52 @@
 //
 // As in files.ts, a requirement that carries points in the default grade is tested before any other requirement of the
 // same check, so that another violation cannot hide it.
-import { type SearchReply, searchReply, searchRequest, searchResult } from '../../../core/protocol/packet.js';
+import {
+  dataReply,
+  dataRequest,
+  rumor,
+  type SearchReply,
+  type SearchRequest,
+  type SearchResult,
+  searchReply,
+  searchRequest,
+  searchResult,
+} from '../../../core/protocol/packet.js';
 import { stripLoggerFormat } from '../../../node/logging/line-reader.js';
 import { keepCourseFields } from '../../../wire/course-fields.js';
 import { explain } from '../../../wire/explain.js';
-import { ALIGNED_FILE, type ChunkedFile, UNALIGNED_FILE } from '../fixtures.js';
+import { ALIGNED_FILE, bytesEqual, type ChunkedFile, UNALIGNED_FILE } from '../fixtures.js';
 import { type Check, expectLine, type Harness, type ScriptedPeer, SETTLE_TIME_MS } from '../harness/harness.js';
 import { InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
-import { announceAnn } from './files.js';
+import { announceAnn, Download, isServed } from './files.js';
 
 /** Time during which a repeated search request counts as a duplicate (Q6), in milliseconds. */
 const DUPLICATE_WINDOW_MS = 500;
 /** Delay after which a repeated search request is certain to be treated as a new request, in milliseconds. */
 const SEARCH_RETRY_DELAY_MS = DUPLICATE_WINDOW_MS + 200;
+/** Interval between the rounds of a search without a budget (Q4), in milliseconds. */
+const ROUND_INTERVAL_MS = 1_000;
+/** Budget of the last round of a search without a budget (Q4). */
+const MAX_BUDGET = 32;
 
 const searchResponseCheck: Check = {
   requirements: {
-    Q1: 'A node must match keywords anywhere in a file name. Matching is case-sensitive, and * is a wildcard.',
-    Q2: 'A node must both answer and forward a matching search. The reply must contain the file name, metahash, 1-based chunk map and chunk count.',
-    Q3: 'A node must decrement the search budget and split the remainder as evenly as possible among its other neighbors.',
-    Q6: 'A node must drop a duplicate search request that arrives within 0.5 s.',
+    Q2: 'A node must answer a matching search, and forward every search. The reply must contain the file name, metahash, 1-based chunk map and chunk count.',
   },
   needsSockets: true,
   setup: { sharesFiles: true },
   async run(harness) {
-    const [ann, b, c] = [harness.peer(0), harness.peer(1), harness.peer(2)];
-    checkResult(await shareAndSearch(harness, ann), expectedReply(harness));
-    await checkBudgets(harness, [b, c], ['2, 2']);
-    harness.markPassed('Q2', 'Q3');
-    await checkDuplicates(harness, ann, b);
-    harness.markPassed('Q6');
-    await checkPatterns(harness, ann);
+    await checkReply(harness, await shareAndSearch(harness));
+    // The pause keeps a violation of Q6 from dropping the second search.
+    await harness.wait(SEARCH_RETRY_DELAY_MS);
+    harness.peer(0).send(searchRequest('Ann', 5, ['absent', 'missing']));
+    for (const keywords of [['reading-list.txt'], ['absent', 'missing']]) {
+      const expected = [
+        `the search for "${keywords}" forwarded with its origin and keywords`,
+        searchRequest('Ann', 2, keywords),
+      ] as const;
+      await harness.expect('Q2', expected, () => findBudgets(harness.peers.slice(1), 'Ann', keywords).length > 0);
+    }
   },
 };
 
@@ -42,41 +57,75 @@ const chunkMapCheck: Check = {
   needsSockets: true,
   setup: { sharesFiles: true },
   async run(harness) {
-    await shareAndSearch(harness, harness.peer(0));
+    await shareAndSearch(harness);
     checkPackedMaps(harness.peer(0));
   },
 };
 
 /**
- * Shares a file, searches for it by its full name because partial matches belong to Q1, and returns the reply. The node
- * may still be indexing the file, so the request is repeated once after the duplicate window has passed.
+ * Searches on behalf of Ann, and returns the first reply with a result that `isWanted` accepts. The node may still be
+ * indexing a file, so the request is repeated whenever the duplicate window has passed.
+ *
+ * @returns The reply, or undefined if there is none by the reply deadline.
  */
-async function shareAndSearch(harness: Harness, ann: ScriptedPeer): Promise<SearchReply> {
+async function search(
+  harness: Harness,
+  keywords: readonly string[],
+  isWanted: (result: SearchResult) => boolean = () => true,
+): Promise<SearchReply | undefined> {
+  const ann = harness.peer(0);
+  const mark = ann.received.length;
+  const findReply = () => ann.packetsOf('searchReply', mark).find(({ results }) => results.some(isWanted));
+  const end = harness.now + harness.deadlines.reply;
+  do {
+    ann.send(searchRequest('Ann', 5, keywords));
+    await harness.waitFor(findReply, SEARCH_RETRY_DELAY_MS);
+  } while (findReply() === undefined && harness.now < end);
+  return findReply();
+}
+
+/** Shares a file, searches for it by its full name because partial matches belong to Q1, and returns the reply. */
+async function shareAndSearch(harness: Harness): Promise<SearchReply> {
   await announceAnn(harness);
   await harness.runClient({ file: 'reading-list.txt' });
-  ann.send(searchRequest('Ann', 5, ['reading-list.txt']));
-  const first = await harness.waitFor(() => ann.packetsOf('searchReply')[0], SEARCH_RETRY_DELAY_MS);
-  if (first !== undefined) return first;
-  ann.send(searchRequest('Ann', 5, ['reading-list.txt']));
-  const expected = ['a SearchReply that lists the file', expectedReply(harness)] as const;
-  return harness.expect('Q2', expected, () => ann.packetsOf('searchReply')[0]);
+  const reply = await search(harness, ['reading-list.txt']);
+  if (reply !== undefined) return reply;
+  throw timingViolation('Q2', ['a SearchReply that lists the file', expectedReply(harness)], harness.deadlines.reply);
 }
 
 function expectedReply(harness: Harness): SearchReply {
   return searchReply(harness.name, 'Ann', 9, [searchResult('reading-list.txt', UNALIGNED_FILE.metahash, [1, 2, 3], 3)]);
 }
 
-function checkResult({ destination, results }: SearchReply, expectedPacket: SearchReply): void {
-  const [result] = results;
-  const map = result?.chunkMap.join(',');
-  if (destination !== 'Ann')
-    throw new ViolationError('Q2', ['destination Ann', expectedPacket], `destination ${destination}`);
-  if (result?.fileName !== 'reading-list.txt')
-    throw new ViolationError('Q2', ['the file name reading-list.txt', expectedPacket], result?.fileName ?? 'no result');
-  if (Buffer.compare(result.metafileHash, UNALIGNED_FILE.metahash) !== 0)
-    throw new ViolationError('Q2', ['the metahash of the file', expectedPacket]);
-  if (map !== '1,2,3' || result.chunkCount !== 3)
-    throw new ViolationError('Q2', ['chunks 1,2,3 of 3', expectedPacket], `chunks ${map} of ${result.chunkCount}`);
+async function checkReply(harness: Harness, { origin, destination, results }: SearchReply): Promise<void> {
+  const fail = (expected: string, actual?: string) =>
+    new ViolationError('Q2', [expected, expectedReply(harness)], actual);
+  const { fileName, metafileHash, chunkMap, chunkCount } = results[0] as SearchResult;
+  if (origin !== harness.name || destination !== 'Ann')
+    throw fail(`a SearchReply from ${harness.name} to Ann`, `origin "${origin}" and destination "${destination}"`);
+  if (fileName !== 'reading-list.txt') throw fail('the file name reading-list.txt', fileName);
+  const count = await countChunks(harness, metafileHash);
+  if (count === undefined) throw fail('the metahash of the file');
+  const chunks = listChunks(count).join();
+  if (chunkMap.join() !== chunks || chunkCount !== count)
+    throw fail(`chunks ${chunks} of ${count}`, `chunks ${chunkMap} of ${chunkCount}`);
+}
+
+/**
+ * Returns the number of chunks of the shared file, or undefined if `metahash` does not identify the file. A node that
+ * violates F1 or F2 has its own metahash for the file. Such a node meets Q2 if it describes the metafile that it serves.
+ */
+async function countChunks(harness: Harness, metahash: Uint8Array): Promise<number | undefined> {
+  if (bytesEqual(metahash, UNALIGNED_FILE.metahash)) return UNALIGNED_FILE.chunks.length;
+  const ann = harness.peer(0);
+  ann.send(dataRequest('Ann', harness.name, 9, metahash));
+  const reply = await harness.waitFor(() => ann.packetsOf('dataReply').find(({ data }) => data.length > 0));
+  return reply && reply.data.length / UNALIGNED_FILE.metahash.length;
+}
+
+/** Returns the chunk map of a node that has the first `count` chunks of a file. */
+function listChunks(count: number): number[] {
+  return Array.from({ length: count }, (_, i) => i + 1);
 }
 
 /** Verifies that each search result encodes its chunk map as a single packed field (W7). */
@@ -93,73 +142,147 @@ function checkPackedMaps(ann: ScriptedPeer): void {
   }
 }
 
+/** Returns the budgets of the requests of one search that `peers` have received. The keywords can have any order. */
+function findBudgets(peers: readonly ScriptedPeer[], origin: string, keywords: readonly string[]): readonly number[] {
+  const key = JSON.stringify(keywords.toSorted());
+  return peers
+    .flatMap((peer) => peer.packetsOf('searchRequest'))
+    .filter((request) => request.origin === origin && JSON.stringify(request.keywords.toSorted()) === key)
+    .map(({ budget }) => budget);
+}
+
 /**
- * Waits for the first search request at each of `peers`, and verifies how the node split the budget.
+ * Waits until the node has sent a request of a search.
  *
- * @param acceptable The valid splits, each as a comma-separated list of budgets in ascending order.
+ * @throws InconclusiveError if the node sends no request in time.
+ */
+async function awaitRequest(harness: Harness): Promise<void> {
+  if (!(await harness.waitFor(() => harness.peers.some((peer) => peer.packetsOf('searchRequest').length > 0))))
+    throw new InconclusiveError('the node sent no search request', { kind: 'silent' });
+}
+
+/**
+ * Verifies the budgets in the first request of a search that each peer receives. Requests with a budget of 0 are
+ * ignored, because they do not change which nodes the search reaches. Q13 covers them.
+ *
+ * @param acceptable The valid splits, each as a list of budgets in ascending order. All splits have the same length.
  */
 async function checkBudgets(
   harness: Harness,
-  peers: readonly ScriptedPeer[],
-  acceptable: readonly string[],
+  { origin, budget, keywords }: SearchRequest,
+  acceptable: readonly (readonly number[])[],
 ): Promise<void> {
   const budgets = () =>
-    peers.flatMap((peer) => peer.packetsOf('searchRequest').slice(0, 1)).map(({ budget }) => budget);
-  await harness.waitFor(() => budgets().length === peers.length);
-  const got = budgets()
-    .toSorted((one, other) => one - other)
-    .join(', ');
-  if (got === '') throw new InconclusiveError('the node sent no search request', { kind: 'silent' });
-  if (!acceptable.includes(got))
-    throw timingViolation(
-      'Q3',
-      `budgets ${acceptable.join(' or ')} sent to ${peers.length} neighbors`,
-      harness.deadlines.reply,
-      got,
-    );
+    harness.peers.flatMap((peer) => findBudgets([peer], origin, keywords).slice(0, 1)).filter((share) => share > 0);
+  await harness.waitFor(() => budgets().length >= (acceptable[0]?.length ?? 0));
+  await harness.wait(SETTLE_TIME_MS);
+  const describe = (split: readonly number[]) => (split.length === 0 ? 'no request' : `budgets ${split.join(', ')}`);
+  const actual = describe(budgets().toSorted((one, other) => one - other));
+  if (acceptable.map(describe).includes(actual)) return;
+  const expected = `${acceptable.map(describe).join(' or ')} for a search with budget ${budget}`;
+  throw timingViolation('Q3', expected, harness.deadlines.reply, actual);
 }
 
-async function checkDuplicates(harness: Harness, ann: ScriptedPeer, other: ScriptedPeer): Promise<void> {
-  const forwarded = () => other.packetsOf('searchRequest').filter(({ keywords }) => keywords[0] === 'twice').length;
-  for (let i = 0; i < 2; i++) ann.send(searchRequest('Ann', 5, ['twice']));
-  await harness.expect('Q2', 'a forwarded search request', () => forwarded() > 0);
-  await harness.wait(SETTLE_TIME_MS);
-  if (forwarded() > 1)
-    throw timingViolation(
-      'Q6',
-      'the node to drop the duplicate request',
-      DUPLICATE_WINDOW_MS,
-      `${forwarded()} copies were forwarded`,
-    );
-}
-
-async function checkPatterns(harness: Harness, ann: ScriptedPeer): Promise<void> {
-  const start = ann.received.length;
-  ann.send(searchRequest('Ann', 2, ['list']));
-  await harness.expect('Q1', 'a reply to the search for "list"', () => ann.packetsOf('searchReply', start)[0]);
-  const mark = ann.received.length;
-  ann.send(searchRequest('Ann', 2, ['LIST']));
-  ann.send(searchRequest('Ann', 2, ['read*list']));
-  const hits = () => ann.packetsOf('searchReply', mark).length;
-  await harness.expect('Q1', 'a reply to the search for "read*list"', () => hits() > 0);
-  await harness.wait(SETTLE_TIME_MS);
-  if (hits() > 1) throw new ViolationError('Q1', 'no reply to the search for "LIST"');
-}
+const forwardedBudgetCheck: Check = {
+  requirements: {
+    Q3: 'A node must decrement the search budget and split the remainder as evenly as possible among its other neighbors.',
+    Q13: 'A node must not send a search request with a budget of 0.',
+  },
+  needsSockets: true,
+  async run(harness) {
+    const ann = await announceAnn(harness);
+    const cases = [
+      [5, [2, 2]],
+      [4, [1, 2]],
+      [2, [1]],
+      [1, []],
+    ] as const;
+    for (const [budget, split] of cases) {
+      const request = searchRequest('Ann', budget, [`budget${budget}`]);
+      ann.send(request);
+      await awaitRequest(harness);
+      await checkBudgets(harness, request, [split]);
+    }
+    harness.markPassed('Q3');
+    if (harness.peers.some((peer) => peer.packetsOf('searchRequest').some(({ budget }) => budget === 0)))
+      throw new ViolationError('Q13', 'no request to a neighbor whose share of the budget is 0');
+  },
+};
 
 const originBudgetCheck: Check = {
   requirements: {
     Q3: 'A node must decrement the budget of its own searches too. For example, a budget of 5 leaves 4 for its neighbors.',
+    Q13: 'A node must send only one round of requests if the client specifies the budget.',
   },
   needsSockets: true,
   async run(harness) {
-    const peers = [harness.peer(0), harness.peer(1), harness.peer(2)];
-    await harness.runClient({ keywords: 'list', budget: '5' });
+    await startSearch(harness);
     // In 2018, some nodes did not subtract their own hop from the budget.
-    await checkBudgets(
-      harness,
-      peers,
-      harness.deadlines.course.decrementsAtOrigin ? ['1, 1, 2'] : ['1, 1, 2', '1, 2, 2'],
-    );
+    const splits = [[1, 1, 2], ...(harness.deadlines.course.decrementsAtOrigin ? [] : [[1, 2, 2]])];
+    await checkBudgets(harness, searchRequest(harness.name, 5, ['list']), splits);
+    harness.markPassed('Q3');
+    const count = () => findBudgets(harness.peers, harness.name, ['list']).length;
+    if (await harness.waitFor(() => count() > 4, 2 * ROUND_INTERVAL_MS))
+      throw new ViolationError('Q13', 'at most 4 requests for a search with budget 5', `${count()} requests`);
+  },
+};
+
+const duplicateCheck: Check = {
+  requirements: {
+    Q6: 'A node must drop a search request if it has accepted the same origin and keywords within 0.5 s, and only then.',
+  },
+  needsSockets: true,
+  async run(harness) {
+    const ann = await announceAnn(harness);
+    await harness.announceRoute(ann, rumor('Bob', 1, 'hello from Bob'));
+    const count = (origin: string, keyword: string) =>
+      Math.max(...harness.peers.map((peer) => findBudgets([peer], origin, [keyword]).length));
+    const others = [
+      ['Bob', 'twice'],
+      ['Ann', 'once'],
+    ] as const;
+    ann.send(searchRequest('Ann', 5, ['twice']));
+    // A node that handles packets concurrently gets time to record the first request, well within the window.
+    await harness.waitFor(() => count('Ann', 'twice') > 0, DUPLICATE_WINDOW_MS / 10);
+    ann.send(searchRequest('Ann', 5, ['twice']));
+    for (const [origin, keyword] of others) ann.send(searchRequest(origin, 5, [keyword]));
+    await awaitRequest(harness);
+    for (const [origin, keyword] of others)
+      await harness.expect(
+        'Q6',
+        [`${origin}'s search for "${keyword}" forwarded as a new request`, searchRequest(origin, 2, [keyword])],
+        () => count(origin, keyword) > 0,
+      );
+    const isRepeated = () => count('Ann', 'twice') > 1;
+    if (await harness.waitFor(isRepeated, SEARCH_RETRY_DELAY_MS))
+      throw timingViolation('Q6', 'the node to drop the duplicate request', DUPLICATE_WINDOW_MS, 'it was forwarded');
+    // The node's timer may be late, so the request is repeated.
+    for (const end = harness.now + harness.deadlines.reply; harness.now < end; ) {
+      ann.send(searchRequest('Ann', 5, ['twice']));
+      if (await harness.waitFor(isRepeated, SEARCH_RETRY_DELAY_MS)) return;
+    }
+    throw timingViolation('Q6', 'the same request to be forwarded again after 0.5 s', harness.deadlines.reply);
+  },
+};
+
+const keywordCheck: Check = {
+  requirements: {
+    Q1: 'A node must report a file if any keyword occurs anywhere in its name. Matching is case-sensitive, and * is a wildcard.',
+  },
+  needsSockets: true,
+  setup: { sharesFiles: true },
+  async run(harness) {
+    await shareAndSearch(harness);
+    // Bob sends the search that must not match, so that a late reply to Ann is not mistaken for its result.
+    const bob = harness.peer(1);
+    await harness.announceRoute(bob, rumor('Bob', 1, 'hello from Bob'));
+    bob.send(searchRequest('Bob', 2, ['LIST']));
+    for (const keywords of [['list'], ['absent', 'list'], ['read*list']])
+      if ((await search(harness, keywords)) === undefined)
+        throw timingViolation('Q1', `a reply to the search for "${keywords}"`, harness.deadlines.reply);
+    const hasResult = () => bob.packetsOf('searchReply').some(({ results }) => results.length > 0);
+    if (await harness.waitFor(hasResult, SETTLE_TIME_MS))
+      throw new ViolationError('Q1', 'no result for the search for "LIST"');
   },
 };
 
@@ -176,12 +299,13 @@ const searchOutputCheck: Check = {
   needsSockets: true,
   async run(harness) {
     await startSearch(harness);
-    for (let i = 0; i < 2; i++) sendMatch(harness, 'Ann', UNALIGNED_FILE);
+    sendMatch(harness, 'Ann', UNALIGNED_FILE);
     await expectLine(
       harness,
       'O16',
       `FOUND match reading-list.txt at Ann metafile=${UNALIGNED_FILE.metahashHex} chunks=1,2,3`,
     );
+    sendMatch(harness, 'Ann', UNALIGNED_FILE);
     sendMatch(harness, 'Bob', ALIGNED_FILE);
     await expectLine(harness, 'O17', 'SEARCH FINISHED');
     sendMatch(harness, 'Bob', ALIGNED_FILE);
@@ -225,9 +349,7 @@ const FINISHED_LINE = /^SEARCH FINISHED\s*$/;
 /** Starts a search for "list", and waits until the node has sent a request. */
 async function startSearch(harness: Harness): Promise<void> {
   await harness.runClient({ keywords: 'list', budget: '5' });
-  const hasRequest = () => harness.peers.some((peer) => peer.packetsOf('searchRequest').length > 0);
-  if (!(await harness.waitFor(hasRequest)))
-    throw new InconclusiveError('the node sent no search request', { kind: 'silent' });
+  await awaitRequest(harness);
 }
 
 /** Sends a search reply in which `origin` reports that it has the first `chunks` chunks of a file. */
@@ -236,11 +358,12 @@ function sendMatch(
   origin: 'Ann' | 'Bob' | 'Cat',
   file: ChunkedFile,
   chunks = file.hashes.length,
+  peer = harness.peer(['Ann', 'Bob', 'Cat'].indexOf(origin)),
 ): void {
   const name = file === UNALIGNED_FILE ? 'reading-list.txt' : 'shopping-list.txt';
-  const map = Array.from({ length: chunks }, (_, i) => i + 1);
-  const peer = harness.peer(['Ann', 'Bob', 'Cat'].indexOf(origin));
-  peer.send(searchReply(origin, harness.name, 9, [searchResult(name, file.metahash, map, file.hashes.length)]));
+  peer.send(
+    searchReply(origin, harness.name, 9, [searchResult(name, file.metahash, listChunks(chunks), file.hashes.length)]),
+  );
 }
 
 /** Counts the output lines that match `pattern`. A line that the node both prints and logs counts only once. */
@@ -254,34 +377,112 @@ function countLines({ transcript }: Harness, pattern: RegExp): number {
 
 const expandingRingCheck: Check = {
   requirements: {
-    Q4: 'A node must start a search with a budget of 2 if no budget is given, and double the budget on each retry.',
+    Q4: 'A node must start a search with a budget of 2 if no budget is given, and double the budget on each retry, up to 32.',
   },
+  needsSockets: true,
   setup: { configuredPeers: 1 },
   async run(harness) {
-    const only = harness.peer(0);
     await harness.runClient({ keywords: 'list' });
-    const budgets = () => only.packetsOf('searchRequest').map(({ budget }) => budget);
-    if ((await harness.waitFor(() => budgets().length > 0)) === undefined)
-      throw new InconclusiveError('the node sent no search request', { kind: 'silent' });
+    await awaitRequest(harness);
+    const budgets = () => findBudgets(harness.peers, harness.name, ['list']);
     await harness.waitFor(() => budgets().length > 2, 2 * harness.deadlines.reply);
     // Q3 covers whether the node subtracts its own hop.
     const acceptable = ['1, 3, 7', '2, 4, 8'];
     if (!acceptable.includes(budgets().slice(0, 3).join(', ')))
       throw timingViolation(
         'Q4',
-        `budgets ${acceptable.join(' or ')} sent to the only neighbor`,
-        1_000,
+        `${harness.name}'s search for "list" sent to the only neighbor with budgets ${acceptable.join(' or ')}`,
+        ROUND_INTERVAL_MS,
         budgets().join(', '),
       );
+    // Nodes differ in whether they stop before or after the round with the maximum budget.
+    if (await harness.waitFor(() => budgets().some((budget) => budget > MAX_BUDGET), 3.5 * ROUND_INTERVAL_MS))
+      throw new ViolationError('Q4', `no budget above ${MAX_BUDGET}`, budgets().join(', '));
+  },
+};
+
+/**
+ * Checks that a search ends after two full matches. A node that ignores the matches sends four more rounds. A correct
+ * node may send two, because one can be in flight and another can already be scheduled.
+ */
+const searchEndCheck: Check = {
+  requirements: { Q4: 'A node must stop repeating a search when it has two full matches.' },
+  needsSockets: true,
+  setup: { configuredPeers: 1 },
+  async run(harness) {
+    await harness.runClient({ keywords: 'list' });
+    await awaitRequest(harness);
+    sendMatch(harness, 'Ann', UNALIGNED_FILE, undefined, harness.peer(0));
+    sendMatch(harness, 'Bob', ALIGNED_FILE, undefined, harness.peer(0));
+    const rounds = () => harness.peer(0).packetsOf('searchRequest').length;
+    const isFinished = await harness.waitFor(() => countLines(harness, FINISHED_LINE) > 0, ROUND_INTERVAL_MS);
+    const allowed = rounds() + 2;
+    if (!(await harness.waitFor(() => rounds() > allowed, 3.5 * ROUND_INTERVAL_MS))) return;
+    // Without the line, the node may not have processed the replies, which O16 and O17 cover.
+    if (!isFinished) throw new InconclusiveError('the node did not print SEARCH FINISHED (O17)');
+    throw timingViolation('Q4', 'no further rounds after SEARCH FINISHED', ROUND_INTERVAL_MS, `${rounds()} rounds`);
+  },
+};
+
+const foundDownloadCheck: Check = {
+  requirements: { Q21: 'A node must download a file from a node that a search has found if the user names no source.' },
+  needsSockets: true,
+  async run(harness) {
+    const ann = await announceAnn(harness);
+    await harness.announceRoute(harness.peer(1), rumor('Bob', 1, 'hello from Bob'));
+    await startSearch(harness);
+    sendMatch(harness, 'Ann', UNALIGNED_FILE);
+    sendMatch(harness, 'Bob', ALIGNED_FILE);
+    // The line shows that the node has processed both replies. O17 covers a missing line.
+    await harness.waitFor(() => countLines(harness, FINISHED_LINE) > 0);
+    await new Download(harness, ann, 'reading-list.txt', UNALIGNED_FILE).expectCopy('Q21', { namesSource: false });
+  },
+};
+
+/** Checks what a node offers while it lacks the last chunk of a download, and after the download. */
+const downloadedFileCheck: Check = {
+  requirements: {
+    Q22: 'A node must list and serve the files that it has downloaded, and must not list a chunk that it does not have.',
   },
   needsSockets: true,
+  async run(harness) {
+    const { bytes, chunks, hashes, metahash } = UNALIGNED_FILE;
+    const [lastChunk, lastHash] = [chunks.at(-1), hashes.at(-1)] as [Uint8Array, Uint8Array];
+    const ann = await announceAnn(harness);
+    let isWithheld = true;
+    const download = new Download(harness, ann, 'reading-list.txt', UNALIGNED_FILE, (block) =>
+      isWithheld && block === lastChunk ? [] : [block],
+    );
+    await download.startAsPrerequisite();
+    await harness.waitFor(() => download.countRequests(lastHash) > 0);
+    const isComplete = ({ chunkMap }: SearchResult) => chunkMap.length === chunks.length;
+    ann.send(searchRequest('Ann', 5, ['reading-list.txt']));
+    await harness.wait(SEARCH_RETRY_DELAY_MS);
+    if (ann.packetsOf('searchReply').some(({ results }) => results.some(isComplete)))
+      throw new ViolationError('Q22', 'a chunk map without chunk 3, which the node has not received');
+    isWithheld = false;
+    ann.send(dataReply('Ann', harness.name, 9, lastHash, lastChunk));
+    if (!bytesEqual(await download.waitForFile(), bytes)) throw new InconclusiveError('the download did not finish');
+    const { reply } = harness.deadlines;
+    if ((await search(harness, ['reading-list.txt'], isComplete)) === undefined)
+      throw timingViolation('Q22', ['a SearchReply that lists the downloaded file', expectedReply(harness)], reply);
+    for (const hash of [metahash, lastHash])
+      if (!(await isServed(harness, UNALIGNED_FILE, hash)))
+        throw timingViolation('Q22', 'a DataReply for each block of the downloaded file', reply);
+  },
 };
 
 export const SEARCH_CHECKS: readonly Check[] = [
   expandingRingCheck,
+  searchEndCheck,
   searchResponseCheck,
   chunkMapCheck,
   originBudgetCheck,
+  forwardedBudgetCheck,
+  duplicateCheck,
+  keywordCheck,
+  foundDownloadCheck,
+  downloadedFileCheck,
   searchOutputCheck,
   fullMatchCheck,
 ];
