@@ -148,6 +148,25 @@ def test_the_check_in_the_guide_allows_only_best_effort_messages(create_network:
 
 
 @pytest.mark.parametrize(
+    "test",
+    [
+        pytest.param(test, marks=[] if test == "test_delivery" else [pytest.mark.extended])
+        for test in re.findall(r"^def (test\w*)", TESTS, re.M)
+    ],
+)
+def test_the_classroom_step_in_the_guide_passes_the_solution_but_not_the_starter(tmp_path: Path, test: str) -> None:
+    guide = (LAB.parents[1] / "docs/guides/build-a-lab.md").read_text(encoding="utf-8")
+    (command,) = re.findall(r"^.* pytest .*-k test_delivery .*", guide, re.M)
+    command = command.replace("test_delivery", test)
+    student = shutil.copytree(LAB / "handout", tmp_path / "student")
+    environment = {**os.environ, "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"}
+    for chat, status, summary in (STARTER, 1, "5 failed"), (SOLUTION, 0, "5 passed"):
+        (student / "chat.py").write_text(chat, encoding="utf-8")
+        step = subprocess.run(command, shell=True, cwd=student, env=environment, capture_output=True, text=True)
+        assert step.returncode == status and f" {summary}, " in step.stdout, step.stdout
+
+
+@pytest.mark.parametrize(
     ("submission", "error"), [("solution", "add or remove test_crash, test_restart"), ("typo", "is not a directory")]
 )
 def test_a_mistake_of_the_instructor_produces_no_grade(tmp_path: Path, submission: str, error: str) -> None:
