@@ -13,7 +13,12 @@ import {
   getCourseProfile,
   type HarnessOptions,
 } from '../coursework/conformance/harness/harness.js';
-import { conformanceToJson, conformanceToJunit, formatConformanceReport } from '../coursework/conformance/report.js';
+import {
+  conformanceToJson,
+  conformanceToJunit,
+  formatConformanceReport,
+  getConformanceVerdict,
+} from '../coursework/conformance/report.js';
 import { GUIDE_CHAPTERS, type Requirement } from '../coursework/conformance/requirement.js';
 import {
   type ConformanceOptions,
@@ -40,8 +45,6 @@ import {
   UNSUPPORTED_COURSE_MESSAGE,
 } from '../testbed/scenario/external/external-program.js';
 import { roundToMilliseconds } from '../testbed/scenario/yaml/shape/units.js';
-import { splitFailureMessage } from '../testbed/supervisor/process-handle.js';
-import { formatCount } from '../text/format.js';
 import { commanderCommand, integerParser, interfaceOption } from './commander-command.js';
 import {
   applyAndPrintRecipes,
@@ -53,7 +56,7 @@ import {
   resolveAutoBuild,
   resolveProgramFiles,
 } from './external-programs.js';
-import { allowsColor, type Io, UsageError, withUsageErrors, writeOutput } from './io.js';
+import { allowsColor, ExitError, type Io, UsageError, withUsageErrors, writeOutput } from './io.js';
 import { ProgressLine } from './output/format-values.js';
 import { ShortHelpParser } from './short-help.js';
 
@@ -76,13 +79,16 @@ Examples:
   peerster conform --junit results.xml -- \\
       python3 -m gossiper --port {gossip} --name {name} --peers {peers}
 
-Exit status: 0 no requirement failed; 1 a requirement failed, the node or its client
-failed, or nothing could be tested; 2 usage error.
+Exit status: 0 success; 1 a requirement failed, the node or its client crashed, stayed
+silent or refused a command, or nothing could be tested; 2 usage error; 3 a required
+check ran but could not be decided, for example on an overloaded machine.
 
 See docs/guides/conformance.md for details of the checks.`;
 
 const DEFAULT_PROFILE: CourseProfile = { ack: 1_000, antiEntropy: 1_000 };
 const DEFAULT_ATTEMPTS = 3;
+/** Exit status if a mandatory requirement is undecided, as for an INVALID network run. */
+const INVALID_STATUS = 3;
 
 const INTERFACE_HELP =
   'node interface: sockets or stdio; with stdio, checks run in virtual time unless they require sockets (default: sockets)';
@@ -142,6 +148,7 @@ export const conformCommand = commanderCommand((io: Io) =>
  *
  * @throws UsageError if the node command or the directory is invalid.
  * @throws Error if the node fails or violates a requirement, or if nothing could be tested.
+ * @throws ExitError if a mandatory requirement is undecided.
  */
 async function conform(command: readonly string[], flags: ConformFlags, io: Io): Promise<void> {
   const { directory, sandbox = false } = flags;
@@ -173,12 +180,11 @@ async function check(command: readonly string[], program: ExternalProgram, flags
     ))
       io.out(`${format(line)}\n`);
   if (flags.junit !== undefined) writeOutput(flags.junit, conformanceToJunit(command, results), io);
-  const failed = results.requirements.flatMap(({ requirement, state }) => (state === 'failed' ? [requirement] : []));
-  const reasons = results.failures.slice(0, 1).map((failure) => splitFailureMessage(failure).title);
-  if (failed.length > 0) reasons.push(`${formatCount(failed.length, 'requirement')} failed: ${failed.join(', ')}`);
-  if (reasons.length > 0) throw new Error(reasons.join('; '));
-  if (results.requirements.every(({ state }) => state === 'skipped'))
-    throw new Error(`no requirements could be tested: ${results.requirements[0]?.note ?? 'none were selected'}`);
+  const { outcome, message } = getConformanceVerdict(results);
+  if (outcome === 'PASS') return;
+  if (outcome === 'FAIL') throw new Error(message);
+  io.err(`peerster conform: ${message}\n`);
+  throw new ExitError(INVALID_STATUS);
 }
 
 /** Formats the command line that repeats this run with another value for --only. */

@@ -119,7 +119,7 @@ describe('peerster conform', () => {
   test("peerster conform skips the invalid-input checks (B1, B4) if the node's version vector is already wrong (G2)", async () => {
     const response = "s.send(Buffer.from('1a090a070a03416e6e1001', 'hex'), from.port)";
     const node = `const s = require('dgram').createSocket('udp4').on('message', (_, from) => ${response}); s.bind(process.argv[1].split(':')[1])`;
-    const { lines } = await runCommand(
+    const { status, lines, errorLines } = await runCommand(
       'conform',
       '--only',
       'B1,B4',
@@ -132,6 +132,8 @@ describe('peerster conform', () => {
     );
     const reason = "the node's Status does not include the rumor that it received (G2)";
     expect(lines.slice(0, 2)).toEqual([`B1       not tested  ${reason}`, `B4       not tested  ${reason}`]);
+    expect(status).toBe(3);
+    expect(errorLines).toEqual([`peerster conform: could not decide 2 requirements, starting with B1: ${reason}`]);
   });
 
   test('conform leaves no node processes running when it is killed', requires('linux'), async () => {

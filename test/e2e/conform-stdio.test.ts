@@ -40,7 +40,7 @@ test('datagrams that a stdio node sends to itself or to an unknown address are d
 test.each([
   ['silent', ''],
   ['crashed', 'if (JSON.parse(line).event !== "start") process.exit(2);'],
-  [undefined, 'console.log(JSON.stringify({ send: "GgA=", to: JSON.parse(line).from ?? "10.0.0.99:5000" }));'],
+  ['unobserved', 'console.log(JSON.stringify({ send: "GgA=", to: JSON.parse(line).from ?? "10.0.0.99:5000" }));'],
 ])('the checker gives the reason %s for a requirement that it could not observe', async (kind, behavior) => {
   const script = `require("node:readline").createInterface(process.stdin).on("line", (line) => {
     ${behavior} console.log(JSON.stringify({ done: true })); });`;
@@ -49,6 +49,31 @@ test.each([
   const result = await runConformance(createHarnessOptions(program, { ack: 1_000, antiEntropy: 1_000 }), options);
   expect(result.requirements).toMatchObject([{ state: 'skipped' }]);
   expect(result.requirements[0]?.reason?.kind).toBe(kind);
+});
+
+describe('a hidden check', () => {
+  /** Checks a node that runs the JavaScript statement `behavior` for each event. */
+  async function findPassed(behavior: string, only?: string): Promise<readonly Requirement[]> {
+    const script = `require("node:readline").createInterface(process.stdin).on("line", (line) => {
+      const { from } = JSON.parse(line); ${behavior}; console.log(JSON.stringify({ done: true })); });`;
+    const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node: `node -e '${script}' --` } as const;
+    const options = { only: only === undefined ? undefined : parseRequirements(only), jobs: 1, attempts: 1 };
+    const { requirements } = await runConformance(
+      createHarnessOptions(program, { ack: 1_000, antiEntropy: 1_000 }),
+      options,
+    );
+    for (const { state, reason } of requirements) expect(reason !== undefined).toBe(state === 'skipped');
+    return requirements.filter(({ state }) => state === 'passed').map(({ requirement }) => requirement);
+  }
+
+  test('a node that does nothing passes no requirement', async () => {
+    expect(await findPassed('')).toEqual([]);
+  });
+
+  test('a node that sends only empty Status packets passes no requirement on the encoding of fields', async () => {
+    const reply = 'if (from) console.log(JSON.stringify({ send: "GgA=", to: from }))';
+    expect(await findPassed(reply, 'W1,W2,W5,W6,W14')).toEqual(['W1', 'W2']);
+  });
 });
 
 describe('conformance checks of the Go stdio node', requires('go'), () => {
@@ -131,6 +156,17 @@ describe('conformance checks of the Go stdio node', requires('go'), () => {
       }
     },
   );
+
+  test('the checker generates traffic for a passive requirement if the selected checks use only unusual input', async () => {
+    const { requirements } = await checkNode('-mutant=fields-in-another-order', 'W5,B1');
+    expect(requirements.map(({ state }) => state)).toEqual(['failed', 'passed']);
+  });
+
+  test('a node without acknowledgment timeouts does not pass the checks that rely on them', async () => {
+    const { requirements } = await checkNode('-mutant=no-timeout', 'G6,G13');
+    const hidden = { state: 'skipped', reason: { kind: 'blocked', by: 'G7' } };
+    expect(requirements).toMatchObject([hidden, hidden]);
+  });
 
   test('two conformance runs of the same node produce identical results and evidence', async () => {
     const [first, again] = [await checkNode('-mutant=coin-always-heads'), await checkNode('-mutant=coin-always-heads')];

@@ -1,5 +1,7 @@
 // Passive conformance checks. These checks validate the format of every datagram and output line that the node
 // produces, regardless of which scripted check is running.
+//
+// The absence of a violation is not evidence. An inspection therefore also lists the requirements that it verified.
 
 import { LIMITS } from '../../core/protocol/limits.js';
 import { isRumor, isStatusPacket, statusOf } from '../../core/protocol/packet.js';
@@ -82,6 +84,11 @@ export function findLineViolation(line: string): readonly [Requirement, string] 
   return trimmed === line ? undefined : ['O1', 'no trailing whitespace'];
 }
 
+/** Returns whether a line verifies O1, which requires a known line without trailing whitespace. */
+export function isTrimmedOutputLine(line: string): boolean {
+  return findLineFormat(line) !== undefined && line === line.trimEnd();
+}
+
 /** Descriptions of the encoding requirements that are checked in every datagram from the node. */
 export const WIRE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
   W1: 'A node must send exactly one packet, and no other data, in each datagram.',
@@ -93,32 +100,59 @@ export const WIRE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
   W17: `A node must not send packets larger than ${LIMITS.datagramBytes} bytes.`,
 };
 
+/** The result of inspecting a datagram. A requirement in neither list did not apply or was hidden by a violation. */
+export interface Inspection {
+  readonly verified: readonly Requirement[];
+  /** Violated requirements, each with a description of the expected encoding. */
+  readonly violations: readonly (readonly [Requirement, string])[];
+}
+
 /**
- * Returns the encoding requirements that a datagram violates, each with a description of the expected encoding.
+ * Checks the encoding of a datagram.
  *
  * @param hasCapabilities Whether the sender has announced capabilities. If not, only the course's fields are checked.
  */
-export function findWireViolations(
-  datagram: Uint8Array,
-  hasCapabilities = false,
-): readonly (readonly [Requirement, string])[] {
-  const bytes = hasCapabilities || datagram.length > LIMITS.datagramBytes ? datagram : keepCourseFields(datagram);
+export function inspectDatagram(datagram: Uint8Array, hasCapabilities = false): Inspection {
+  const verified: Requirement[] = [];
+  const violations: [Requirement, string][] = [];
+  for (const [requirement, expected] of applyWireRules(datagram, hasCapabilities)) {
+    if (expected === undefined) verified.push(requirement);
+    else violations.push([requirement, expected]);
+  }
+  return { verified, violations };
+}
+
+/**
+ * Yields each requirement that can be decided for a datagram. If the datagram violates the requirement, the second
+ * element describes the expected encoding.
+ */
+function* applyWireRules(datagram: Uint8Array, hasCapabilities: boolean): Generator<[Requirement, string?]> {
+  if (datagram.length > LIMITS.datagramBytes) return yield ['W17', `at most ${LIMITS.datagramBytes} bytes`];
+  yield ['W17'];
+  const bytes = hasCapabilities ? datagram : keepCourseFields(datagram);
   // The datagram contains only a packet type that the course does not define.
-  if (bytes.length === 0 && datagram.length > 0) return [];
+  if (bytes.length === 0 && datagram.length > 0) return;
   const { fields, disposition } = explain(bytes, 'course');
-  if (disposition.dropped && disposition.reason === 'oversize')
-    return [['W17', `at most ${LIMITS.datagramBytes} bytes`]];
   if (disposition.dropped && disposition.reason === 'malformed')
-    return [['W1', `a well-formed packet (${disposition.message})`]];
+    return yield ['W1', `a well-formed packet (${disposition.message})`];
+  yield ['W1'];
   // Fields 9 and 10 indicate a packet from another year of the EPFL course or from a student's project.
-  if (fields.some(({ number }) => number === 9 || number === 10)) return [['W4', 'no field 9 or 10']];
-  if (disposition.dropped && disposition.reason === 'unknown-kind') return [];
-  if (disposition.dropped && disposition.reason === 'bad-message-count') return [['W2', disposition.message]];
+  if (fields.some(({ number }) => number === 9 || number === 10)) return yield ['W4', 'no field 9 or 10'];
+  yield ['W4'];
+  if (disposition.dropped && disposition.reason === 'unknown-kind') return;
+  if (disposition.dropped && disposition.reason === 'bad-message-count') return yield ['W2', disposition.message];
+  yield ['W2'];
+  // An empty Status shows nothing about the encoding of fields.
+  const hasFields = nestedMessages(fields).some((message) => message.fields.length > 0);
   const order = findOutOfOrderField(fields);
-  if (order !== undefined) return [['W5', `fields in ascending order (${order})`]];
+  if (order !== undefined) yield ['W5', `fields in ascending order (${order})`];
+  else if (hasFields) yield ['W5'];
   const absent = fields.flatMap(findMissingFields)[0];
-  if (absent !== undefined) return [['W6', absent]];
-  return hasLongVarints(bytes, fields) ? [['W14', 'the shortest encoding of each varint']] : [];
+  if (absent !== undefined) return yield ['W6', absent];
+  if (hasFields) yield ['W6'];
+  const isShortest = hasShortestVarints(bytes, fields);
+  if (isShortest === false) yield ['W14', 'the shortest encoding of each varint'];
+  else if (isShortest && hasFields) yield ['W14'];
 }
 
 /**
@@ -139,16 +173,16 @@ function findMissingFields(field: ExplainedField): readonly string[] {
 }
 
 /**
- * Returns whether the packet could be encoded in fewer bytes. Returns false if the packet has unknown fields or invalid
- * UTF-8, because re-encoding would change its contents.
+ * Returns whether the packet is as short as its canonical encoding. Returns undefined if the packet has unknown fields
+ * or invalid UTF-8, because re-encoding would change its contents.
  */
-function hasLongVarints(bytes: Uint8Array, fields: readonly ExplainedField[]): boolean {
+function hasShortestVarints(bytes: Uint8Array, fields: readonly ExplainedField[]): boolean | undefined {
   const packet = decode(bytes, 'course');
   const inner = nestedMessages(fields).flatMap((message) => message.fields);
-  if (typeof packet === 'string' || [...fields, ...inner].some(({ name }) => name === null)) return false;
+  if (typeof packet === 'string' || [...fields, ...inner].some(({ name }) => name === null)) return undefined;
   const canonical = isRumor(packet) ? { ...packet, raw: undefined } : packet;
   const isUtf8 = inner.every(({ value }) => !('text' in value) || value.utf8);
-  return isUtf8 && encode(canonical, 'course').length < bytes.length;
+  return isUtf8 ? encode(canonical, 'course').length >= bytes.length : undefined;
 }
 
 /**

@@ -1,15 +1,24 @@
-// Formats the results of `peerster conform` as terminal output, JSON and JUnit XML. The terminal report shows the
-// failures with their evidence first, then a summary table, and finally a suggested next step.
+// Derives the outcome of `peerster conform`, and formats the results as terminal output, JSON and JUnit XML. The exit
+// status and all reports use the same outcome. The terminal report shows the failures with their evidence first, then
+// a summary table, and finally a suggested next step.
 
 import { escapeInvisible, escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { formatHex, formatSeconds } from '../../testbed/checker/format.js';
 import { formatJunit, type JunitCase } from '../../testbed/report/exports.js';
 import { type Line, type Style, span } from '../../testbed/report/terminal/board.js';
 import { COURSE_2018 } from '../../testbed/scenario/external/courses/peerster.js';
+import { splitFailureMessage } from '../../testbed/supervisor/process-handle.js';
 import { formatCount } from '../../text/format.js';
 import { VERSION } from '../../version.js';
 import { REQUIREMENTS } from './checks/all.js';
-import { GUIDE_CHAPTERS, PROTOCOL_SECTIONS, type Requirement, sectionLink } from './requirement.js';
+import {
+  GUIDE_CHAPTERS,
+  isProgramFault,
+  isUnavailable,
+  PROTOCOL_SECTIONS,
+  type Requirement,
+  sectionLink,
+} from './requirement.js';
 import type {
   CheckEvidence,
   ConformanceResult,
@@ -17,6 +26,58 @@ import type {
   RequirementResult,
   RequirementState,
 } from './run-conformance.js';
+
+/** The overall result of a conformance run. The outcomes have the same exit statuses as those of a network run. */
+interface ConformanceVerdict {
+  readonly outcome: 'PASS' | 'FAIL' | 'INVALID';
+  /** One-line explanation, or an empty string if the outcome is PASS. */
+  readonly message: string;
+  /** The untested requirements that cause the outcome. Empty if the outcome has another cause. */
+  readonly undecided: readonly RequirementResult[];
+}
+
+/**
+ * Returns the outcome of a run.
+ *
+ * - FAIL: A program failed, the node violated a mandatory requirement or prevented its check, or nothing was tested.
+ * - INVALID: A mandatory requirement is undecided for another reason.
+ * - PASS: Every mandatory requirement passed, unless its check is unavailable or was stopped by a warning.
+ */
+export function getConformanceVerdict(result: ConformanceResult): ConformanceVerdict {
+  const { failures, requirements } = result;
+  const failed = requirements.filter(({ state }) => state === 'failed');
+  const reasons = failures.slice(0, 1).map((failure) => splitFailureMessage(failure).title);
+  if (failed.length > 0) reasons.push(`${formatCount(failed.length, 'requirement')} failed: ${joinIds(failed)}`);
+  if (reasons.length > 0) return { outcome: 'FAIL', message: reasons.join('; '), undecided: [] };
+  const all = getUndecidedResults(result);
+  const prevented = all.filter(({ reason }) => isProgramFault(reason));
+  const undecided = prevented.length > 0 ? prevented : all;
+  const [first] = undecided;
+  if (first !== undefined) {
+    const subject = undecided.length === 1 ? '' : `${undecided.length} requirements, starting with `;
+    const message = `could not ${prevented.length > 0 ? 'test' : 'decide'} ${subject}${first.requirement}: ${escapeUnprintable(first.note)}`;
+    return { outcome: prevented.length > 0 ? 'FAIL' : 'INVALID', message, undecided };
+  }
+  if (requirements.some(({ state }) => state !== 'skipped')) return { outcome: 'PASS', message: '', undecided: [] };
+  const message = `no requirements could be tested: ${requirements[0]?.note ?? 'none were selected'}`;
+  return { outcome: 'FAIL', message, undecided: requirements };
+}
+
+/** Returns the mandatory requirements whose checks were attempted but gave no result, in the order of the guide. */
+function getUndecidedResults(result: ConformanceResult): readonly RequirementResult[] {
+  const { requirements, requiredIds = COURSE_2018.requiredIds, isStrict = false } = result;
+  const isMandatory = (requirement: Requirement) => isStrict || requiredIds.has(requirement);
+  const isUndecided = ({ requirement, state, reason = { kind: 'unobserved' } }: RequirementResult): boolean => {
+    if (state !== 'skipped' || !isMandatory(requirement) || isUnavailable(reason)) return false;
+    // A warning must not affect the exit status, even by stopping another check.
+    return reason.kind !== 'blocked' || isMandatory(reason.by);
+  };
+  return sortByGuideOrder(requirements.filter(isUndecided));
+}
+
+function joinIds(results: readonly RequirementResult[]): string {
+  return results.map(({ requirement }) => requirement).join(', ');
+}
 
 /**
  * Maximum number of failed requirements that are shown with evidence unless the report is verbose. Fixing one failure
@@ -98,12 +159,13 @@ function listLine(label: string, results: readonly RequirementResult[], hint: st
 
 /**
  * Returns the summary of untested requirements. The summary counts mandatory and optional requirements separately, and
- * explains why the first mandatory requirement was not tested.
+ * explains why the first mandatory requirement was not tested. An undecided requirement takes precedence, because it
+ * affects the exit status.
  */
 function untestedLine(result: ConformanceResult): readonly Line[] {
   const untested = getUntestedResults(result.requirements, result.requiredIds);
   const others = countStates(result.requirements).skipped - untested.length;
-  const [first] = untested;
+  const first = getUndecidedResults(result).find((each) => untested.includes(each)) ?? untested[0];
   const parts = [
     ...(first === undefined
       ? []
@@ -200,13 +262,20 @@ function countStates(results: readonly RequirementResult[]): Readonly<Record<Req
 }
 
 /** Returns a one-line suggestion of what the author of the node should do next. */
-export function suggestNextStep({ failures, requirements: results, requiredIds }: ConformanceResult): string {
+export function suggestNextStep(result: ConformanceResult): string {
+  const { failures, requirements: results, requiredIds } = result;
   if (failures.length > 0)
     return 'fix the program failure first, because it can hide other problems; see the output above';
   const [failed] = getFailedResults(results);
   if (failed !== undefined) return `fix ${failed.requirement} first; see ${formatDocLinks(failed.requirement)}`;
+  const [undecided] = getConformanceVerdict(result).undecided;
+  if (undecided?.reason?.kind === 'machine-busy') return 'run the same command again when the machine is idle';
+  if (undecided?.reason?.kind === 'blocked')
+    return `test ${undecided.reason.by} first (--only ${undecided.reason.by}), because the check of ${undecided.requirement} depends on it`;
   const tested = new Set(results.flatMap(({ requirement, state }) => (state === 'skipped' ? [] : requirement)));
   if (tested.size === 0) return 'see docs/guides/conformance.md for how to start a node and its client';
+  if (undecided !== undefined)
+    return `${undecided.requirement} could not be tested; see ${formatDocLinks(undecided.requirement)}`;
   const [untested] = getUntestedResults(results, requiredIds);
   if (untested !== undefined) return `${untested.requirement} has not been tested yet; see the reason above`;
   if (results.length === REQUIREMENTS.length)
@@ -318,17 +387,17 @@ function truncateHex(hex: string): string {
 export interface ConformanceReport {
   readonly version: string;
   readonly command: readonly string[];
+  readonly outcome: ConformanceVerdict['outcome'];
   readonly failures: readonly string[];
   readonly counts: Readonly<Record<RequirementState, number>>;
   readonly requirements: readonly RequirementResult[];
 }
 
 /** Creates the JSON report for the results of checking `command`, including all evidence. */
-export function createConformanceReport(
-  command: readonly string[],
-  { failures, requirements }: ConformanceResult,
-): ConformanceReport {
-  return { version: VERSION, command, failures, counts: countStates(requirements), requirements };
+export function createConformanceReport(command: readonly string[], result: ConformanceResult): ConformanceReport {
+  const { failures, requirements } = result;
+  const { outcome } = getConformanceVerdict(result);
+  return { version: VERSION, command, outcome, failures, counts: countStates(requirements), requirements };
 }
 
 export function conformanceToJson(command: readonly string[], results: ConformanceResult): string {
@@ -337,9 +406,12 @@ export function conformanceToJson(command: readonly string[], results: Conforman
 
 /**
  * Formats the results as JUnit XML with one test case per requirement, preceded by a failed test case if the node or
- * client failed. Untested requirements and warnings are reported as skipped.
+ * client failed. An untested requirement that causes the outcome is a failure (FAIL) or an error (INVALID). Other
+ * untested requirements and warnings are reported as skipped.
  */
-export function conformanceToJunit(command: readonly string[], { failures, requirements }: ConformanceResult): string {
+export function conformanceToJunit(command: readonly string[], result: ConformanceResult): string {
+  const { failures, requirements } = result;
+  const { outcome, undecided } = getConformanceVerdict(result);
   const failed =
     failures.length === 0
       ? []
@@ -349,17 +421,22 @@ export function conformanceToJunit(command: readonly string[], { failures, requi
             failure: toJunitFailure(failures.join('\n').split('\n')),
           },
         ];
-  const cases = [...failed, ...requirements.map(toCase)];
-  return formatJunit('peerster conform', [{ name: command.join(' '), className: 'docs/reference/protocol.md', cases }]);
+  const cases = [...failed, ...requirements.map((each) => toCase(each, undecided.includes(each)))];
+  const suite = { name: command.join(' '), className: 'docs/reference/protocol.md', cases };
+  return formatJunit('peerster conform', [{ ...suite, isInvalid: outcome === 'INVALID' }]);
 }
 
 function toJunitFailure(lines: readonly string[]): NonNullable<JunitCase['failure']> {
   return { message: lines[0] ?? '', details: lines.join('\n') };
 }
 
-function toCase({ requirement, state, description, note, evidence }: RequirementResult): JunitCase {
+function toCase(
+  { requirement, state, description, note, evidence }: RequirementResult,
+  isUndecided: boolean,
+): JunitCase {
   const name = `${requirement} ${description}`.trim();
   if (state === 'passed') return { name };
+  if (isUndecided) return { name, failure: toJunitFailure([`not tested: ${note}`]) };
   return state === 'failed'
     ? { name, failure: toJunitFailure(evidence === undefined ? [] : evidenceLines(requirement, evidence)) }
     : { name, skipped: note };

@@ -47,11 +47,31 @@ export function timingViolation(
 }
 
 /**
- * Machine-readable reason why a requirement was not tested. The grader deducts the requirement's points only for
- * `crashed` (the node or its client failed) and `silent` (the node produced nothing to check).
+ * Machine-readable reason why a requirement was not tested.
+ *
+ * - `no-check`: No check covers the requirement.
+ * - `no-sockets`: The check needs sockets, but the node runs over stdio and has no client command.
+ * - `no-client`: Peerster's own client cannot control the node, and no other client was specified.
+ * - `no-placeholder`: The client command has no placeholder for an argument that the check needs.
+ * - `blocked`: The node violated the requirement `by`, which hid the behavior.
+ * - `unobserved`: The behavior did not occur for an unknown reason, or the run was interrupted.
+ * - `machine-busy`: The machine was too overloaded for a reliable result.
+ * - `crashed`: The node or its client exited or refused a command.
+ * - `silent`: The node produced nothing to check.
  */
-export interface SkipReason {
-  readonly kind: 'machine-busy' | 'no-client' | 'no-placeholder' | 'crashed' | 'silent';
+export type SkipReason =
+  | { readonly kind: 'no-check' | 'no-sockets' | 'no-client' | 'no-placeholder' }
+  | { readonly kind: 'blocked'; readonly by: Requirement }
+  | { readonly kind: 'unobserved' | 'machine-busy' | 'crashed' | 'silent' };
+
+/** Returns whether the node or its client prevented the check. Such a result counts like a violation. */
+export function isProgramFault(reason: SkipReason | undefined): boolean {
+  return reason?.kind === 'crashed' || reason?.kind === 'silent';
+}
+
+/** Returns whether the check cannot run with the given commands and interface, regardless of the node's behavior. */
+export function isUnavailable({ kind }: SkipReason): boolean {
+  return kind === 'no-check' || kind === 'no-sockets' || kind === 'no-client' || kind === 'no-placeholder';
 }
 
 /**
@@ -61,7 +81,7 @@ export interface SkipReason {
 export class InconclusiveError extends Error {
   constructor(
     message: string,
-    readonly reason?: SkipReason,
+    readonly reason: SkipReason = { kind: 'unobserved' },
   ) {
     super(message);
   }
@@ -77,7 +97,10 @@ const PREREQUISITE_SYMPTOMS = {
 
 /** Returns the error for a check that cannot continue because the node violates a prerequisite. */
 export function createFailedPrerequisiteError(requirement: keyof typeof PREREQUISITE_SYMPTOMS): InconclusiveError {
-  return new InconclusiveError(`${PREREQUISITE_SYMPTOMS[requirement]} (${requirement})`);
+  return new InconclusiveError(`${PREREQUISITE_SYMPTOMS[requirement]} (${requirement})`, {
+    kind: 'blocked',
+    by: requirement,
+  });
 }
 
 /**

@@ -7,9 +7,13 @@
 //
 // A check can report only its own requirements and the passive ones, so that the input for one requirement cannot make
 // another fail. Each attempt has its own process, ports and directory, so checks do not affect each other.
+//
+// Invariant: a requirement passes only with evidence. Every check that covers the requirement and can run must have
+// verified it. Otherwise, the requirement is skipped with a `SkipReason`.
 
 import { setTimeout } from 'node:timers/promises';
 import { isRumor } from '../../core/protocol/packet.js';
+import { stripLoggerFormat } from '../../node/logging/line-reader.js';
 import { MAX_START_ATTEMPTS } from '../../testbed/external/build/external-programs.js';
 import { getFailureKey, summarizeFailure } from '../../testbed/supervisor/process-handle.js';
 import { decode, encode } from '../../wire/codec.js';
@@ -21,6 +25,7 @@ import {
   describeRequirement,
   FALLBACK_CONFORMANCE_CHECK,
   PASSIVELY_CHECKED_REQUIREMENTS,
+  PREREQUISITES,
   REQUIREMENTS,
   UNCHECKED_REQUIREMENTS,
 } from './checks/all.js';
@@ -31,10 +36,12 @@ import {
   findLineFormat,
   findLineViolation,
   findRequirementsWithValidOutput,
-  findWireViolations,
+  type Inspection,
+  inspectDatagram,
+  isTrimmedOutputLine,
   usesProtocolExtension,
 } from './passive.js';
-import { InconclusiveError, type Requirement, type SkipReason, ViolationError } from './requirement.js';
+import { InconclusiveError, isUnavailable, type Requirement, type SkipReason, ViolationError } from './requirement.js';
 
 export interface ConformanceOptions {
   /** Requirements to check. Defaults to all requirements. */
@@ -62,28 +69,34 @@ export async function runConformance(
   harnessOptions: HarnessOptions,
   options: ConformanceOptions,
 ): Promise<ConformanceResult> {
-  const isWanted = (requirement: string) => options.only?.has(requirement as Requirement) ?? true;
-  const checks = CONFORMANCE_CHECKS.filter(({ requirements }) => Object.keys(requirements).some(isWanted));
-  // If only passive requirements are selected, run one check anyway to generate traffic and output.
-  const wanted =
-    checks.length > 0 || !Object.keys(PASSIVELY_CHECKED_REQUIREMENTS).some(isWanted)
-      ? checks
-      : [FALLBACK_CONFORMANCE_CHECK];
-  const results = await runChecks(wanted, harnessOptions, options);
+  const selected = REQUIREMENTS.filter((requirement) => options.only?.has(requirement) ?? true);
+  const needed = selected.flatMap((requirement) => [requirement, PREREQUISITES[requirement] ?? []].flat());
+  const checks = CONFORMANCE_CHECKS.filter(({ requirements }) => needed.some((each) => each in requirements));
+  const results: CheckResult[] = [];
+  await runChecks(checks, results, harnessOptions, options);
+  const lacksTraffic = selected.some((each) => each in PASSIVELY_CHECKED_REQUIREMENTS && !wasInspected(each, results));
+  if (lacksTraffic && !checks.includes(FALLBACK_CONFORMANCE_CHECK))
+    await runChecks([FALLBACK_CONFORMANCE_CHECK], results, harnessOptions, options);
+
   const { requiredIds } = harnessOptions.deadlines.course;
-  const isMandatory = (requirement: Requirement) => options.strict === true || requiredIds.has(requirement);
+  const isStrict = options.strict === true;
+  const run: ConformanceRun = {
+    results,
+    canRun: (check) => canRun(check, harnessOptions),
+    isMandatory: (requirement) => isStrict || requiredIds.has(requirement),
+  };
   const startFailure = describeStartFailure(results, harnessOptions.program?.directory);
   const note = startFailure === undefined ? describeUnknownProtocol(results) : summarizeFailure(startFailure);
-  const requirements = REQUIREMENTS.filter(isWanted).map((requirement) =>
+  const requirements = selected.map((requirement) =>
     note === undefined
-      ? computeRequirementResult(requirement, results, isMandatory(requirement))
+      ? computeRequirementResult(requirement, run)
       : createSkippedResult(requirement, '', {
           note,
           reason: { kind: startFailure === undefined ? 'silent' : 'crashed' },
         }),
   );
   const failures = startFailure === undefined ? describeFailures(results) : [startFailure];
-  return { failures, requirements, requiredIds };
+  return { failures, requirements, requiredIds, isStrict };
 }
 
 /**
@@ -120,20 +133,25 @@ function describeUnknownProtocol(results: readonly CheckResult[]): string | unde
   return `the node uses a different protocol, possibly from another year of the course: it sent ${describeDatagram(first)} and no packets in the 2018 or 2019 format`;
 }
 
+/** Returns whether a check can run. For a stdio node, a check that needs sockets runs only if there is a client. */
+function canRun({ needsSockets }: Check, { program }: HarnessOptions): boolean {
+  return needsSockets !== true || program.interface !== 'stdio' || Boolean(program.client);
+}
+
 /**
- * Runs the checks. For a stdio node, checks run sequentially in virtual time, and the checks that need sockets run only
- * if the program has a client. For other nodes, all checks run on sockets in parallel.
+ * Runs the checks and appends their results to `results`. For a stdio node, the checks that need no sockets run
+ * sequentially in virtual time. All other checks run on sockets in parallel.
  */
 async function runChecks(
   checks: readonly Check[],
+  results: CheckResult[],
   harnessOptions: HarnessOptions,
   options: ConformanceOptions,
-): Promise<readonly CheckResult[]> {
+): Promise<void> {
   const { program, signal } = harnessOptions;
-  const isStdio = program.interface === 'stdio';
-  const inVirtualTime = isStdio ? checks.filter(({ needsSockets }) => needsSockets !== true) : [];
-  const onSockets = isStdio && !program.client ? [] : checks.filter((check) => !inVirtualTime.includes(check));
-  const results: CheckResult[] = [];
+  const inVirtualTime = program.interface === 'stdio' ? checks.filter(({ needsSockets }) => needsSockets !== true) : [];
+  const onSockets = checks.filter((check) => canRun(check, harnessOptions) && !inVirtualTime.includes(check));
+  const total = results.length + inVirtualTime.length + onSockets.length;
   const runAll = async (
     pending: Check[],
     jobs: number,
@@ -143,7 +161,7 @@ async function runChecks(
     const worker = async (): Promise<void> => {
       for (let check = pending.shift(); check !== undefined && !shouldStop(results, signal); check = pending.shift()) {
         results.push(await runWithRetries(check, createAttemptRunner(check, factory), retries));
-        options.onProgress?.(results.length, inVirtualTime.length + onSockets.length);
+        options.onProgress?.(results.length, total);
       }
     };
     try {
@@ -154,7 +172,6 @@ async function runChecks(
   };
   if (inVirtualTime.length > 0) await runAll([...inVirtualTime], 1, new StdioHarnessFactory(harnessOptions));
   if (onSockets.length > 0) await runAll([...onSockets], options.jobs, new SocketHarnessFactory(harnessOptions));
-  return results;
 }
 
 /**
@@ -173,22 +190,28 @@ function shouldStop(results: readonly CheckResult[], signal: AbortSignal | undef
   return signal?.aborted === true || (plain.length >= MAX_START_FAILURES && results.every(isUnstarted));
 }
 
-/**
- * Combines the results of all checks into the result of one requirement.
- *
- * @param isMandatory Whether a violation is a failure rather than a warning.
- */
-function computeRequirementResult(
-  requirement: Requirement,
-  results: readonly CheckResult[],
-  isMandatory: boolean,
-): RequirementResult {
+/** The results of the checks that ran, and the settings that are needed to interpret them. */
+interface ConformanceRun {
+  readonly results: readonly CheckResult[];
+  canRun(check: Check): boolean;
+  /** Returns whether a violation of the requirement is a failure rather than a warning. */
+  isMandatory(requirement: Requirement): boolean;
+}
+
+/** Combines the results of all checks into the result of one requirement. */
+function computeRequirementResult(requirement: Requirement, run: ConformanceRun): RequirementResult {
+  const { results } = run;
+  const noCheck = UNCHECKED_REQUIREMENTS[requirement];
+  if (noCheck !== undefined)
+    return createSkippedResult(requirement, '', { note: noCheck, reason: { kind: 'no-check' } });
+  const checks = CONFORMANCE_CHECKS.filter(({ requirements }) => requirement in requirements);
   const description = describeRequirement(
     requirement,
-    CONFORMANCE_CHECKS.filter((check) => results.some((result) => result.check === check)),
+    checks.filter((check) => results.some((result) => result.check === check)),
   );
   const [evidence] = results.flatMap(({ violations }) => violations.get(requirement) ?? []);
-  if (evidence !== undefined && isMandatory) return { requirement, state: 'failed', description, note: '', evidence };
+  if (evidence !== undefined && run.isMandatory(requirement))
+    return { requirement, state: 'failed', description, note: '', evidence };
   if (evidence !== undefined)
     return {
       requirement,
@@ -197,61 +220,126 @@ function computeRequirementResult(
       note: 'the node does not meet this requirement, but the course does not require it; use --strict to treat this as a failure',
       evidence,
     };
-  const [failure] = results.flatMap((result) => describeInterruption(requirement, result) ?? []);
-  if (failure !== undefined)
-    return createSkippedResult(requirement, description, { note: failure, reason: { kind: 'crashed' } });
-  const checkedBy = results.filter(({ check, passed }) => requirement in check.requirements && passed.has(requirement));
-  const note = results.some((result) => result.flaky.has(requirement)) ? 'passed on retry' : '';
-  const passedPassively = requirement in PASSIVELY_CHECKED_REQUIREMENTS && !wasSilent(requirement, results);
-  if (checkedBy.length > 0 || passedPassively) return { requirement, state: 'passed', description, note };
-  return createSkippedResult(requirement, description, getSkipReason(requirement, results));
-}
 
-type Unchecked = NonNullable<CheckAttempt['unchecked']>;
-
-function createSkippedResult(requirement: Requirement, description: string, unchecked: Unchecked): RequirementResult {
-  return { requirement, state: 'skipped', description, ...unchecked };
-}
-
-/**
- * Describes the crash or rejected client command that prevented this check from verifying the requirement, if any.
- * Passing another check is then not enough, because each check may cover only part of the requirement.
- */
-function describeInterruption(requirement: Requirement, result: CheckResult): string | undefined {
-  const { check, failures, passed, unchecked } = result;
-  if (!(requirement in check.requirements) || passed.has(requirement)) return undefined;
-  if (failures[0] !== undefined) return summarizeFailure(failures[0]);
-  return unchecked?.reason?.kind === 'crashed' ? unchecked.note : undefined;
-}
-
-/** Returns whether the node printed no known line (for an output requirement) or sent no datagram in these checks. */
-function wasSilent(requirement: Requirement, results: readonly CheckResult[]): boolean {
-  return !results.some(({ hasPrinted, hasSent }) => (requirement.startsWith('O') ? hasPrinted : hasSent));
-}
-
-const REQUIRES_SOCKETS_NOTE =
-  'this check requires sockets; if the node supports sockets, specify its client command with --client';
-
-/**
- * Returns the reason why a requirement was not tested. For a passive requirement, the reason can come from any check,
- * because the traffic of all checks is inspected.
- */
-function getSkipReason(requirement: Requirement, results: readonly CheckResult[]): Unchecked {
+  // Each check may cover a different part of the requirement, so one check cannot make up for another.
+  const passedChecks = checks.filter((check) => findGap(requirement, check, run) === undefined);
   const isPassive = requirement in PASSIVELY_CHECKED_REQUIREMENTS;
-  const checkedBy = results.filter(({ check }) => isPassive || requirement in check.requirements);
-  if (checkedBy.length === 0) return { note: UNCHECKED_REQUIREMENTS[requirement] ?? REQUIRES_SOCKETS_NOTE };
-  const [first = { note: 'the node sent no relevant packets and printed no relevant lines' }] = checkedBy.flatMap(
-    ({ unchecked }) => unchecked ?? [],
+  const gaps = checks.flatMap((check) => findGap(requirement, check, run) ?? []);
+  if (isPassive && !wasInspected(requirement, results)) gaps.push(explainMissingTraffic(results));
+  if (gaps.every(({ reason }) => isUnavailable(reason)) && passedChecks.length > 0)
+    gaps.push(...findPrerequisiteGap(requirement, run));
+  const [gap] = gaps.toSorted((one, other) => getSeverity(other.reason, run) - getSeverity(one.reason, run));
+  if (gap === undefined) {
+    const note = results.some((result) => result.flaky.has(requirement)) ? 'passed on retry' : '';
+    return { requirement, state: 'passed', description, note };
+  }
+  if (isUnavailable(gap.reason) && passedChecks.length > 0)
+    return {
+      requirement,
+      state: 'passed',
+      description: describeRequirement(requirement, passedChecks),
+      note: `another part of the requirement was not tested: ${gap.note}`,
+    };
+  const relevant = results.filter(({ check }) => isPassive || checks.includes(check));
+  const isSilent = mayBeCausedBySilence(gap.reason) && wasSilent(requirement, relevant);
+  return createSkippedResult(requirement, description, isSilent ? { ...gap, reason: { kind: 'silent' } } : gap);
+}
+
+/** The reason why a check did not verify a requirement, with an explanation for the user. */
+interface Gap {
+  readonly note: string;
+  readonly reason: SkipReason;
+}
+
+function createSkippedResult(requirement: Requirement, description: string, gap: Gap): RequirementResult {
+  return { requirement, state: 'skipped', description, ...gap };
+}
+
+const NO_SOCKETS: Gap = {
+  note: 'this check requires sockets; if the node supports sockets, specify its client command with --client',
+  reason: { kind: 'no-sockets' },
+};
+
+function createUnobservedGap(note: string): Gap {
+  return { note, reason: { kind: 'unobserved' } };
+}
+
+const NO_TRAFFIC = createUnobservedGap('the node sent no relevant packets and printed no relevant lines');
+
+/** Returns the reason why a check did not verify one of its requirements, or undefined if it did. */
+function findGap(requirement: Requirement, check: Check, run: ConformanceRun): Gap | undefined {
+  const result = run.results.find((each) => each.check === check);
+  if (result === undefined) return run.canRun(check) ? createUnobservedGap('the run was interrupted') : NO_SOCKETS;
+  if (result.passed.has(requirement)) return undefined;
+  if (result.failures[0] !== undefined)
+    return { note: summarizeFailure(result.failures[0]), reason: { kind: 'crashed' } };
+  const { unchecked } = result;
+  const isUnconfirmed = unchecked?.reason.kind === 'blocked' && unchecked.reason.by === requirement;
+  return unchecked === undefined || isUnconfirmed
+    ? createUnobservedGap('the attempts had different results')
+    : unchecked;
+}
+
+/** Returns a gap if the requirement has a prerequisite that did not pass. */
+function findPrerequisiteGap(requirement: Requirement, run: ConformanceRun): readonly Gap[] {
+  const by = PREREQUISITES[requirement];
+  if (by === undefined) return [];
+  const { state, note, reason } = computeRequirementResult(by, run);
+  if (state === 'passed') return [];
+  const dependency = `a violation is visible only if the node meets ${by}`;
+  // The prerequisite's own result reports a crash or silence, which must not cost points twice.
+  return reason?.kind === 'machine-busy'
+    ? [{ note, reason }]
+    : [
+        {
+          note: `${dependency}, which ${state === 'skipped' ? 'was not tested' : 'failed'}`,
+          reason: { kind: 'blocked', by },
+        },
+      ];
+}
+
+/** Returns whether the passive checks have verified a requirement or found a violation of it. */
+function wasInspected(requirement: Requirement, results: readonly CheckResult[]): boolean {
+  return results.some(
+    ({ check, passed, violations }) =>
+      violations.has(requirement) || (!(requirement in check.requirements) && passed.has(requirement)),
   );
-  return wasSilent(requirement, checkedBy) ? { ...first, reason: first.reason ?? { kind: 'silent' } } : first;
+}
+
+/** Explains why no datagram or line verified a passive requirement, although the fallback check has run. */
+function explainMissingTraffic(results: readonly CheckResult[]): Gap {
+  const unchecked = results.find(({ check }) => check === FALLBACK_CONFORMANCE_CHECK)?.unchecked;
+  return unchecked ?? NO_TRAFFIC;
+}
+
+/** Ranks the gaps of a requirement. The most severe gap is reported, so that an excusable gap cannot mask another. */
+function getSeverity(reason: SkipReason, { isMandatory }: ConformanceRun): number {
+  if (isUnavailable(reason)) return 0;
+  if (reason.kind === 'blocked' && !isMandatory(reason.by)) return 1;
+  return 2 + ['unobserved', 'blocked', 'machine-busy', 'silent', 'crashed'].indexOf(reason.kind);
+}
+
+/** Returns whether a check ended because it did not see some behavior, rather than for an external reason. */
+function mayBeCausedBySilence(reason: SkipReason | undefined): boolean {
+  return reason?.kind === 'unobserved' || reason?.kind === 'blocked';
+}
+
+/**
+ * Returns whether checks ran, and the node printed no known line (for an output requirement) or sent no datagram in
+ * any of them.
+ */
+function wasSilent(requirement: Requirement, results: readonly CheckResult[]): boolean {
+  const isOutput = requirement.startsWith('O');
+  return results.length > 0 && !results.some(({ hasPrinted, hasSent }) => (isOutput ? hasPrinted : hasSent));
 }
 
 /** The result of running a check once, against a freshly started node. */
 export interface CheckAttempt {
+  /** Requirements that the attempt verified: the check's own requirements and the passive ones. */
   readonly passed: ReadonlySet<Requirement>;
   readonly violations: ReadonlyMap<Requirement, CheckEvidence>;
   /** Reason why the check ended before testing its remaining requirements, or undefined if the check completed. */
-  readonly unchecked: Pick<RequirementResult, 'note' | 'reason'> | undefined;
+  readonly unchecked: Gap | undefined;
   /** Event-loop lag of the checker, in milliseconds, if the lag was long enough to invalidate a timing violation. */
   readonly excessiveLag: number | undefined;
   /** Whether the node sent at least one datagram. */
@@ -289,7 +377,13 @@ async function runCheck(check: Check, harness: Harness): Promise<CheckAttempt> {
     await harness.start();
     await check.run(harness);
     harness.checkRunning();
-    harness.markPassed(...(Object.keys(check.requirements) as Requirement[]));
+    const requirements = Object.keys(check.requirements) as Requirement[];
+    // A check that only forbids behavior would otherwise pass a node that hangs. Section C also covers the client.
+    const hasReacted =
+      harness.peers.some(({ received }) => received.length > 0) || harness.lines().some(findLineFormat);
+    if (!hasReacted && !requirements.every((requirement) => requirement.startsWith('C')))
+      throw new InconclusiveError(NO_TRAFFIC.note);
+    harness.markPassed(...requirements);
     return createAttempt(check, harness, {});
   } catch (error) {
     const entries = harness.transcript;
@@ -309,11 +403,14 @@ async function runCheck(check: Check, harness: Harness): Promise<CheckAttempt> {
     const { requirement, expected, packet, actual, window } = error;
     if (requirement.startsWith('O') && !harness.lines().some(findLineFormat))
       return createAttempt(check, harness, {
-        unchecked: { note: 'the node prints none of the required output lines' },
+        unchecked: createUnobservedGap('the node prints none of the required output lines'),
       });
     return createAttempt(check, harness, {
       violation: [requirement, createEvidence(expected, entries, packet && encode(packet, 'course'), actual)],
-      unchecked: { note: `the check stopped early because ${requirement} failed` },
+      unchecked: {
+        note: `the check stopped early because ${requirement} failed`,
+        reason: { kind: 'blocked', by: requirement },
+      },
       window,
     });
   } finally {
@@ -337,7 +434,8 @@ function createAttempt(
 ): CheckAttempt {
   const { transcript: entries, passed, failures, hasStarted, lag } = harness;
   const hasUnusualInput = setup?.hasUnusualInput === true;
-  const found = [...findPassiveViolations(harness, hasUnusualInput), ...(violation === undefined ? [] : [violation])];
+  const passive = inspectTranscript(harness, hasUnusualInput);
+  const found = [...passive.violations, ...(violation === undefined ? [] : [violation])];
   const violations = new Map<Requirement, CheckEvidence>();
   for (const [requirement, evidence] of found) {
     if (requirement in requirements) violations.set(requirement, evidence);
@@ -345,8 +443,9 @@ function createAttempt(
       violations.set(requirement, { ...evidence, observedDuring: Object.keys(requirements)[0] as Requirement });
   }
   const received = entries.flatMap((entry) => (entry.kind === 'received' ? [entry.bytes] : []));
+  const verified = [...passed, ...[...passive.verified].filter((each) => !hasUnusualInput && !(each in requirements))];
   return {
-    passed: new Set([...passed].filter((requirement) => !violations.has(requirement))),
+    passed: new Set(verified.filter((requirement) => !violations.has(requirement))),
     violations,
     unchecked,
     excessiveLag: lag > window / 4 ? lag : undefined,
@@ -360,16 +459,19 @@ function createAttempt(
   };
 }
 
-/** Returns the evidence for the first violation of each passive requirement in a transcript. */
-function findPassiveViolations(harness: Harness, hasUnusualInput: boolean): ReadonlyMap<Requirement, CheckEvidence> {
+/** Returns the passive requirements that a transcript verifies, and the evidence for the first violation of each. */
+function inspectTranscript(harness: Harness, hasUnusualInput: boolean) {
   const { transcript: entries, address } = harness;
   const violations = new Map<Requirement, CheckEvidence>();
+  const verified = new Set<Requirement>();
   const wellFormed = findRequirementsWithValidOutput(harness.lines());
   const hasCapabilities = entries.some(
     (entry) => entry.kind === 'received' && explain(entry.bytes, 'course').capabilities !== 0,
   );
   for (const [i, entry] of entries.entries()) {
-    for (const [requirement, expected] of findEntryViolations(entry, address, hasUnusualInput, hasCapabilities)) {
+    const inspection = inspectEntry(entry, address, hasUnusualInput, hasCapabilities);
+    for (const requirement of inspection.verified) verified.add(requirement);
+    for (const [requirement, expected] of inspection.violations) {
       if (!violations.has(requirement) && !wellFormed.has(requirement))
         violations.set(
           requirement,
@@ -381,23 +483,33 @@ function findPassiveViolations(harness: Harness, hasUnusualInput: boolean): Read
         );
     }
   }
-  return violations;
+  return { verified, violations };
 }
 
-function findEntryViolations(
+const NOT_INSPECTED: Inspection = { verified: [], violations: [] };
+
+function inspectEntry(
   entry: TranscriptEntry,
   address: string,
   hasUnusualInput: boolean,
   hasCapabilities: boolean,
-): readonly (readonly [Requirement, string])[] {
-  const violated = entry.kind === 'line' ? findLineViolation(entry.text) : undefined;
-  if (entry.kind !== 'received') return violated === undefined ? [] : [violated];
+): Inspection {
+  if (entry.kind === 'line') {
+    const violated = findLineViolation(entry.text);
+    const verified = isTrimmedOutputLine(stripLoggerFormat(entry.text)) ? (['O1'] as const) : [];
+    return { verified, violations: violated === undefined ? [] : [violated] };
+  }
+  if (entry.kind !== 'received') return NOT_INSPECTED;
+  const form = hasUnusualInput ? NOT_INSPECTED : inspectDatagram(entry.bytes, hasCapabilities);
+  const [verified, violations] = [[...form.verified], [...form.violations]];
   if (entry.source !== address)
-    return [['P1', `a datagram from the node's gossip address ${address}, not from ${entry.source}`]];
-  const packet = decode(entry.bytes, 'course');
-  const form = hasUnusualInput ? [] : findWireViolations(entry.bytes, hasCapabilities);
-  if (!hasCapabilities || typeof packet === 'string' || !usesProtocolExtension(packet)) return form;
-  return [...form, ['X3', 'no bundles or partial Status packets sent to a peer that announced no capabilities']];
+    violations.push(['P1', `a datagram from the node's gossip address ${address}, not from ${entry.source}`]);
+  const packet = decode(hasCapabilities ? entry.bytes : keepCourseFields(entry.bytes), 'course');
+  if (typeof packet === 'string') return { verified, violations };
+  if (hasCapabilities && usesProtocolExtension(packet))
+    violations.push(['X3', 'no bundles or partial Status packets sent to a peer that announced no capabilities']);
+  else verified.push('X3');
+  return { verified, violations };
 }
 
 /**
@@ -422,8 +534,8 @@ const MAX_ATTEMPTS_FACTOR = 3;
  * Combines the attempts of one check. A requirement fails if at least `minViolations` attempts violated it and no
  * attempt passed it.
  *
- * @param requirements The check's own requirements. Any other (passive) requirement passes if a later attempt does not
- *   repeat the violation.
+ * @param requirements The check's own requirements. Any other (passive) requirement passes if an attempt after the
+ *   first violation verifies it.
  */
 export function combineAttempts(
   all: readonly CheckAttempt[],
@@ -432,15 +544,16 @@ export function combineAttempts(
 ) {
   const getEvidence = (requirement: Requirement) => all.flatMap(({ violations }) => violations.get(requirement) ?? []);
   const hasPassed = (requirement: Requirement): boolean => {
-    if (requirements.includes(requirement)) return all.some(({ passed }) => passed.has(requirement));
-    const violates = ({ violations }: CheckAttempt) => violations.has(requirement);
-    return !all.slice(all.findIndex(violates)).every(violates);
+    const from = requirements.includes(requirement)
+      ? 0
+      : all.findIndex(({ violations }) => violations.has(requirement));
+    return all.slice(from).some(({ passed }) => passed.has(requirement));
   };
   const violated = [...new Set(all.flatMap(({ violations }) => [...violations.keys()]))];
   const neverPassed = violated.filter((requirement) => !hasPassed(requirement));
   const violations = neverPassed.filter((requirement) => getEvidence(requirement).length >= minViolations);
   return {
-    passed: new Set([...all.flatMap(({ passed }) => [...passed]), ...violated.filter(hasPassed)]),
+    passed: new Set(all.flatMap(({ passed }) => [...passed]).filter((each) => !neverPassed.includes(each))),
     violations: new Map(
       violations.map((requirement) => [requirement, getEvidence(requirement).at(-1) as CheckEvidence]),
     ),
@@ -467,7 +580,8 @@ const RETRY_DELAY_MS = 500;
 
 /**
  * Repeats a check until every violated requirement has passed on a retry, a requirement has been violated in `attempts`
- * attempts without ever passing, or the attempt limit is reached.
+ * attempts without ever passing, or the attempt limit is reached. If the first attempt is inconclusive and `attempts`
+ * allows it, the check is repeated once, because a single lost datagram must not leave a correct node undecided.
  *
  * If `toleratesLag` is true, an attempt is discarded if the machine was too overloaded for a timing violation to be
  * reliable, and the first attempt in which the node sent nothing is repeated. A failure of the node or its client is
@@ -493,8 +607,14 @@ export async function runWithRetries(
     if (isDiscarded && ++discarded >= MAX_DISCARDED_ATTEMPTS) return { ...markOverloaded(attempt), check, flaky };
     if (isDiscarded) await setTimeout(RETRY_DELAY_MS);
     else if (hasFailed) return { ...attempt, passed, check, flaky };
-    else if (isSettled) return { ...attempt, passed, violations, check, flaky };
+    else if (isSettled && !(all.length === 1 && attempts > 1 && isInconclusive(attempt)))
+      return { ...attempt, passed, violations, check, flaky };
   }
+}
+
+/** Returns whether a responsive node neither completed the check nor violated a requirement. */
+function isInconclusive({ hasSent, violations, unchecked }: CheckAttempt): boolean {
+  return hasSent && violations.size === 0 && mayBeCausedBySilence(unchecked?.reason);
 }
 
 function markOverloaded(attempt: CheckAttempt): CheckAttempt {
@@ -521,7 +641,7 @@ export interface RequirementResult {
   readonly description: string;
   /** Reason why the requirement was skipped, or a remark such as "passed on retry". May be empty. */
   readonly note: string;
-  /** Machine-readable reason for skipping the requirement, if the reason affects grading. */
+  /** Machine-readable reason for skipping the requirement. Set if and only if the state is `skipped`. */
   readonly reason?: SkipReason | undefined;
   readonly evidence?: CheckEvidence | undefined;
 }
@@ -534,6 +654,8 @@ export interface ConformanceResult {
   readonly requirements: readonly RequirementResult[];
   /** Requirements that are mandatory in the selected course year. Defaults to those of 2018. */
   readonly requiredIds?: ReadonlySet<string>;
+  /** Whether all requirements count as mandatory. Defaults to false. */
+  readonly isStrict?: boolean;
 }
 
 /** A datagram in hexadecimal and as a human-readable summary. */

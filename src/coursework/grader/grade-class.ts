@@ -22,7 +22,7 @@ import {
   selectRelevantEntries,
   sortByGuideOrder,
 } from '../conformance/report.js';
-import type { Requirement } from '../conformance/requirement.js';
+import { isProgramFault, type Requirement } from '../conformance/requirement.js';
 import type { CheckEvidence, EvidenceEntry, RequirementResult } from '../conformance/run-conformance.js';
 import {
   type GradingConfig,
@@ -137,14 +137,18 @@ function computeTotal(parts: readonly GradedPart[], { rounding, maxPoints }: Gra
 /** Advice for the instructor if the machine's load left a result undecided. */
 export const OVERLOAD_ADVICE = 'run the same command again when the machine is idle';
 
+/** Returns whether the instructor can remove the cause of an untested requirement. The node's behavior is no such cause. */
+function needsReview({ reason }: RequirementResult): boolean {
+  return reason?.kind === 'machine-busy' || reason?.kind === 'no-client' || reason?.kind === 'no-placeholder';
+}
+
 function getReviewNotes(
   { networks }: GradingConfig,
   result: SubmissionResult,
   requirements: readonly RequirementGrade[],
 ): readonly string[] {
-  // `reason` is undefined if an earlier violation blocked the check. Regrading cannot change that, so skip the check.
   const excused = requirements.filter(
-    ({ outcome, points, check }) => outcome === 'untested' && points > 0 && (!check || check.reason !== undefined),
+    ({ outcome, points, check }) => outcome === 'untested' && points > 0 && (!check || needsReview(check)),
   );
   return [
     ...networks.flatMap((network) => getNetworkReviewNote(network, result) ?? []),
@@ -704,6 +708,5 @@ function getVerdict(
     return runs.length > 0 && runs.every(({ deliveries }) => deliveries === 0)
       ? ['prevented', 'the nodes delivered no messages']
       : ['untested', 'no network run exercised this behavior'];
-  const kind = check?.reason?.kind;
-  return [kind === 'crashed' || kind === 'silent' ? 'prevented' : 'untested', check?.note ?? 'the check did not run'];
+  return [isProgramFault(check?.reason) ? 'prevented' : 'untested', check?.note ?? 'the check did not run'];
 }

@@ -1,7 +1,7 @@
 // Tests how conformance attempts are combined, and the passive checks of datagrams and output lines.
 
-import { describe, expect, test } from 'vitest';
-import { findLineViolation, findWireViolations } from '../../../src/coursework/conformance/passive.js';
+import { describe, expect, test, vi } from 'vitest';
+import { findLineViolation, inspectDatagram } from '../../../src/coursework/conformance/passive.js';
 import type { Requirement } from '../../../src/coursework/conformance/requirement.js';
 import {
   type CheckAttempt,
@@ -56,8 +56,10 @@ describe('combineAttempts', () => {
     expect([...combine(...attempts, attempt([], ['F15'])).violations.keys()]).toEqual(['F15']);
   });
 
-  test('combineAttempts marks a requirement that is checked only by observing traffic as passed if a later attempt does not violate it', () => {
-    const combined = combine(attempt(['F3', 'F15'], ['W5']), attempt(['F3', 'F15'], []));
+  test('combineAttempts marks a requirement that is checked only by observing traffic as passed only if a later attempt verifies it', () => {
+    const violated = attempt(['F3', 'F15'], ['W5']);
+    expect(combine(violated, attempt(['F3', 'F15'], [])).isSettled).toBe(false);
+    const combined = combine(violated, attempt(['F3', 'F15', 'W5'], []));
     expect(combined.isSettled).toBe(true);
     expect([...combined.flaky]).toEqual(['W5']);
   });
@@ -82,11 +84,42 @@ test('runWithRetries reports a program crash without retrying, even on an overlo
   expect([...violations.keys()]).toEqual(['F3']);
 });
 
-describe('findWireViolations', () => {
+test.each([
+  [3, 2, true],
+  [1, 1, false],
+])(
+  'runWithRetries repeats an inconclusive attempt once if --attempts is above 1 (%i)',
+  async (attempts, runs, isPassed) => {
+    const check = { requirements: { F3: 'x' } as Record<Requirement, string>, run: async () => {} };
+    const inconclusive: CheckAttempt = { ...attempt([], []), unchecked: { note: '', reason: { kind: 'unobserved' } } };
+    const recovers = await runWithRetries(check, async (seed) => (seed === 1 ? inconclusive : attempt(['F3'], [])), {
+      attempts,
+    });
+    expect(recovers.passed.has('F3')).toBe(isPassed);
+    const runAttempt = vi.fn(async () => inconclusive);
+    await runWithRetries(check, runAttempt, { attempts });
+    expect(runAttempt).toHaveBeenCalledTimes(runs);
+  },
+);
+
+describe('inspectDatagram', () => {
+  const findWireViolations = (bytes: Uint8Array, hasCapabilities?: boolean) =>
+    inspectDatagram(bytes, hasCapabilities).violations;
+
+  test.each([
+    ['a correct rumor', '12080a014110011a0178', 'W17 W1 W4 W2 W5 W6 W14'],
+    ['an empty Status', '1a00', 'W17 W1 W4 W2'],
+    ['a malformed datagram', '120c0a0141', 'W17'],
+    ['a packet with two messages', '12080a014110011a01781a00', 'W17 W1 W4'],
+    ['a rumor without its text', '12050a01411001', 'W17 W1 W4 W2 W5'],
+  ])('inspectDatagram verifies only the requirements that %s reveals', (_what, bytes, verified) => {
+    expect(inspectDatagram(fromHex(bytes)).verified.join(' ')).toBe(verified);
+  });
+
   const packets = encodeVectors.filter(({ name }) => !/\.(empty|two)$/.test(name) || name.includes('status'));
 
   test.each(packets.map((vector) => [vector.name, vector.hex]))(
-    "findWireViolations accepts the Go codec's encoding of %s",
+    "inspectDatagram accepts the Go codec's encoding of %s",
     (_name, bytes) => {
       expect(findWireViolations(fromHex(bytes))).toEqual([]);
     },
@@ -100,7 +133,7 @@ describe('findWireViolations', () => {
     ['W5', 'the ID is encoded before the origin', '120810010a01411a0178'],
     ['W6', 'the text field is omitted', '12050a01411001'],
     ['W14', 'the ID uses an overlong varint', '12090a01411081001a0178'],
-  ])('findWireViolations reports a violation of requirement %s if %s', (requirement, _what, bytes) => {
+  ])('inspectDatagram reports a violation of requirement %s if %s', (requirement, _what, bytes) => {
     expect(findWireViolations(fromHex(bytes)).map(([violated]) => violated)).toEqual([requirement]);
   });
 
@@ -108,12 +141,12 @@ describe('findWireViolations', () => {
     ['a packet type in field 16', '82010a0a065465737465642014'],
     ['a number in field 13 after a rumor', '12080a014110011a01786805'],
     ['a number in field 22 of a rumor', '120b0a014110011a0178b00105'],
-  ])('findWireViolations accepts %s only from a node without capabilities', (_what, bytes) => {
+  ])('inspectDatagram accepts %s only from a node without capabilities', (_what, bytes) => {
     expect(findWireViolations(fromHex(bytes))).toEqual([]);
     expect(findWireViolations(fromHex(bytes), true)).not.toEqual([]);
   });
 
-  test('findWireViolations reports a packet that exceeds the maximum datagram size (W17)', () => {
+  test('inspectDatagram reports a packet that exceeds the maximum datagram size (W17)', () => {
     expect(findWireViolations(new Uint8Array(65_508)).map(([violated]) => violated)).toEqual(['W17']);
   });
 });

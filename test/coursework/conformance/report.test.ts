@@ -7,9 +7,10 @@ import {
   conformanceToJunit,
   evidenceLines,
   formatConformanceReport,
+  getConformanceVerdict,
   suggestNextStep,
 } from '../../../src/coursework/conformance/report.js';
-import { GUIDE_CHAPTERS, type Requirement } from '../../../src/coursework/conformance/requirement.js';
+import { GUIDE_CHAPTERS, type Requirement, type SkipReason } from '../../../src/coursework/conformance/requirement.js';
 import type {
   ConformanceResult,
   RequirementResult,
@@ -105,7 +106,7 @@ describe('conformance reports', () => {
     ];
     expect(formatConformanceReport({ failures: [], requirements }, false).map(plainText).slice(-2)).toEqual([
       'not tested  2 required by the course, starting with G2: the client failed; 1 not required by the course (use --verbose to see the reasons)',
-      'next        G2 has not been tested yet; see the reason above',
+      'next        G2 could not be tested; see docs/reference/protocol.md#g-gossip and docs/guides/write-a-node/rumors.md',
     ]);
   });
 
@@ -185,6 +186,59 @@ describe('conformance reports', () => {
     expect(xml).toContain('<failure message="expected  a Status">');
     expect(xml).toContain('<skipped message="advice"/>');
     expect(xml).not.toContain('\u001b');
+  });
+});
+
+describe('getConformanceVerdict', () => {
+  const skip = (requirement: Requirement, reason: SkipReason) => ({ ...makeResult(requirement, 'skipped'), reason });
+  const withPass = (...results: readonly RequirementResult[]): ConformanceResult => ({
+    failures: [],
+    requirements: [makeResult('G2', 'passed'), ...results],
+  });
+
+  test.each<[SkipReason, string, string]>([
+    [{ kind: 'no-check' }, 'PASS', 'PASS'],
+    [{ kind: 'no-sockets' }, 'PASS', 'PASS'],
+    [{ kind: 'no-client' }, 'PASS', 'PASS'],
+    [{ kind: 'no-placeholder' }, 'PASS', 'PASS'],
+    [{ kind: 'blocked', by: 'G9' }, 'PASS', 'INVALID'],
+    [{ kind: 'blocked', by: 'G5' }, 'INVALID', 'INVALID'],
+    [{ kind: 'unobserved' }, 'INVALID', 'INVALID'],
+    [{ kind: 'machine-busy' }, 'INVALID', 'INVALID'],
+    [{ kind: 'crashed' }, 'FAIL', 'FAIL'],
+    [{ kind: 'silent' }, 'FAIL', 'FAIL'],
+  ])('the skip reason %j gives %s, or %s with --strict, in every report', (reason, outcome, strictOutcome) => {
+    const result = withPass(skip('G1', reason));
+    expect(JSON.parse(conformanceToJson([], result)).outcome).toBe(outcome);
+    expect(conformanceToJunit([], result)).toContain(
+      `failures="${Number(outcome === 'FAIL')}" errors="${Number(outcome === 'INVALID')}"`,
+    );
+    const advisory = withPass(skip('I5', reason));
+    expect(getConformanceVerdict(advisory).outcome).toBe('PASS');
+    expect(getConformanceVerdict({ ...advisory, isStrict: true }).outcome).toBe(strictOutcome);
+  });
+
+  test('a failure takes precedence over an undecided requirement', () => {
+    const busy = skip('G1', { kind: 'machine-busy' });
+    for (const failure of [makeResult('G5', 'failed'), skip('G5', { kind: 'silent' })])
+      expect(getConformanceVerdict(withPass(busy, failure))).toMatchObject({
+        outcome: 'FAIL',
+        message: expect.stringContaining('G5'),
+      });
+  });
+
+  test('a run that tests nothing never passes', () => {
+    const only = (reason: SkipReason) => ({ failures: [], requirements: [skip('F1', reason)] });
+    expect(getConformanceVerdict(only({ kind: 'machine-busy' })).outcome).toBe('INVALID');
+    expect(getConformanceVerdict(only({ kind: 'no-sockets' })).outcome).toBe('FAIL');
+    expect(conformanceToJunit([], only({ kind: 'no-sockets' }))).toContain('failures="1"');
+  });
+
+  test.each<[SkipReason, string]>([
+    [{ kind: 'machine-busy' }, 'run the same command again when the machine is idle'],
+    [{ kind: 'blocked', by: 'G5' }, 'test G5 first (--only G5), because the check of G1 depends on it'],
+  ])('the report advises how to resolve the skip reason %j', (reason, advice) => {
+    expect(suggestNextStep(withPass(skip('G1', reason)))).toBe(advice);
   });
 });
 

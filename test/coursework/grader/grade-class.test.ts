@@ -24,7 +24,7 @@ function gradeOf(text: string, result: Partial<SubmissionResult>): Grade {
 const withRuns = (...runs: readonly NetworkRun[]) => ({ networks: [{ name: 'ring', runs }] });
 /** Returns a grading file with points for the given requirements and no networks. */
 const only = (points: string) => `networks: []\nrequirements: { ${points} }`;
-const BLOCKED = { note: 'no acknowledgment' };
+const BLOCKED = { note: 'no acknowledgment', reason: { kind: 'blocked', by: 'G5' } } as const;
 const LOST = [assertion('in order', true), assertion('no messages lost', false)];
 
 describe('network scoring', () => {

@@ -96,6 +96,7 @@ export function conformance(
   return {
     version: '',
     command: [],
+    outcome: 'PASS',
     failures: [],
     counts: { passed: 0, failed: 0, warning: 0, skipped: 0 },
     requirements,

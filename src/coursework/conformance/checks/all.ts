@@ -33,10 +33,17 @@ export const PASSIVELY_CHECKED_REQUIREMENTS: Readonly<Record<Requirement, string
 };
 
 /**
- * The check to run if the user selects only passive requirements. It makes the node produce traffic and output to
- * inspect.
+ * The check to run if the selected checks give no evidence for a selected passive requirement. It makes the node
+ * produce traffic and output to inspect.
  */
 export const FALLBACK_CONFORMANCE_CHECK: Check = HOP_LIMIT_CHECK;
+
+/**
+ * Requirements whose violations are visible only if the node meets another requirement, mapped to that prerequisite.
+ * For example, a node reveals a missed acknowledgment (G6) only by forwarding the rumor after the timeout (G7). The
+ * prerequisite is always checked too, and the requirement passes only if the prerequisite passes.
+ */
+export const PREREQUISITES: Readonly<Partial<Record<Requirement, Requirement>>> = { G6: 'G7', G13: 'G7', B3: 'G3' };
 
 /**
  * Requirements that no check covers. Each key is a reason, and each value is a space-separated list of requirements.

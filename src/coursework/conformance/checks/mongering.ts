@@ -266,10 +266,15 @@ const simpleNoGossipCheck: Check = {
   setup: { simple: true, rtimer: 1 },
   async run(harness) {
     await harness.wait(harness.deadlines.profile.antiEntropy * 2 + 1_000);
+    // A forwarded message shows that the node was running, so that its silence counts as evidence.
+    const [a, b] = getConfiguredPeers(harness);
+    a.send(simple('Ann', a.address, 'hello'));
+    const forwarded = await harness.waitFor(() => b.packetsOf('simple')[0]);
     const others = getConfiguredPeers(harness).flatMap((peer) =>
       peer.packets().filter(({ kind }) => kind !== 'simple'),
     );
     if (others.length > 0) throw new ViolationError('S4', 'only SimpleMessage packets');
+    if (forwarded === undefined) throw new InconclusiveError('the node does not forward simple messages');
   },
 };
 

@@ -7,7 +7,7 @@ import { Random } from '../../../core/protocol/random.js';
 import { encode } from '../../../wire/codec.js';
 import { concatFields, LONG_TEXT, messageField, stringField, varintField } from '../fixtures.js';
 import { type Check, getNextId, type Harness } from '../harness/harness.js';
-import { InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
+import { createFailedPrerequisiteError, InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
 
 /** Detects nodes that read past the end of a datagram and decode leftover bytes from an earlier, longer datagram. */
 const staleBufferCheck: Check = {
@@ -21,10 +21,11 @@ const staleBufferCheck: Check = {
     a.send(rumor('Bob', 1, 'short'));
     const isAcknowledged = () => a.statuses(mark).some((reply) => getNextId(reply, 'Bob') === 2);
     await harness.expect('W8', 'a Status that acknowledges the short rumor', isAcknowledged);
-    newcomer.send(status([want('Ann', 2)]));
-    const findForwarded = () => newcomer.rumors().find(({ origin }) => origin === 'Bob');
-    const forwarded = await harness.waitFor(findForwarded);
-    if (forwarded !== undefined && textOf(forwarded) !== 'short')
+    newcomer.send(status([want('Ann', 2), want('Bob', 1)]));
+    const findForwarded = () => harness.peers.flatMap((peer) => peer.rumors()).find(({ origin }) => origin === 'Bob');
+    const forwarded = await harness.waitFor(findForwarded, harness.deadlines.afterAckTimeout);
+    if (forwarded === undefined) throw createFailedPrerequisiteError('G3');
+    if (textOf(forwarded) !== 'short')
       throw new ViolationError('W8', ['the short rumor with its text unchanged', rumor('Bob', 1, 'short')]);
   },
   needsSockets: true,
