@@ -131,10 +131,10 @@ function listChunks(count: number): number[] {
 /** Verifies that each search result encodes its chunk map as a single packed field (W7). */
 function checkPackedMaps(ann: ScriptedPeer): void {
   const reply = ann.received.find(({ packet }) => packet?.kind === 'searchReply');
-  if (reply === undefined) return;
-  const message = explain(keepCourseFields(reply.bytes), 'course').fields[0]?.value;
+  const message = reply && explain(keepCourseFields(reply.bytes), 'course').fields[0]?.value;
   const results =
     message !== undefined && 'message' in message ? message.fields.filter(({ name }) => name === 'results') : [];
+  if (results.length === 0) throw new InconclusiveError('the SearchReply contains no result (Q2)');
   for (const { value } of results) {
     const maps = 'message' in value ? value.fields.filter(({ name }) => name === 'chunk_map') : [];
     if (maps.length !== 1 || maps[0]?.wireType !== 'bytes')
