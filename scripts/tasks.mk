@@ -191,6 +191,13 @@ verify-sweep-resume:
 verify-checker-accuracy:
 	@node scripts/verify/checker-accuracy.mjs $(ARGS)
 
+## Mutates the Python example nodes, and checks the kill rates of `peerster conform` and of the default grade.
+## Duration: 30 minutes
+## Requires: Python
+## ARGS: [--jobs=N] [--resume] [NAME_SUBSTRING]...
+verify-grader-mutants:
+	@node scripts/verify/grader-mutants/main.mjs $(ARGS)
+
 ## Checks that no violation is reported for Peerster's own node while other programs load the CPU.
 ## Duration: hours
 ## ARGS: [--runs=200] [--loads=0,50,100] [--concurrency=1]
