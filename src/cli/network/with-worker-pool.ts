@@ -1,5 +1,5 @@
 // Connects a worker pool to the signals and standard streams of a command.
-import { availableParallelism } from 'node:os';
+import { availableCpus } from '../../node/cgroup.js';
 import { WorkerPool } from '../../testbed/runner/workers/worker-pool.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
@@ -34,7 +34,7 @@ export async function withWorkerPool<T>(
   const pool = new WorkerPool({
     scenarios,
     placement: canUseWorkers(engine, scenarios) ? 'auto' : 'local',
-    jobs: Math.min(tasks, availableParallelism()),
+    jobs: Math.min(tasks, availableCpus()),
     signal: io.stopSignal(),
     onProgress: (describe) => line.isDue() && line.show(describe()),
     onOutput: (text) => io.out(text),

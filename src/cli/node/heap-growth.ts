@@ -3,8 +3,9 @@
 //
 // By default, V8 lets a small heap grow by only a few megabytes, so a burst of batches causes one full collection after
 // another. V8's flags apply to the whole process, so the library must not use this module.
-import { totalmem } from 'node:os';
+
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { totalMemory } from '../../node/process-memory.js';
 import { BINARY_UNITS } from '../../text/units.js';
 
 const { MiB } = BINARY_UNITS;
@@ -61,7 +62,7 @@ export function adaptHeapGrowth(): void {
     nodeMajor: Number.parseInt(process.versions.node, 10),
     execArgv: process.execArgv,
     heapLimit: getHeapStatistics().heap_size_limit,
-    memory: Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),
+    memory: totalMemory(),
   });
   if (budget === 0) return;
   const adapt = (): void => {

@@ -6,10 +6,10 @@
 // and the worker communicate through two files in the worker's directory.
 import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { availableParallelism } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { availableCpus } from '../../node/cgroup.js';
 import { availableMemory } from '../../node/process-memory.js';
 import { replaceFile } from '../../node/storage/partial-files.js';
 import { MachineMonitor } from '../../testbed/checker/machine/machine-monitor.js';
@@ -162,10 +162,7 @@ const MEMORY_PER_JOB_BYTES = 600 * 2 ** 20;
 
 /** Returns the number of submissions that this machine can grade concurrently without distorting the results. */
 export function getDefaultJobCount(): number {
-  return Math.max(
-    1,
-    Math.min(JOBS_PER_CPU * availableParallelism(), Math.floor(availableMemory() / MEMORY_PER_JOB_BYTES)),
-  );
+  return Math.max(1, Math.min(JOBS_PER_CPU * availableCpus(), Math.floor(availableMemory() / MEMORY_PER_JOB_BYTES)));
 }
 
 /** The parts of a result that are inconclusive because the machine was overloaded. */

@@ -3,7 +3,7 @@
 // Results are recorded in the output directory, and only the missing runs are executed, so a sweep can be resumed or
 // split into shards. Emulated runs execute in parallel worker processes. When all runs are complete, or on
 // `sweep merge`, the results are combined into tables and charts.
-import { availableParallelism } from 'node:os';
+import { availableCpus } from '../../../node/cgroup.js';
 import { formatValue } from '../../../testbed/report/format.js';
 import type { Reproduction } from '../../../testbed/report/html/page.js';
 import { provenanceOf } from '../../../testbed/report/provenance.js';
@@ -110,7 +110,7 @@ async function executeRuns(
     // Even small runs use workers, so that a crash loses only one run. Parallel runs on real sockets would distort each
     // other's timing.
     placement: engine === 'emulated' ? 'workers' : 'local',
-    jobs: Math.min(missing.length, flags.jobs ?? availableParallelism()),
+    jobs: Math.min(missing.length, flags.jobs ?? availableCpus()),
     signal,
   });
   const display = new SweepProgress(io, missing.length);

@@ -3,7 +3,7 @@
 //
 // `CpuMonitor` repeatedly walks the network's process tree and reads Linux scheduler statistics from /proc. One
 // complete walk is called a round.
-import { availableParallelism } from 'node:os';
+import { availableCpus } from '../../../node/cgroup.js';
 import { readProcFile } from '../../../node/proc-file.js';
 import { percentile } from '../../recording/statistics.js';
 import { listThreads, readChildren } from '../../supervisor/usage-watch.js';
@@ -59,7 +59,7 @@ export class CpuMonitor {
   /** @param root ID of the process that started all other processes of the network. */
   constructor(
     private readonly root = process.pid,
-    private readonly cores = availableParallelism(),
+    private readonly cores = availableCpus(),
     private readonly read: (pid: number) => CpuUsage = readCpuUsage,
   ) {}
 

@@ -4,8 +4,9 @@
 // late, the traffic checker discards its pending deadlines. A run that fails on an overloaded machine is reported as
 // INVALID instead of FAIL. Load that the nodes cause themselves, by flooding, busy-waiting or not reading their
 // sockets, does not excuse a failure.
-import { availableParallelism } from 'node:os';
+
 import { isRumor, type Packet } from '../../../core/protocol/packet.js';
+import { availableCpus } from '../../../node/cgroup.js';
 import { escapeInvisible } from '../../../node/logging/line-formatter.js';
 import { readProcFile } from '../../../node/proc-file.js';
 import { parseAddress } from '../../../node/udp/addresses/address.js';
@@ -96,7 +97,7 @@ export class MachineMonitor {
     const { starvation, busyPids } = this.cpuMonitor.report();
     const [pressure, ticks] = [readCpuPressure(), readCpuTicks()];
     const machine = {
-      cores: availableParallelism(),
+      cores: availableCpus(),
       timerLag: { max: Math.max(0, ...this.timerLags) },
       slowdown: { p90: percentile(Float64Array.from(this.slowdowns).sort(), 0.9) || 1 },
       cpuPressure:

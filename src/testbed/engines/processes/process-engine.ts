@@ -1,9 +1,9 @@
 // The `processes` engine, which runs each node in its own process: either `peerster node` or an external program. A
 // supervisor starts the processes and kills them when the testbed exits. Pausing and crashing use signals.
 
-import { availableParallelism } from 'node:os';
 import { connect } from '../../../../clients/typescript/src/connect.js';
 import type { RouteCredentials } from '../../../api/node-route.js';
+import { availableCpus } from '../../../node/cgroup.js';
 import { type ExternalProgram, programForNode } from '../../scenario/external/external-program.js';
 import { findBuiltProgram, formatChangedSettings } from '../../supervisor/built-program.js';
 import { nodeExitedError, type ProcessHandle, Semaphore, SupervisorClient } from '../../supervisor/process-handle.js';
@@ -51,7 +51,7 @@ export class ProcessEngine extends SocketEngine {
   /** Created when the first external node starts. */
   private launcher: ExternalNodeLauncher | undefined;
   private readonly nodeToken = this.options.hasPrivateNodes === true ? this.directories.createToken() : undefined;
-  private readonly startSemaphore = new Semaphore(CONCURRENT_STARTS_PER_CORE * availableParallelism());
+  private readonly startSemaphore = new Semaphore(CONCURRENT_STARTS_PER_CORE * availableCpus());
 
   private constructor(
     options: EngineOptions,

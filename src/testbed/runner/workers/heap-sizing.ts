@@ -1,7 +1,8 @@
 // Chooses the V8 heap settings of worker processes. V8's defaults suit a browser tab: the heap is limited to 4 GiB on
 // any machine, the young generation is small, and garbage can grow to three times the live data.
-import { totalmem } from 'node:os';
+
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { totalMemory } from '../../../node/process-memory.js';
 import { BINARY_UNITS } from '../../../text/units.js';
 
 const { MiB } = BINARY_UNITS;
@@ -17,7 +18,7 @@ const MIN_GROWTH_PERCENT = 15;
 
 /** Returns the memory that all worker heaps share, based on the machine's memory or the container's limit. */
 export function heapBudgetBytes(): number {
-  return HEAP_FRACTION * Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+  return HEAP_FRACTION * totalMemory();
 }
 
 /** Returns the options that the user passed to Node.js. Workers inherit them. */
