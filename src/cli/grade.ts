@@ -251,11 +251,11 @@ function createDirectory(directory: string): string {
 }
 
 /**
- * Throws UsageError if no submission contains a program, or if the output directory is inside a submission, where
- * writing the grades would modify that submission.
+ * Throws UsageError if no submission contains a program or needs review, or if the output directory is inside a
+ * submission, where writing the grades would modify that submission.
  */
 function checkSubmissions(submissions: readonly Submission[], outputDir: string): void {
-  if (submissions.every(({ directory }) => directory === undefined)) {
+  if (submissions.every(({ directory, isGraderFailure }) => directory === undefined && !isGraderFailure)) {
     const [first] = submissions;
     throw new UsageError(
       `no submission contains a program${first === undefined ? '' : ` (${first.name}: ${first.problem})`}`,

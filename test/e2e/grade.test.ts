@@ -24,6 +24,7 @@ import {
   files,
   hostileNode,
   prebuiltGoNode,
+  readCsv,
   type SubmissionWriter,
   withWindowsLineEndings,
 } from '../support/submissions.js';
@@ -91,17 +92,6 @@ function makeClass(goNode: string): Readonly<Record<string, Expected>> {
     // This submission starts successfully and then leaves a detached process behind.
     detaches: { writeSubmission: hostileNode(goNode, 'stays'), total: SOME_POINTS, reason: /./ },
   };
-}
-
-/** Returns the rows of a CSV file, keyed by their first cell. Skips the header. */
-function readCsv(path: string): Readonly<Record<string, readonly string[]>> {
-  const [, ...lines] = readFileSync(path, 'utf8').trim().split('\r\n');
-  const cells = lines.map((line) =>
-    [...line.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,]*))/g)].map(
-      ([, quoted, plain]) => quoted?.replaceAll('""', '"') ?? plain ?? '',
-    ),
-  );
-  return Object.fromEntries(cells.map((row) => [row[0] as string, row]));
 }
 
 function hashOf(directory: string): string {

@@ -58,3 +58,14 @@ function writeScript(path: string, commands: string): void {
   writeFileSync(path, `#!/bin/sh\n${commands}\n`);
   chmodSync(path, 0o755);
 }
+
+/** Returns the rows of a CSV file, keyed by their first cell. Skips the header. */
+export function readCsv(path: string): Readonly<Record<string, readonly string[]>> {
+  const [, ...lines] = readFileSync(path, 'utf8').trim().split('\r\n');
+  const cells = lines.map((line) =>
+    [...line.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,]*))/g)].map(
+      ([, quoted, plain]) => quoted?.replaceAll('""', '"') ?? plain ?? '',
+    ),
+  );
+  return Object.fromEntries(cells.map((row) => [row[0] as string, row]));
+}

@@ -3,23 +3,32 @@
 //
 // Students package their work in many ways, so the search relies on heuristics that distinguish one program from a
 // directory of programs. A student whose files contain no program still gets a `Submission`, whose `problem` explains
-// what is wrong.
+// what is wrong. If the grader cannot read a student's files, the submission needs review instead of getting zero points.
 import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve, sep } from 'node:path';
 import { parse } from 'yaml';
-import { PeersterError } from '../../core/protocol/errors.js';
 import { isDirectory } from '../../node/storage/ensure-directory.js';
 import { copyDirectory, readSourceTree } from '../../testbed/external/build/build-program.js';
 import { definesClientFlags, definesNodeFlags } from '../../testbed/external/build/recipes/course-programs.js';
 import { isTestFile } from '../../testbed/external/build/recipes/script-recipes.js';
 import { removeDirectory } from '../../testbed/supervisor/supervisor.js';
-import { ExtractionBudget, extractArchive, isArchive, readMagicBytes, stripArchiveExtension } from './unpack.js';
+import {
+  ExtractionBudget,
+  extractArchive,
+  type FailedEntry,
+  hasArchiveExtension,
+  isArchive,
+  readMagicBytes,
+  stripArchiveExtension,
+} from './unpack.js';
 
 /** Maximum nesting depth of directories and archives to search for programs. */
 const MAX_SEARCH_DEPTH = 8;
 
-/** Magic numbers of the archive formats that the instructor must extract manually: RAR, 7z, bzip2 and xz. */
-const UNSUPPORTED_ARCHIVE_MAGIC = /^(Rar!|7z|BZh|.7zX)/;
+/** Advice for an archive that the grader cannot extract. */
+const EXTRACTION_ADVICE = 'extract it manually, and replace the archive with the extracted directory';
+
+const NOT_A_CONTAINER = 'not a directory or an archive';
 
 /** A file or directory to search for submissions. */
 interface SearchLocation {
@@ -31,6 +40,8 @@ interface SearchLocation {
   readonly name: string;
   /** Whether this location may contain the submissions of several students. False within one student's files. */
   readonly isClass: boolean;
+  /** Whether a learning platform attributes this location to one student. Otherwise, it may belong to a group. */
+  readonly isAttributed: boolean;
   readonly depth: number;
   /** Limit on the data extracted from archives. Each student has one, so that no student can use up another's limit. */
   readonly budget: ExtractionBudget;
@@ -63,11 +74,13 @@ export async function findSubmissions(
   const found: Submission[] = [];
   for (const [file, path] of files) {
     const studentOf = createStudentResolver({ path: dirname(resolve(path)), file: dirname(file) });
+    const stem = stripArchiveExtension(basename(resolve(path)));
     found.push(
       ...(await finder.search({
         path,
         file,
-        name: studentOf(stripArchiveExtension(basename(resolve(path)))),
+        name: studentOf(stem),
+        isAttributed: studentOf(stem) !== stem,
         isClass: true,
         depth: 0,
         budget: new ExtractionBudget(),
@@ -94,10 +107,10 @@ class SubmissionFinder {
   async search(location: SearchLocation): Promise<readonly Submission[]> {
     const { path, file, name, depth, isClass } = location;
     try {
-      if (isArchive(file) && !isDirectory(file)) return await this.searchArchive(location);
       if (!statSync(file).isDirectory()) {
+        if (isArchive(file)) return await this.searchArchive(location);
         if (!DOCUMENT.test(path))
-          throw new Error('if this file is a program, move it into a directory of the same name');
+          throw new Error('unknown file type; replace the file with a directory that contains the program');
         return [withProblem(location, `no program found, only the file ${basename(path)}`)];
       }
       if (isProgramDirectory(file, isClass)) return [{ name, path, directory: file, problem: undefined }];
@@ -127,22 +140,25 @@ class SubmissionFinder {
     return joined;
   }
 
+  /**
+   * Searches an archive. An archive that cannot be extracted needs review, because the grader cannot distinguish a
+   * damaged archive from a valid archive that uses an unsupported feature.
+   */
   private async searchArchive(location: SearchLocation): Promise<readonly Submission[]> {
-    if (UNSUPPORTED_ARCHIVE_MAGIC.test(readMagicBytes(location.file)))
-      throw new Error(
-        'unsupported archive format; extract it next to the archive, into a directory with the same name',
-      );
     const directory = join(this.directories.scratch, String(this.unpacked++));
     if (!location.isExtracted) location.budget.allowFor(location.file);
     try {
-      await extractArchive(location.file, directory, location.budget);
+      const failures = await extractArchive(location.file, directory, location.budget);
+      const [failure] = failures;
+      if (failure !== undefined && !location.isClass) throw new Error(failure.reason);
+      const found = await this.search({ ...location, file: directory, depth: location.depth + 1, isExtracted: true });
+      if (failure === undefined) return found;
+      if (found.length === 1) throw new Error(failure.reason);
+      return withFailedEntries(found, location.path, failures);
     } catch (error) {
       await removeDirectory(directory);
-      // Errors such as a full disk or a password-protected archive are not counted against the student.
-      if (error instanceof PeersterError || (error as NodeJS.ErrnoException).syscall !== undefined) throw error;
-      return [withProblem(location, `cannot extract ${basename(location.path)}: ${(error as Error).message}`)];
+      throw new Error(`${(error as Error).message}; ${EXTRACTION_ADVICE}`);
     }
-    return this.search({ ...location, file: directory, depth: location.depth + 1, isExtracted: true });
   }
 
   private async searchDirectory(location: SearchLocation): Promise<readonly Submission[]> {
@@ -151,13 +167,18 @@ class SubmissionFinder {
     // `existsSync` cannot find a name that is not valid UTF-8. Keep such an entry anyway, because it may be a student's
     // directory.
     const containers = names.filter(
-      (name) => isArchive(name) || isDirectory(join(file, name)) || !existsSync(join(file, name)),
+      (name) => isArchive(join(file, name)) || isDirectory(join(file, name)) || !existsSync(join(file, name)),
     );
     if (isClass && (containers.length > 1 || names.some(isNamedByPlatform))) {
       const found = await this.searchClass(location, names, containers);
       const isSingleSubmission =
         containers.some((name) => CLIENT_NAME.test(name)) && isNodeWithClient(found.map(({ directory }) => directory));
       return isSingleSubmission ? (await this.choose(found)).map((each) => ({ ...each, name: location.name })) : found;
+    }
+    // The input can contain several exports, for example one for each section of a class.
+    if (!location.isAttributed && names.length > 1 && names.every(isNamedByPlatform)) {
+      const found = await this.searchClass(location, names, containers);
+      return found.map((each) => ({ ...each, name: `${location.name}/${each.name}` }));
     }
     const studentOf = createStudentResolver(location);
     const found: Submission[] = [];
@@ -173,6 +194,13 @@ class SubmissionFinder {
         return [{ name: location.name, path, directory: file, problem: undefined }];
       if (found.length !== 1) return [withProblem(location, describeContent(names))];
     }
+    if (isClass)
+      for (const name of names)
+        if (!containers.includes(name)) this.skipped.push({ path: join(path, name), reason: NOT_A_CONTAINER });
+    // If this directory belongs to a group, skipping an unreadable archive would omit a student.
+    const unread = location.isAttributed ? [] : found.filter((each) => each.isGraderFailure);
+    const programs = found.filter(({ directory }) => directory !== undefined);
+    if (unread.length > 0 && unread.length + programs.length > 1) return found;
     const chosen = await this.choose(found, true);
     return chosen.length === 1 ? [{ ...(chosen[0] as Submission), name: location.name }] : chosen;
   }
@@ -186,15 +214,19 @@ class SubmissionFinder {
     const studentOf = createStudentResolver(location);
     const idsInCanvas = new Map<Submission, string | undefined>();
     for (const name of names) {
-      if (containers.includes(name) || isNamedByPlatform(name)) {
+      if (containers.includes(name) || isNamedByPlatform(name) || isUnknownBinary(join(location.file, name))) {
+        const stem = stripArchiveExtension(name);
+        const idInCanvas = getCanvasOwner(name, containers);
+        const student = CANVAS.test(name) && !MOODLE.test(name) && idInCanvas === undefined ? stem : studentOf(stem);
         const found = await this.search({
-          ...getChildLocation(location, name, studentOf(stripArchiveExtension(name))),
+          ...getChildLocation(location, name, student),
           isClass: false,
-          budget: new ExtractionBudget(),
-          isExtracted: false,
+          isAttributed: student !== stem,
+          // A student must not get further budgets by imitating an export.
+          ...(location.isClass && { budget: new ExtractionBudget(), isExtracted: false }),
         });
-        for (const each of found) idsInCanvas.set(each, CANVAS.exec(name)?.groups?.['participant']);
-      } else this.skipped.push({ path: join(location.path, name), reason: 'not a directory or an archive' });
+        for (const each of found) idsInCanvas.set(each, idInCanvas);
+      } else this.skipped.push({ path: join(location.path, name), reason: NOT_A_CONTAINER });
     }
     return this.mergeByParticipant([...idsInCanvas.keys()], (each) => idsInCanvas.get(each));
   }
@@ -254,11 +286,40 @@ function getSkipReason(file: string): string | undefined {
   const kindOf = (path: string) => lstatSync(path, { throwIfNoEntry: false });
   // A symbolic link could point to another student's program or form a cycle.
   if (kindOf(file)?.isSymbolicLink()) return 'symbolic links are not followed; pass the target path instead';
-  if (isArchive(file) && kindOf(stripArchiveExtension(file))?.isDirectory())
+  const twin = stripArchiveExtension(file);
+  if (twin !== file && kindOf(twin)?.isDirectory() && findSource(twin, (_, path) => !DOCUMENT.test(path)))
     return 'already extracted into a directory of the same name';
-  return ['results', 'grades.csv'].every((name) => existsSync(join(file, name)))
-    ? 'contains grades from an earlier run'
-    : undefined;
+  const hasGrades = ['results', 'grades.csv'].every((name) => existsSync(join(file, name)));
+  return hasGrades && !findSource(file, definesNodeFlags) ? 'contains grades from an earlier run' : undefined;
+}
+
+/**
+ * Returns whether a file in a class directory may be a submission in an unknown format, such as a disk image. Text
+ * files, documents and executables are assumed to be the instructor's.
+ */
+function isUnknownBinary(file: string): boolean {
+  const isBinary = [...readMagicBytes(file)].some((byte) => byte < '\t');
+  return isBinary && !DOCUMENT.test(file) && !OFFICE_FILE.test(file) && !isExecutable(file);
+}
+
+/**
+ * Marks the submissions that contain an entry of a class archive that could not be extracted, so that the other
+ * submissions can be graded. An entry that is outside all submissions becomes a submission that needs review.
+ */
+function withFailedEntries(
+  found: readonly Submission[],
+  archive: string,
+  failures: readonly FailedEntry[],
+): readonly Submission[] {
+  const submissions = [...found];
+  for (const { path: entry, reason } of failures) {
+    const path = join(archive, entry);
+    const owner = submissions.find((each) => `${path}${sep}`.startsWith(`${each.path}${sep}`));
+    const error = new Error(`${reason}; extract ${basename(archive)} manually, and grade the extracted directory`);
+    if (owner === undefined) submissions.push(withGraderFailure({ name: stripArchiveExtension(entry), path }, error));
+    else submissions[submissions.indexOf(owner)] = withGraderFailure(owner, error);
+  }
+  return submissions;
 }
 
 function getChildLocation(location: SearchLocation, child: string, name: string): SearchLocation {
@@ -303,26 +364,32 @@ function describeContent(names: readonly string[]): string {
 
 /**
  * Makes the names of submissions unique. Each duplicate name is replaced with the shortest path suffix that identifies
- * the submission.
+ * the submission. If the name is still taken, a number is appended.
  */
 function withUniqueNames(found: readonly Submission[]): readonly Submission[] {
   // Normalize to NFC because macOS stores accented letters in decomposed form.
   const submissions = found.map((each) => ({ ...each, name: each.name.normalize('NFC') }));
   const byName = new Map<string, Submission[]>();
   for (const each of submissions) byName.set(each.name, [...(byName.get(each.name) ?? []), each]);
+  const taken = new Set<string>();
   return submissions.map((each) => {
     const others = byName.get(each.name) as Submission[];
-    return others.length === 1 ? each : { ...each, name: shortestPath(each, others) };
+    const plain = others.length === 1 ? each.name : shortestPath(each, others).normalize('NFC');
+    let name = plain;
+    for (let count = 2; taken.has(name); count++) name = `${plain} (${count})`;
+    taken.add(name);
+    return { ...each, name };
   });
 }
 
 /**
  * Returns the shortest suffix of a submission's path that is unique among `others`. The suffix has at least two
- * components if the path does.
+ * components if the path does, and it includes the component that a platform named after the student.
  */
 function shortestPath({ path }: Submission, others: readonly Submission[]): string {
   const parts = splitPath(path);
-  for (let count = 2; count < parts.length; count++) {
+  const owner = parts.findIndex(isNamedByPlatform);
+  for (let count = Math.max(2, owner < 0 ? 0 : parts.length - owner); count < parts.length; count++) {
     const endOf = (each: string) => splitPath(each).slice(-count).join('/');
     if (others.filter((other) => endOf(other.path) === endOf(path)).length === 1) return endOf(path);
   }
@@ -354,6 +421,9 @@ const SOURCE = /\.(go|py|rs|java|kt|scala|js|mjs|cjs|ts|c|cc|cpp|cxx|h|hpp|cs|hs
 /** Matches files that are certainly not programs. */
 const DOCUMENT = /(\.(pdf|txt|md|docx?|odt|rtf|html?|png|jpe?g)|readme|license)$/i;
 
+/** Matches the spreadsheets and slides that instructors keep next to the submissions. */
+const OFFICE_FILE = /\.([ct]sv|xls[xm]?|od[sp]|numbers|pptx?)$/i;
+
 /** Conventional names of the source directories in a program. */
 const SOURCE_DIRECTORIES = ['client', 'src', 'cmd'];
 
@@ -365,8 +435,10 @@ const IGNORED_NAMES = new RegExp(String.raw`^(\..*|__MACOSX|Thumbs\.db|desktop\.
 
 /** Returns the entries of a directory in natural sort order, without hidden and metadata files. */
 function listDirectory(directory: string): readonly string[] {
+  // A student's name can start with a dot. The prefix `._` marks the metadata that macOS stores for another file.
+  const isUpload = (name: string) => !name.startsWith('._') && (hasArchiveExtension(name) || isNamedByPlatform(name));
   return readdirSync(directory)
-    .filter((name) => !IGNORED_NAMES.test(name))
+    .filter((name) => !IGNORED_NAMES.test(name) || isUpload(name))
     .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 }
 
@@ -387,9 +459,11 @@ function isProgramDirectory(directory: string, isClass: boolean): boolean {
   if (!hasProgramFiles(directory, names)) return false;
   const isProgram = (text: string, path: string) =>
     (definesNodeFlags(text) && !isTestFile(path)) ||
-    (isClass && (isArchive(path) || path.split('/').some((part) => PROGRAM_ROOT_MARKERS.test(part))));
+    (isClass && (hasArchiveExtension(path) || path.split('/').some((part) => PROGRAM_ROOT_MARKERS.test(part))));
   const mayContainProgram = (name: string) =>
-    isDirectory(join(directory, name)) ? findSource(join(directory, name), isProgram) : isClass && isArchive(name);
+    isDirectory(join(directory, name))
+      ? findSource(join(directory, name), isProgram)
+      : isClass && isArchive(join(directory, name));
   const isProject =
     !isClass &&
     findSource(directory, (text, path) => !path.includes('/') && (PROJECT_FILES.test(path) || definesNodeFlags(text)));
@@ -401,7 +475,7 @@ function isProgramDirectory(directory: string, isClass: boolean): boolean {
     return false;
   return (
     findSource(directory, definesNodeFlags) !== undefined ||
-    findSource(directory, (_, path) => isArchive(path)) === undefined
+    findSource(directory, (_, path) => hasArchiveExtension(path)) === undefined
   );
 }
 
@@ -431,8 +505,9 @@ function findSource(
   directory: string | undefined,
   isWanted: (text: string, path: string) => boolean,
 ): string | undefined {
+  if (directory === undefined) return undefined;
   try {
-    const { paths, read } = readSourceTree(directory ?? '');
+    const { paths, read } = readSourceTree(directory);
     return paths.find((path) => isWanted(SOURCE.test(path) ? read(path) : '', path));
   } catch {
     return '.';
@@ -454,17 +529,21 @@ function isProgramEntry(directory: string, name: string): boolean {
  * lose the execute permission.
  */
 function isExecutable(path: string): boolean {
-  if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return false;
   const start = readMagicBytes(path);
-  return start.startsWith('#!') || start === '\u007fELF';
+  return start.startsWith('#!') || start.startsWith('\u007fELF');
 }
 
 /**
  * Matches a directory name or file name prefix in a Moodle export, for example `Ann Lee_4711_assignsubmission_file_`.
  */
 const MOODLE = /^(?<student>.+?)_(?<participant>\d+)_assignsubmission_[a-z]+_?/;
-/** Matches a file name in a Canvas export, for example `leeann_LATE_4711_9876_project.zip`. */
-const CANVAS = /^(?<student>[^_]+)_(?:LATE_)?(?<participant>\d+)_\d+_(?=.)/;
+/** Matches the start of a date, such as `2026_11`, `20261103_` or `03_11_2026`. */
+const DATE = String.raw`20[1-4]\d(?:[01]\d[0-3]\d)?_|\d\d?_\d\d?_(?:20)?\d\d(?!\d)`;
+/**
+ * Matches a file name in a Canvas export, for example `leeann_LATE_4711_9876_project.zip`. The numbers identify the
+ * student and the upload.
+ */
+const CANVAS = new RegExp(String.raw`^(?<student>[^_]+)_(?:LATE_)?(?!${DATE})(?<participant>\d+)_\d+_(?=.)`);
 /**
  * Matches the directory that `gh classroom clone student-repos` creates. Its repositories are named `ASSIGNMENT-USER`.
  */
@@ -473,6 +552,16 @@ const CLASSROOM = /^(?<assignment>.+)-submissions$/;
 /** Returns whether a name follows the Moodle or Canvas convention for submitted files. */
 function isNamedByPlatform(name: string): boolean {
   return MOODLE.test(name) || CANVAS.test(name);
+}
+
+/**
+ * Returns a key that is the same for all of a student's files in a Canvas export, or undefined for other names. Canvas
+ * numbers each upload, so containers with the same prefix, such as `hw_1_2_ann` and `hw_1_2_bob`, are not from Canvas.
+ */
+function getCanvasOwner(name: string, containers: readonly string[]): string | undefined {
+  const match = CANVAS.exec(name);
+  if (match === null || containers.filter((each) => each.startsWith(match[0])).length > 1) return undefined;
+  return `${match.groups?.['student']}_${match.groups?.['participant']}`;
 }
 
 /**

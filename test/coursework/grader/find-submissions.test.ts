@@ -13,7 +13,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { create } from 'tar';
+import { deflateRawSync } from 'node:zlib';
+import { create, Header, Pax } from 'tar';
 import { expect, test } from 'vitest';
 import { findSubmissions, getMoodleParticipantId } from '../../../src/coursework/grader/find-submissions.js';
 import { ExtractionBudget, extractArchive } from '../../../src/coursework/grader/unpack.js';
@@ -21,6 +22,8 @@ import { makeTestDirectory } from '../../support/test-directory.js';
 import { encodeZip, SYMBOLIC_LINK, writeZip } from '../../support/zip-file.js';
 
 const { path: root } = makeTestDirectory();
+
+const ADVICE = 'extract it manually, and replace the archive with the extracted directory';
 
 /**
  * Creates a temporary directory with the given files. Each file contains its own path, and a trailing slash creates a
@@ -316,21 +319,22 @@ test('findSubmissions reports an error for each student who submitted no program
     ann: 'ann/main.go',
     bob: 'no program found, only report.pdf',
     cleo: 'no program found: the directory is empty or contains only symbolic links',
-    dan: 'cannot read dan.rar: unsupported archive format; extract it next to the archive, into a directory with the same name',
-    eve: expect.stringMatching(/^cannot extract eve\.zip: /),
+    dan: `cannot read dan.rar: unsupported archive format; ${ADVICE}`,
+    eve: expect.stringMatching(/^cannot read eve\.zip: /),
   });
   const locked = Buffer.from(encodeZip([{ name: 'main.go' }]))
     .toString('latin1')
     .replace('\u001e\u0003\u0014\0\0\u0008\0', '\u001e\u0003\u0014\0\u0001\u0008\u0008');
   writeFileSync(join(directory, 'fay.zip'), locked, 'latin1');
   expect(await find(directory)).toMatchObject({
-    fay: 'cannot read fay.zip: the archive is password-protected; extract it next to the archive, into a directory with the same name',
+    fay: `cannot read fay.zip: the archive is password-protected; ${ADVICE}`,
   });
   const { skipped, submissions } = await findSubmissions([directory], { scratch: createFiles() });
   expect(submissions.flatMap(({ name, isGraderFailure }) => (isGraderFailure === true ? name : []))).toEqual([
     'dan',
+    'eve',
     'fay',
-  ]); // These failures are limitations of the grader, so the students get no grade rather than zero points.
+  ]); // These failures may be limitations of the grader, so the students get no grade rather than zero points.
   expect(skipped).toEqual([{ path: join(directory, 'notes.txt'), reason: 'not a directory or an archive' }]);
 });
 
@@ -400,7 +404,9 @@ test('archive extraction detects the format from the file contents and replaces 
 test('extraction rejects an archive whose declared size exceeds the limit', async () => {
   const directory = createFiles('ann/main.go');
   writeZip(join(directory, 'bomb.zip'), [{ name: 'main.go', claimedSize: 2 ** 31 }]);
-  expect(await find(directory)).toMatchObject({ bomb: expect.stringMatching(/^cannot extract bomb\.zip: /) });
+  expect(await find(directory)).toMatchObject({
+    bomb: expect.stringMatching(/^cannot read bomb\.zip: .* exceed the limit/),
+  });
 });
 
 test('ExtractionBudget rejects more than 200,000 files, however large the archive is', () => {
@@ -435,7 +441,9 @@ test.each(['zip', 'tar'])(
     else await create({ file: archive, cwd: directory }, [name]);
     const budget = new ExtractionBudget();
     budget.tryConsume('/', '/used', 2 ** 29 - 20 * 4_096);
-    await expect(extractArchive(archive, join(directory, 'out'), budget)).rejects.toThrow('exceed the limit');
+    expect(await extractArchive(archive, join(directory, 'out'), budget)).toEqual([
+      { path: name, reason: expect.stringContaining('exceed the limit') },
+    ]);
     expect(readdirSync(join(directory, 'out'))).toEqual([]);
   },
 );
@@ -444,8 +452,7 @@ test("findSubmissions charges all of a student's archives to one limit", async (
   const directory = createFiles('ann/main.go', 'eve/');
   writeZip(join(directory, 'eve/a.zip'), [{ name: 'main.go', content: NODE }]);
   writeZip(join(directory, 'eve/b.zip'), [{ name: 'main.go', claimedSize: 2 ** 29 }]);
-  const { skipped } = await findSubmissions([directory], { scratch: createFiles() });
-  expect(skipped).toMatchObject([{ reason: expect.stringContaining('exceed the limit') }]);
+  expect(await find(directory)).toMatchObject({ 'eve/a': NODE, 'eve/b': expect.stringContaining('exceed the limit') });
 });
 
 test('findSubmissions treats files of an unknown type as a program', async () => {
@@ -470,7 +477,7 @@ test('nested archives count toward the same extraction limit', async () => {
   writeZip(join(inner, 'inner.zip'), [{ name: 'main.go', claimedSize: 2 ** 29 - 10 }]);
   await create({ file: join(outer, 'eve.tar'), cwd: inner }, ['inner.zip']);
   expect(await find(outer)).toMatchObject({
-    eve: 'cannot extract inner.zip: the extracted contents exceed the limit on size or number of files',
+    eve: `cannot read inner.zip: the extracted contents exceed the limit on size or number of files; ${ADVICE}`,
   });
 });
 
@@ -489,4 +496,80 @@ test('findSubmissions skips a named pipe in a tar archive and still finds the pr
   execFileSync('mkfifo', [join(directory, 'ann', 'pipe')]);
   execFileSync('tar', ['-cf', join(directory, 'bob.tar'), '-C', join(directory, 'ann'), 'main.go', 'pipe']);
   expect(await find(join(directory, 'bob.tar'))).toEqual({ bob: 'ann/main.go' });
+});
+
+const NODE_ZIP = encodeZip([{ name: 'main.go', content: NODE }]);
+const UNREADABLE = expect.stringMatching(/^cannot read /);
+
+/** Creates a temporary directory in which each `.zip` file is a node and each other file is a RAR archive. */
+function createArchives(...files: readonly string[]): string {
+  const directory = createFiles(...files);
+  for (const file of files) writeFileSync(join(directory, file), file.endsWith('.zip') ? NODE_ZIP : 'Rar!');
+  return directory;
+}
+
+test("findSubmissions skips an unreadable archive only if an export attributes it to a program's author", async () => {
+  const groups = createArchives('monday/ann.zip', 'monday/bob.rar', 'friday/eve.rar', 'friday/fay.rar');
+  expect(await find(groups)).toEqual({
+    ...{ 'monday/ann': NODE, 'monday/bob': UNREADABLE },
+    ...{ 'friday/eve': UNREADABLE, 'friday/fay': UNREADABLE },
+  });
+  const moodle = createArchives('Ann_1_assignsubmission_file/hw.zip', 'Ann_1_assignsubmission_file/report.rar');
+  expect(await find(moodle)).toEqual({ Ann: NODE });
+});
+
+test('findSubmissions finds every student if the input contains several exports', async () => {
+  const directory = createArchives('a/ann_11_345_hw.zip', 'b/eve_13_347_hw.zip', 'b/fay_14_348_hw.zip');
+  for (const file of ['a/ann_11_344_report.pdf', 'a/bob_12_346_report.pdf']) writeFileSync(join(directory, file), '');
+  expect(Object.keys(await find(directory))).toEqual(['a/ann', 'a/bob', 'b/eve', 'b/fay']);
+});
+
+test('findSubmissions keeps both archives with the same stem and gives all submissions different names', async () => {
+  const directory = createArchives('a/ann.zip', 'a/ann.rar', 'a/bob.zip');
+  expect(await find(join(directory, 'a'))).toEqual({ 'a/ann.rar': UNREADABLE, 'a/ann.zip': NODE, bob: NODE });
+  const twins = createArchives('c/Zoë.zip'.normalize('NFC'), 'd/c/Zoë.zip'.normalize('NFD'));
+  const { submissions } = await findSubmissions(
+    [join(twins, 'c/Zoë.zip'), join(twins, 'd/c/Zoë.zip'.normalize('NFD'))],
+    { scratch: createFiles() },
+  );
+  expect(submissions.map(({ name }) => name)).toEqual(['c/Zoë.zip', 'c/Zoë.zip (2)']);
+});
+
+test('findSubmissions prefers a directory to the archive of the same name unless it has only documents', async () => {
+  const directory = createFiles('ann/main.go', 'ann.rar', 'bob/hw/report.pdf');
+  writeFileSync(join(directory, 'bob/hw.zip'), NODE_ZIP);
+  expect(await find(directory)).toEqual({ ann: 'ann/main.go', bob: NODE });
+});
+
+test("findSubmissions reports unknown binary files for review and skips the instructor's documents", async () => {
+  const directory = createArchives('ann.zip', 'bob.zip');
+  writeFileSync(join(directory, 'eve.dmg'), Buffer.alloc(600));
+  for (const file of ['roster.xlsx', 'handout.docx', 'fay.jar']) writeFileSync(join(directory, file), NODE_ZIP);
+  expect(await find(directory)).toEqual({ ann: NODE, bob: NODE, 'eve.dmg': UNREADABLE, 'fay.jar': UNREADABLE });
+});
+
+test.each(['zip', 'tar'])('an unusable entry in a %s file of the class affects only its owner', async (format) => {
+  const archive = join(createFiles(), `class.${format}`);
+  const tooLong = `bob/${'x'.repeat(300)}`;
+  const names = ['ann/main.go', 'bob/main.go', tooLong, 'eve/main.go'];
+  const tarEntry = (path: string) => {
+    const header = new Header({ path: 'entry', type: 'File', size: 0, mode: 0o644 });
+    header.encode();
+    return [new Pax({ path }).encode(), header.block as Buffer];
+  };
+  if (format === 'zip')
+    writeZip(
+      archive,
+      names.map((name) => ({ name })),
+    );
+  else writeFileSync(archive, Buffer.concat([...names.flatMap(tarEntry), Buffer.alloc(1_024)]));
+  expect(await find(archive)).toEqual({ ann: '', bob: expect.stringContaining('ENAMETOOLONG'), eve: '' });
+});
+
+test('a ZIP entry with an invalid name and a wrong size raises no uncaught error', async () => {
+  const directory = createArchives('ann.zip');
+  const zip = Buffer.from(encodeZip([{ name: 'a\0b', content: deflateRawSync('x'.repeat(1_000)) }]));
+  zip.writeUInt16LE(8, zip.indexOf('PK\u0001\u0002') + 10); // Marks the entry as compressed.
+  writeFileSync(join(directory, 'abe.zip'), zip);
+  expect(await find(directory)).toEqual({ abe: UNREADABLE, ann: NODE });
 });
