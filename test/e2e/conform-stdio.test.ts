@@ -16,7 +16,15 @@ import { buildGoNode } from './tools.js';
  * The variants in variants.go that apply to stdio nodes. The other variants change only the use of sockets, threads and
  * clocks.
  */
-const VARIANTS = ['', 'forwards-early', 'late-acknowledgment', 'forgets-its-ids', 'debug-lines'];
+const VARIANTS = [
+  '',
+  'forwards-early',
+  'late-acknowledgment',
+  'forgets-its-ids',
+  'debug-lines',
+  'draws-from-all-peers',
+  'short-timeout',
+];
 
 const MUTANTS = Object.entries(GO_MUTANTS).filter(([mutant]) => !ONLY_ON_SOCKETS.includes(mutant));
 

@@ -7,6 +7,12 @@ import { Random } from '../../core/protocol/random.js';
 const CHUNK_SIZE_BYTES = 8_192;
 
 /**
+ * Acknowledgment timeout of G7, in milliseconds. A node may use it even if the course year allows a longer timeout, and
+ * its coin flips must not be reported as too early.
+ */
+export const SHORTEST_ACK_TIMEOUT_MS = 1_000;
+
+/**
  * A long, non-ASCII payload that exposes small buffers and encoding bugs. A datagram with this payload still fits in
  * 1,024 bytes, which is the most that some nodes of the EPFL course read.
  */

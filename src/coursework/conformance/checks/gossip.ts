@@ -3,8 +3,8 @@
 
 import { textOf } from '../../../core/protocol/content.js';
 import { isRumor, type Rumor, routeRumor, rumor, status, want } from '../../../core/protocol/packet.js';
-import { LONG_TEXT } from '../fixtures.js';
-import { type Check, getNextId, type Harness, SyncedPeers } from '../harness/harness.js';
+import { LONG_TEXT, SHORTEST_ACK_TIMEOUT_MS } from '../fixtures.js';
+import { type Check, getNextId, type Harness, type ScriptedPeer, SyncedPeers } from '../harness/harness.js';
 import { createFailedPrerequisiteError, InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
 
 const rumorIdCheck: Check = {
@@ -98,12 +98,6 @@ const forwardingCheck: Check = {
       );
   },
 };
-
-/**
- * Acknowledgment timeout of G7, in milliseconds. A node may use it even if the course year allows a longer timeout, and
- * its coin flips must not be mistaken for flooding.
- */
-const SHORTEST_ACK_TIMEOUT_MS = 1_000;
 
 /** Number of rumors in the forwarding check. The number is below the limit on rumors in flight to one peer (L2). */
 const FORWARDED_RUMOR_COUNT = 4;
@@ -242,6 +236,32 @@ const missingRumorsCheck: Check = {
   },
 };
 
+/**
+ * Checks that the node repairs packet loss. The recipient of a rumor keeps requesting it, because the node may ignore
+ * requests until the acknowledgment times out (G8).
+ */
+const lostRumorCheck: Check = {
+  requirements: {
+    G10: 'A node must send a rumor again if its recipient still reports it as missing after the timeout.',
+  },
+  async run(harness) {
+    const { afterAckTimeout } = harness.deadlines;
+    const lost = rumor('Ann', 1, 'lost in transit');
+    const countCopies = (peer: ScriptedPeer) => peer.rumors().filter(({ origin }) => origin === 'Ann').length;
+    harness.peer(0).send(lost);
+    const recipient = await harness.waitFor(() => harness.peers.find(countCopies), afterAckTimeout);
+    if (recipient === undefined) throw createFailedPrerequisiteError('G3');
+    for (const end = harness.now + afterAckTimeout; harness.now < end; ) {
+      // The Status covers the node's own rumors, so that the lost rumor is the only one that the peer is missing.
+      const own = harness.peers.flatMap((peer) => peer.rumors()).filter(({ origin }) => origin === harness.name);
+      const ownEntry = own.length === 0 ? [] : [want(harness.name, Math.max(...own.map(({ id }) => id)) + 1)];
+      recipient.send(status([want('Ann', 1), ...ownEntry]));
+      if (await harness.waitFor(() => countCopies(recipient) > 1, SHORTEST_ACK_TIMEOUT_MS / 2)) return;
+    }
+    throw timingViolation('G10', ['the lost rumor to be sent to the same peer again', lost], afterAckTimeout);
+  },
+};
+
 const statusResponseCheck: Check = {
   requirements: {
     G11: "A node must reply with its own Status if a peer has all of the node's rumors, plus others.",
@@ -258,6 +278,30 @@ const statusResponseCheck: Check = {
           () => peer.statuses(mark).length > 0,
           deadline,
         );
+        await harness.wait(STATUS_GAP_MS);
+      }
+    });
+  },
+};
+
+/**
+ * Checks G11 with version vectors that agree on some origins. The check depends on no other requirement, because a node
+ * that fails to store the rumors is behind the peer as well.
+ */
+const partlyBehindCheck: Check = {
+  requirements: { G11: 'A node must also reply if the peer is ahead on only one of several origins.' },
+  async run(harness) {
+    const a = harness.peer(0);
+    const syncedPeers = new SyncedPeers(harness, status([want('Ann', 2), want('Bob', 2)]));
+    for (const origin of ['Ann', 'Bob']) await harness.announceRoute(a, rumor(origin, 1, 'hello'));
+    await syncedPeers.waitUntilQuiet(STATUS_GAP_MS, harness.deadlines.reply);
+    await tolerateSlowStart(harness, async () => {
+      for (const [ahead, deadline] of createSeries(harness, ['Ann', 'Bob'])) {
+        const mark = a.received.length;
+        const entries = syncedPeers.vector().want;
+        a.send(status(entries.map((entry) => (entry.identifier === ahead ? want(ahead, 3) : entry))));
+        const expected = [`a Status that requests rumor 2 from ${ahead}`, syncedPeers.vector()] as const;
+        await harness.expect('G11', expected, () => a.statuses(mark).length > 0, deadline);
         await harness.wait(STATUS_GAP_MS);
       }
     });
@@ -418,7 +462,7 @@ const idCollisionCheck: Check = {
 };
 
 export const GOSSIP_CHECKS: readonly Check[] = [
-  ...[missingRumorsCheck, statusResponseCheck, inSyncCheck],
+  ...[missingRumorsCheck, lostRumorCheck, statusResponseCheck, partlyBehindCheck, inSyncCheck],
   ...[rumorIdCheck, versionVectorCheck, forwardingCheck, randomPeerCheck, orderingCheck, acknowledgmentCheck],
   ...[peerDiscoveryCheck, peerListCheck],
   ...[rumorValidationCheck, restartCheck, idCollisionCheck],

@@ -1,11 +1,12 @@
 // Conformance checks for dissemination: the coin flips of rumor mongering, anti-entropy, and broadcast in simple mode
 // (sections G, A and S of docs/reference/protocol.md).
 import { rumor, type Status, simple, status, want } from '../../../core/protocol/packet.js';
-import { LONG_TEXT } from '../fixtures.js';
+import { LONG_TEXT, SHORTEST_ACK_TIMEOUT_MS } from '../fixtures.js';
 import {
   type Check,
   getNextId,
   type Harness,
+  SCRIPTED_PEER_COUNT,
   type ScriptedPeer,
   SETTLE_TIME_MS,
   SyncedPeers,
@@ -18,40 +19,137 @@ import {
   ViolationError,
 } from '../requirement.js';
 
+/** Maximum number of flips to wait for heads. A fair coin shows only tails with probability 2^-24. */
+const MAX_CONSECUTIVE_TAILS = 24;
+/** Maximum plausible number of transmissions of one rumor. A fair coin exceeds it with probability 2^-40. */
+const MAX_TRANSMISSIONS = 40;
 /**
- * Number of rumors to send when testing the coin flip. A fair coin comes up tails for all of them with probability
- * 2^-24.
+ * Period of silence after which the next rumor is sent, in milliseconds. Without a pause, a concurrent node could handle
+ * the next rumor before the last acknowledgment, which would then be out of sync.
  */
-const COIN_RUMOR_COUNT = 24;
-/**
- * Maximum plausible number of transmissions when testing the coin flip. With a fair coin, each rumor is sent twice on
- * average, so this limit is about ten standard deviations above the expected total.
- */
-const MAX_TRANSMISSIONS = COIN_RUMOR_COUNT * 5;
+const RUMOR_GAP_MS = 50;
 
+/**
+ * Parameters of the sequential test of the coin. After n flips, the coin is biased if the fraction of heads differs from
+ * 1/2 by more than `maxDeviation` / √n. By Hoeffding's inequality, this ever happens to a fair coin with a probability
+ * below 2 · 300 · exp(−2 · 3.2²) < 10^-6. The test usually ends much earlier, as soon as `minFlips` flips are within
+ * `fairDeviation` of 1/2. It detects a probability of 1/4 or 3/4 in about 99 of 100 attempts.
+ */
+const COIN_TEST = { minFlips: 100, maxFlips: 300, fairDeviation: 0.07, maxDeviation: 3.2 } as const;
+
+/**
+ * Checks the first coin flip of each rumor, one rumor at a time. The node has many peers, so that it hardly matters
+ * whether the node can draw the same peer again or skips a peer that has the rumor (L8).
+ */
 const coinFlipCheck: Check = {
   requirements: {
-    G12: 'A node must flip a fair coin when a rumor is acknowledged, and forward the rumor to another peer only on heads.',
+    G12: 'A node must flip a fair coin when a rumor is acknowledged, and forward that rumor to another peer only on heads.',
+  },
+  setup: { configuredPeers: SCRIPTED_PEER_COUNT },
+  async run(harness) {
+    let vector = status([]);
+    let lastId = 0;
+    /** Sends the next rumor, and returns whether it reaches a second peer before the node is silent for `quiet` ms. */
+    const flip = async (quiet: number): Promise<boolean> => {
+      const id = ++lastId;
+      const syncedPeers = new SyncedPeers(harness, vector);
+      const first = await syncedPeers.spread(rumor('Ann', id, `text ${id}`));
+      const copies = () => syncedPeers.deliveries.filter(({ rumor }) => rumor.origin === 'Ann' && rumor.id === id);
+      const isEndless = () => copies().length > MAX_TRANSMISSIONS;
+      await syncedPeers.waitUntilQuiet(quiet, harness.deadlines.reply, isEndless);
+      if (isEndless())
+        throw new ViolationError(
+          'G12',
+          'some coin flips to come up tails, so that mongering stops',
+          `rumor ${id} was sent more than ${MAX_TRANSMISSIONS} times`,
+        );
+      vector = syncedPeers.vector();
+      return copies().some(({ peer }) => peer !== first);
+    };
+
+    // Only prompt copies count toward too many heads, because a later copy may stem from a second flip (G13). All
+    // copies count against too few heads, because the node may be slow.
+    let promptHeads = 0;
+    for (let flips = 1; flips <= COIN_TEST.maxFlips; flips++) {
+      if (await flip(RUMOR_GAP_MS)) promptHeads++;
+      if (flips < COIN_TEST.minFlips) continue;
+      const allHeads = countRumorsWithSeveralRecipients(harness);
+      const deviation = Math.max(promptHeads / flips - 0.5, 0.5 - allHeads / flips);
+      if (deviation <= COIN_TEST.fairDeviation) break;
+      if (deviation > COIN_TEST.maxDeviation / Math.sqrt(flips))
+        throw timingViolation(
+          'G12',
+          'about half of the acknowledged rumors to be sent to another peer',
+          harness.deadlines.profile.ack,
+          `${promptHeads > flips / 2 ? promptHeads : allHeads} of ${flips} rumors were sent to another peer`,
+        );
+    }
+
+    // Late copies can also stem from a node that flips only on timeout, or that forwards an earlier rumor on heads.
+    for (let tails = 0; !(await flip(getQuietPeriod(harness))); )
+      if (++tails === MAX_CONSECUTIVE_TAILS)
+        throw timingViolation(
+          'G12',
+          `at least one of ${MAX_CONSECUTIVE_TAILS} rumors to be sent to another peer as soon as that rumor is acknowledged`,
+          harness.deadlines.profile.ack,
+        );
+  },
+};
+
+/** Returns how many of Ann's rumors the node has sent to more than one peer. */
+function countRumorsWithSeveralRecipients({ peers }: Harness): number {
+  const firstRecipients = new Map<number, ScriptedPeer>();
+  const ids = new Set<number>();
+  for (const peer of peers)
+    for (const { id } of peer.rumors().filter(({ origin }) => origin === 'Ann')) {
+      if (!firstRecipients.has(id)) firstRecipients.set(id, peer);
+      if (firstRecipients.get(id) !== peer) ids.add(id);
+    }
+  return ids.size;
+}
+
+/**
+ * Parameters of the check for early coin flips. A node that flips too early forwards about half of the rumors, and a
+ * correct node forwards none. Fewer than `minForwarded` early copies are tolerated, because the node or the checker may
+ * stall. The check ends after half of the rumors if there has been no early copy.
+ */
+const EARLY_FLIP_TEST = { rumors: 24, minForwarded: 5 } as const;
+
+/**
+ * Checks that the node does not flip the coin while a rumor is unacknowledged. The recipient responds with a Status that
+ * omits the rumor, and the other peers report that they have the rumor. Neither Status is an acknowledgment (G6).
+ */
+const earlyFlipCheck: Check = {
+  requirements: {
+    G13: 'A node must not flip the coin before the recipient has acknowledged the rumor or the timeout has expired.',
   },
   async run(harness) {
-    const syncedPeers = new SyncedPeers(harness);
-    const first: ScriptedPeer[] = [];
-    for (let id = 1; id <= COIN_RUMOR_COUNT; id++) first.push(await syncedPeers.spread(rumor('Ann', id, `text ${id}`)));
-    const tooMany = () => syncedPeers.deliveries.length > MAX_TRANSMISSIONS;
-    await syncedPeers.waitUntilQuiet(getQuietPeriod(harness), 2 * harness.deadlines.reply, tooMany);
-    if (tooMany())
-      throw new ViolationError(
-        'G12',
-        'some coin flips to come up tails, so that mongering stops',
-        `${COIN_RUMOR_COUNT} rumors were sent a total of ${syncedPeers.deliveries.length} times`,
-      );
-    const wasForwarded = syncedPeers.deliveries.some(({ peer, rumor: { id } }) => peer !== first[id - 1]);
-    if (!wasForwarded)
-      throw timingViolation(
-        'G12',
-        `some coin flips to come up heads, so that at least one of ${COIN_RUMOR_COUNT} acknowledged rumors is sent to another peer`,
-        harness.deadlines.reply,
-      );
+    const peers = getConfiguredPeers(harness);
+    const timeout = Math.min(harness.deadlines.profile.ack, SHORTEST_ACK_TIMEOUT_MS);
+    let vector = status([]);
+    let forwarded = 0;
+    for (let count = 1; count <= EARLY_FLIP_TEST.rumors / (forwarded === 0 ? 2 : 1); count++) {
+      for (const peer of peers) peer.onPacket = undefined;
+      const sent = rumor(`Ann${count}`, 1, `text ${count}`);
+      const recipients = () => peers.filter((peer) => peer.rumors().some(({ origin }) => origin === sent.origin));
+      harness.peer(0).send(sent);
+      const recipient = await harness.waitFor(() => recipients()[0], harness.deadlines.afterAckTimeout);
+      if (recipient === undefined) throw createFailedPrerequisiteError('G3');
+      const withRumor = status([...vector.want, want(sent.origin, 2)]);
+      for (const peer of peers) peer.send(peer === recipient ? vector : withRumor);
+      await harness.wait(timeout / 10);
+      if (recipients().length > 1 && ++forwarded === EARLY_FLIP_TEST.minForwarded)
+        throw timingViolation(
+          'G13',
+          'a rumor to be sent to another peer only after a Status from its recipient covers the rumor, or after the timeout',
+          timeout,
+          `${forwarded} of ${count} unacknowledged rumors were sent to another peer within ${timeout / 10} ms`,
+        );
+      const syncedPeers = new SyncedPeers(harness, withRumor);
+      for (const peer of recipients()) peer.send(withRumor);
+      await syncedPeers.expectQuiet(RUMOR_GAP_MS);
+      vector = syncedPeers.vector();
+    }
   },
 };
 
@@ -311,6 +409,6 @@ function getConfiguredPeers(harness: Harness): readonly [ScriptedPeer, ScriptedP
 
 export const DISSEMINATION_CHECKS: readonly Check[] = [
   ...[antiEntropyIntervalCheck, antiEntropyReplyCheck],
-  ...[coinFlipCheck, singleFlipCheck, cumulativeAckCheck, ackTimeoutCheck],
+  ...[coinFlipCheck, earlyFlipCheck, singleFlipCheck, cumulativeAckCheck, ackTimeoutCheck],
   ...[simpleBroadcastCheck, simpleForwardingCheck, simpleNoGossipCheck, simpleDropsRumorsCheck, gossipDropsSimpleCheck],
 ];

@@ -113,7 +113,8 @@ export const HOP_LIMIT_CHECK: Check = {
   async run(harness) {
     const [a, b] = [harness.peer(0), harness.peer(1)];
     await sendAnnRumor(harness, a, 1);
-    a.send(rumor(harness.name, 5, 'from before the restart'));
+    // Either rumor could give the node a route to itself, depending on whether it learns routes from out-of-order rumors.
+    for (const id of [1, 5]) a.send(rumor(harness.name, id, 'from before the restart'));
     b.send(privateMessage('Zoe', 0, 'no hops left', 'Ann', 0));
     b.send(privateMessage('Zoe', 0, 'for the node', harness.name, 0));
     b.send(privateMessage('Zoe', 0, 'with hops left', harness.name, 5));
