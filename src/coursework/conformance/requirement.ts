@@ -165,10 +165,14 @@ export const GUIDE_CHAPTERS: readonly Chapter[] = [
     homework: 2,
     requirements: ['R1', 'R2', 'R3', 'R4', 'M1', 'M2', 'M3', 'M4', 'M6', 'O4', 'O12', 'O13'],
   },
-  { name: 'files', homework: 2, requirements: ['F1', 'F2', 'F3', 'F4', 'F5', 'F6', 'F10', 'F15', 'O14', 'O15', 'B4'] },
+  {
+    name: 'files',
+    homework: 2,
+    requirements: ['F1', 'F2', 'F3', 'F4', 'F5', 'F6', 'F10', 'F15', 'F19', 'O14', 'O15', 'B4'],
+  },
   {
     name: 'search',
     homework: 3,
-    requirements: ['W7', 'Q1', 'Q2', 'Q3', 'Q4', 'Q5', 'Q6', 'Q7', 'Q13', 'Q21', 'Q22', 'O16', 'O17'],
+    requirements: ['W7', 'Q1', 'Q2', 'Q3', 'Q4', 'Q5', 'Q6', 'Q7', 'Q13', 'Q21', 'Q22', 'Q23', 'O16', 'O17'],
   },
 ];

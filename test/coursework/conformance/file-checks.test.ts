@@ -11,7 +11,6 @@ import {
   type DataRequest,
   dataReply,
   dataRequest,
-  type PrivateMessage,
   type SearchReply,
   type SearchRequest,
   searchReply,
@@ -37,8 +36,8 @@ const FAULTS = {
   'does not relay data requests': 'F3',
   'does not relay data replies': 'F3',
   'does not relay search replies': 'Q2',
-  'keeps the hop limit of data replies': 'F3',
-  'relays search replies with hop limit 0': 'Q2',
+  'keeps the hop limit of data replies': 'F19',
+  'relays search replies with hop limit 0': 'Q23',
   'relays data requests under its own name': 'F3',
   'accepts corrupted metafiles': 'F4',
   'accepts corrupted chunks': 'F4',
@@ -55,8 +54,6 @@ const FAULTS = {
   'forgets the sources that a search found': 'Q21',
   'lists chunks that it has not received': 'Q22',
   'ignores search results': 'O16 Q21',
-  // The checks of private messages report this fault as a violation of M2.
-  'keeps the hop limit of all packets': '',
 } as const;
 
 /** Behavior that is unusual but correct. */
@@ -68,7 +65,7 @@ const VARIANTS = [
 ] as const;
 
 type Deviation = keyof typeof FAULTS | (typeof VARIANTS)[number];
-type Unicast = DataRequest | DataReply | SearchReply | PrivateMessage;
+type Unicast = DataRequest | DataReply | SearchReply;
 
 const toHex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 
@@ -127,9 +124,7 @@ class ModelNode extends ScriptedHarness {
     if (kind === 'dataReply' && this.has('does not relay data replies')) return;
     if (kind === 'searchReply' && this.has('does not relay search replies')) return;
     if (hopLimit === 0 && !(kind === 'searchReply' && this.has('relays search replies with hop limit 0'))) return;
-    const isKept =
-      this.has('keeps the hop limit of all packets') ||
-      (kind === 'dataReply' && this.has('keeps the hop limit of data replies'));
+    const isKept = kind === 'dataReply' && this.has('keeps the hop limit of data replies');
     const isRenamed = kind === 'dataRequest' && this.has('relays data requests under its own name');
     const origin = isRenamed ? this.name : packet.origin;
     this.route({ ...packet, origin, hopLimit: isKept ? hopLimit : Math.max(0, hopLimit - 1) });

@@ -157,7 +157,10 @@ const unusualBlocksCheck: Check = {
   async run(harness) {
     await shareUnalignedFile(harness);
     if (!(await isServed(harness, UNALIGNED_FILE, UNALIGNED_FILE.metahash)))
-      throw new InconclusiveError('the node did not serve the metafile of a shared file (F2)');
+      throw new InconclusiveError('the node did not serve the metafile of a shared file (F2)', {
+        kind: 'blocked',
+        by: 'F2',
+      });
     await harness.runClient({ file: 'even.bin' });
     if (!(await isServed(harness, ALIGNED_FILE, ALIGNED_FILE.metahash)))
       throw createUnservedError(harness, 'F6', ALIGNED_FILE, ALIGNED_FILE.metahash);
@@ -167,7 +170,10 @@ const unusualBlocksCheck: Check = {
     ann.send(dataRequest('Ann', harness.name, 9, unknownHash));
     // The reply to a later request shows that a slow node has got to the first request.
     if (!(await isServed(harness, ALIGNED_FILE, ALIGNED_FILE.hashes[0] as Uint8Array)))
-      throw new InconclusiveError('the node did not serve a chunk of a shared file (F3)');
+      throw new InconclusiveError('the node did not serve a chunk of a shared file (F3)', {
+        kind: 'blocked',
+        by: 'F3',
+      });
     await harness.wait(SETTLE_TIME_MS);
     if (ann.packetsOf('dataReply').some(({ hashValue }) => bytesEqual(hashValue, unknownHash)))
       throw new ViolationError('F15', 'no reply to a request for an unknown hash');

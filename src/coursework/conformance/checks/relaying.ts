@@ -2,14 +2,13 @@
 // messages (M2 and M3 in docs/reference/protocol.md). Without relaying, downloads and searches work only between direct
 // neighbors.
 //
-// The checks report F3 and Q2 instead of M2 and M3, because a node for an earlier assignment meets M2 and M3 without
-// supporting these packets.
+// The hop limits of these packets have their own requirements (F19 and Q23). A node for an earlier assignment meets M2
+// and M3 without supporting the packets, and a wrong hop limit must not cost the points for serving or searching.
 import {
   type DataReply,
   type DataRequest,
   dataReply,
   dataRequest,
-  privateMessage,
   rumor,
   type SearchReply,
   searchReply,
@@ -31,22 +30,42 @@ const HOP_LIMIT = 7;
 /**
  * Creates a check that sends `packets` from Bob to Ann through the node. The packets are valid and both ends have a
  * route, because some nodes verify what they relay.
+ *
+ * @param relaying The requirement to relay the packets.
+ * @param hopLimits The requirement to apply M2 and M3 to the packets.
  */
-function createRelayCheck(requirement: Requirement, statement: string, packets: readonly RelayedPacket[]): Check {
+function createRelayCheck(relaying: Requirement, hopLimits: Requirement, packets: readonly RelayedPacket[]): Check {
+  const subject = packets.map(({ kind }) => `a ${PACKET_NAMES[kind]}`).join(' or ');
   return {
-    requirements: { [requirement]: statement },
+    requirements: {
+      [relaying]: `A node must relay ${subject} for another node to the next hop.`,
+      [hopLimits]: `A node must decrement the hop limit of ${subject} that it relays, and drop the packet if the limit is 0.`,
+    },
     needsSockets: true,
     async run(harness) {
       await announceAnn(harness);
       await harness.announceRoute(harness.peer(1), rumor('Bob', 1, 'hello from Bob'));
-      for (const packet of packets) await expectRelayed(harness, requirement, packet);
-      for (const packet of packets) await expectDropped(harness, requirement, packet);
+      const relayed: RelayedPacket[] = [];
+      for (const packet of packets) relayed.push(await expectRelayed(harness, relaying, packet));
+      harness.markPassed(relaying);
+      const wrong = relayed.find(({ hopLimit }) => hopLimit !== HOP_LIMIT - 1);
+      if (wrong !== undefined)
+        throw new ViolationError(
+          hopLimits,
+          [`the hop limit decremented from ${HOP_LIMIT} to ${HOP_LIMIT - 1}`, { ...wrong, hopLimit: HOP_LIMIT - 1 }],
+          `hop limit ${wrong.hopLimit}`,
+        );
+      for (const packet of packets) await expectDropped(harness, hopLimits, packet);
     },
   };
 }
 
-/** Verifies that the node relays a packet to Ann, and changes nothing but the hop limit. */
-async function expectRelayed(harness: Harness, requirement: Requirement, packet: RelayedPacket): Promise<void> {
+/** Verifies that the node relays a packet to Ann and changes nothing but the hop limit. Returns the relayed packet. */
+async function expectRelayed(
+  harness: Harness,
+  requirement: Requirement,
+  packet: RelayedPacket,
+): Promise<RelayedPacket> {
   const name = PACKET_NAMES[packet.kind];
   const onward = { ...packet, hopLimit: HOP_LIMIT - 1 };
   harness.peer(1).send(packet);
@@ -57,12 +76,7 @@ async function expectRelayed(harness: Harness, requirement: Requirement, packet:
   );
   if (!bytesEqual(encode({ ...relayed, hopLimit: HOP_LIMIT }, 'course'), encode(packet, 'course')))
     throw new ViolationError(requirement, [`the ${name} relayed with only its hop limit changed`, onward]);
-  if (relayed.hopLimit !== onward.hopLimit && !(await hasSameFault(harness, HOP_LIMIT, relayed.hopLimit)))
-    throw new ViolationError(
-      requirement,
-      [`the hop limit of the ${name} decremented from ${HOP_LIMIT} to ${onward.hopLimit}`, onward],
-      `hop limit ${relayed.hopLimit}`,
-    );
+  return relayed;
 }
 
 /** Verifies that the node drops a packet with hop limit 0. */
@@ -76,30 +90,18 @@ async function expectDropped(harness: Harness, requirement: Requirement, packet:
   harness.peer(1).send({ ...packet, origin: 'Zoe', hopLimit: 0 });
   harness.peer(1).send({ ...packet, origin: 'Cat' });
   await harness.waitFor(() => findFrom('Cat'));
-  const relayed = await harness.waitFor(() => findFrom('Zoe'), SETTLE_TIME_MS);
-  if (relayed !== undefined && !(await hasSameFault(harness, 0, relayed.hopLimit)))
+  if (await harness.waitFor(() => findFrom('Zoe'), SETTLE_TIME_MS))
     throw new ViolationError(requirement, `the node not to relay a ${PACKET_NAMES[packet.kind]} with hop limit 0`);
-}
-
-/**
- * Returns whether the node also changes the hop limit of a private message from `received` to `sent`. The checks of M2
- * and M3 report that fault, and a single fault must not cost the points of several requirements.
- */
-async function hasSameFault(harness: Harness, received: number, sent: number): Promise<boolean> {
-  const text = `hop limit ${received}`;
-  harness.peer(1).send(privateMessage('Bob', 0, text, 'Ann', received));
-  const ann = harness.peer(0);
-  return (await harness.waitFor(() => ann.packetsOf('private').find((each) => each.text === text)))?.hopLimit === sent;
 }
 
 const { metahash, hashes, chunks } = UNALIGNED_FILE;
 
 export const RELAYING_CHECKS: readonly Check[] = [
-  createRelayCheck('F3', 'A node must relay data requests and replies for other nodes like private messages.', [
+  createRelayCheck('F3', 'F19', [
     dataRequest('Bob', 'Ann', HOP_LIMIT, metahash),
     dataReply('Bob', 'Ann', HOP_LIMIT, hashes[0] as Uint8Array, chunks[0] as Uint8Array),
   ]),
-  createRelayCheck('Q2', 'A node must relay search replies for other nodes like private messages.', [
+  createRelayCheck('Q2', 'Q23', [
     searchReply('Bob', 'Ann', HOP_LIMIT, [searchResult('reading-list.txt', metahash, [1, 2, 3], 3)]),
   ]),
 ];

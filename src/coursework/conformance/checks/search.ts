@@ -134,7 +134,8 @@ function checkPackedMaps(ann: ScriptedPeer): void {
   const message = reply && explain(keepCourseFields(reply.bytes), 'course').fields[0]?.value;
   const results =
     message !== undefined && 'message' in message ? message.fields.filter(({ name }) => name === 'results') : [];
-  if (results.length === 0) throw new InconclusiveError('the SearchReply contains no result (Q2)');
+  if (results.length === 0)
+    throw new InconclusiveError('the SearchReply contains no result (Q2)', { kind: 'blocked', by: 'Q2' });
   for (const { value } of results) {
     const maps = 'message' in value ? value.fields.filter(({ name }) => name === 'chunk_map') : [];
     if (maps.length !== 1 || maps[0]?.wireType !== 'bytes')
@@ -339,7 +340,7 @@ const fullMatchCheck: Check = {
     // A second file shows whether the node counts matches differently or never prints the line.
     sendMatch(harness, 'Cat', ALIGNED_FILE);
     if (!(await harness.waitFor(isFinished)))
-      throw new InconclusiveError('the node did not print SEARCH FINISHED (O17)');
+      throw new InconclusiveError('the node did not print SEARCH FINISHED (O17)', { kind: 'blocked', by: 'O17' });
     throw timingViolation('Q5', 'the same file on two nodes to count as two full matches', harness.deadlines.reply);
   },
 };
@@ -419,7 +420,8 @@ const searchEndCheck: Check = {
     const allowed = rounds() + 2;
     if (!(await harness.waitFor(() => rounds() > allowed, 3.5 * ROUND_INTERVAL_MS))) return;
     // Without the line, the node may not have processed the replies, which O16 and O17 cover.
-    if (!isFinished) throw new InconclusiveError('the node did not print SEARCH FINISHED (O17)');
+    if (!isFinished)
+      throw new InconclusiveError('the node did not print SEARCH FINISHED (O17)', { kind: 'blocked', by: 'O17' });
     throw timingViolation('Q4', 'no further rounds after SEARCH FINISHED', ROUND_INTERVAL_MS, `${rounds()} rounds`);
   },
 };
