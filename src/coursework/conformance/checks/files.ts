@@ -98,7 +98,7 @@ async function findWrongChunk(harness: Harness): Promise<Uint8Array | undefined>
  * Shares a file that the node splits as expected. For a node that violates F1, this is a file that fits in one chunk of
  * any plausible size.
  */
-async function shareSplittableFile(harness: Harness): Promise<ChunkedFile> {
+async function shareFileWithKnownChunks(harness: Harness): Promise<ChunkedFile> {
   await shareUnalignedFile(harness);
   if ((await findWrongChunk(harness)) === undefined) return UNALIGNED_FILE;
   await harness.runClient({ file: 'short.bin' });
@@ -123,7 +123,7 @@ const metafileCheck: Check = {
   needsSockets: true,
   setup: { sharesFiles: true },
   async run(harness) {
-    const file = await shareSplittableFile(harness);
+    const file = await shareFileWithKnownChunks(harness);
     if (!(await isServed(harness, file, file.metahash))) throw createUnservedError(harness, 'F2', file, file.metahash);
   },
 };
@@ -133,7 +133,7 @@ const serveChunksCheck: Check = {
   needsSockets: true,
   setup: { sharesFiles: true },
   async run(harness) {
-    const file = await shareSplittableFile(harness);
+    const file = await shareFileWithKnownChunks(harness);
     for (const hash of file.hashes) {
       const reply = await requestAny(harness, file, [hash]);
       if (reply === undefined) throw createUnservedError(harness, 'F3', file, hash);
