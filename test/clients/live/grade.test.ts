@@ -73,6 +73,14 @@ test.concurrent('grade rethrows an invalid call of the grading code instead of b
   await expect(mistaken).rejects.toBeInstanceOf(PeersterError);
 });
 
+test.concurrent.for([[undefined], [null], [false], ['n1 is rude'], [[['n1 is rude']]], [[undefined]]])(
+  'grade rejects a check that returns %j',
+  async ([returned]) => {
+    const error = await grade(line(2), async () => returned as never).catch((thrown: unknown) => thrown);
+    expect(String(error)).toMatch(/^TypeError: the check returned .* must return an array/);
+  },
+);
+
 test.concurrent('grade rethrows the error for an argument of the wrong type', async () => {
   const mistaken = grade(line(2), async (network) => [(await network.node('n1').send(5 as never)).origin]);
   await expect(mistaken).rejects.toBeInstanceOf(TypeError);

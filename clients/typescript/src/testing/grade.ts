@@ -28,7 +28,7 @@ export type GradeFunction = (network: Network) => Promise<readonly string[]>;
  * grader.
  *
  * @throws {PeersterError} If a call in `check` fails, and `PeersterError.isNodeFailure` is false.
- * @throws {TypeError} If `check` passes an argument of the wrong type to the client.
+ * @throws {TypeError} If `check` passes an argument of the wrong type to the client, or does not return an array of strings.
  * @example
  * ```ts
  * const result = await grade({ topology: 'ring', nodes: 10, external: 'students/ann' }, async (network) => {
@@ -44,7 +44,13 @@ export async function grade(options: NetworkOptions, check: GradeFunction): Prom
     // The guard outlives the network, because closing the network rejects the calls that nothing awaits.
     using guard = new UncaughtErrorGuard();
     await using network = await startNetwork(options);
-    return await network.result({ failures: await guard.run(() => check(network)).catch(toFailures) });
+    const failures = await guard.run(() => check(network)).catch(toFailures);
+    // This is a mistake in the grader, so it must neither pass nor fail the submission.
+    if (!Array.isArray(failures) || failures.some((each) => typeof each !== 'string'))
+      throw new TypeError(
+        `the check returned ${inspect(failures)}: it must return an array with a string for each failure that it finds`,
+      );
+    return await network.result({ failures });
   } catch (error) {
     if (!(error instanceof PeersterError && error.reason === 'PROGRAM_FAILED')) throw error;
     const outcome = error.metadata['unclear'] === undefined ? Outcome.OUTCOME_FAIL : Outcome.OUTCOME_INVALID;
