@@ -136,7 +136,7 @@ describe('process supervisor', requires('linux'), () => {
     ]);
   });
 
-  test('the process supervisor runs client commands one at a time and retries a client whose port is in use', async () => {
+  test('the process supervisor retries a client whose port is in use', async () => {
     const supervisor = openSupervisor();
     const directory = newDirectory();
     const statusesOf = async (...scripts: readonly string[]) => {

@@ -22,7 +22,8 @@ import {
   parseNodeCommand,
 } from '../scenario/external/commands.js';
 import { courseOfProgram, type ExternalProgram } from '../scenario/external/external-program.js';
-import { PORT_IN_USE, programFailedError, type SupervisorClient } from '../supervisor/process-handle.js';
+import { PORT_IN_USE } from '../supervisor/client-queue.js';
+import { programFailedError, type SupervisorClient } from '../supervisor/process-handle.js';
 import { arePortsFree, ExternalPrograms, launchOptionsFor, MAX_START_ATTEMPTS } from './build/external-programs.js';
 import { HttpInstance } from './http-node.js';
 import { launchMaelstrom } from './maelstrom.js';

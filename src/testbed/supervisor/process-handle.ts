@@ -2,12 +2,12 @@
 // and a `ProcessHandle` controls each program. The supervisor ensures that no program outlives the network, even after
 // a crash. This file also builds the errors for programs that fail.
 import { type ChildProcess, execFile, execFileSync, fork, type StdioOptions } from 'node:child_process';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { escapeInvisible } from '../../node/logging/line-formatter.js';
 import { parseLine } from '../../node/logging/line-reader.js';
 import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
+import { ClientQueue } from './client-queue.js';
 import { excerptOutput, OMISSION_MARKER } from './crash-report.js';
 import type { LaunchOptions, OutputLine, ProcessExit, SupervisorCommand, SupervisorMessage } from './protocol.js';
 import { killGroup } from './supervised-process.js';
@@ -167,19 +167,13 @@ export class Semaphore {
   }
 }
 
-/** Maximum number of attempts to run a client program whose port is in use. */
-const MAX_CLIENT_ATTEMPTS = 5;
-const PORT_RETRY_DELAY_MS = 500;
-/** Matches the output of a program that could not bind its port. */
-export const PORT_IN_USE = /address already in use|EADDRINUSE/i;
-
 /**
  * Starts child processes that cannot outlive this process. A separate supervisor process spawns the children, and kills
  * them when this process exits, even by SIGKILL. If the supervisor dies first, this class kills the children.
  */
 export class SupervisorClient {
   private readonly processes = new Map<number, ProcessHandle>();
-  private readonly clientLock = new Semaphore(1);
+  private readonly clients = new ClientQueue();
   private nextId = 0;
 
   private constructor(private readonly child: ChildProcess) {
@@ -220,20 +214,12 @@ export class SupervisorClient {
   }
 
   /**
-   * Runs a client program to completion. Clients run one at a time because they may bind the same fixed port, and a
-   * client is retried if its port is in use.
+   * Runs a client program to completion. `ClientQueue` decides when the client starts, and whether it is retried.
    *
    * @param timeout Timeout for each attempt, in milliseconds.
    */
   runClient(options: LaunchOptions, timeout: number): Promise<ProcessExit> {
-    return this.clientLock.run(async () => {
-      for (let attempt = 1; ; attempt++) {
-        const exit = await this.launch(options).exitWithin(timeout);
-        const isPortTaken = exit.status !== 0 && exit.lines.some(({ text }) => PORT_IN_USE.test(text));
-        if (!isPortTaken || attempt === MAX_CLIENT_ATTEMPTS) return exit;
-        await sleep(PORT_RETRY_DELAY_MS);
-      }
-    });
+    return this.clients.run(() => this.launch(options).exitWithin(timeout));
   }
 
   /** Asks the supervisor to remove a directory after all processes have exited, even if this process crashes. */
