@@ -65,6 +65,17 @@ workload: { from: n1, every: 100 ms, messages: 2 }\n${keys}`,
     expect(lines.join('\n'), errorLines.join('\n')).toMatch(expected);
   });
 
+  test.for(['end', 'timeout'])('a message that is still queued at the "%s" makes the run INVALID', async (key) => {
+    const program = createProgram('has a slow client');
+    const file = write(
+      `${programCount}.yaml`,
+      `nodes: 2\ntopology: line\nwarmUp: 0\nprograms: ${JSON.stringify(program)}\nassert: noneLost
+workload: { from: n1, every: 100 ms, messages: 2 }\n${key}: 2 s`,
+    );
+    const { lines } = await runCommand('network', 'run', file);
+    expect(lines.join('\n')).toMatch(new RegExp(`outcome {2}INVALID.*still queued for n1; increase "${key}"`, 's'));
+  });
+
   test('a failed restart fails the waits and the result, even if the harness ignores its error', async () => {
     await using network = await startNetwork({ nodes: 2, external: createProgram('exits at its second start') });
     await expect(network.restart('n2')).rejects.toThrow('already running');

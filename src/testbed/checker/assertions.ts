@@ -15,6 +15,7 @@ import {
   deadlineOf,
   formatMs,
   isBounded,
+  requiresEveryDelivery,
 } from '../scenario/assertion.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import {
@@ -44,10 +45,15 @@ export interface RecordedRun extends DeliveryRecords {
   readonly hasProgramFailed: boolean;
   /** Whether programs can publish without a workload. A run without messages is then their failure. */
   readonly hasSelfPublishingNodes: boolean;
+  /** Whether the scenario has nodes with the `simple` strategy, whose messages the recorder cannot track. */
+  readonly hasSimpleNodes: boolean;
 }
 
 /** Maximum number of missing rumors, and of nodes per rumor, that a failure message lists. */
 const MAX_LISTED = 3;
+
+const SIMPLE_MESSAGES =
+  'simple messages have no IDs, so their deliveries cannot be checked; use another strategy, or remove the assertion';
 
 export function checkAssertion(assertion: Assertion, run: RecordedRun): AssertionResult {
   const result = { assertion: assertionDefinition(assertion).describe(assertion), ...measure(assertion, run) };
@@ -58,9 +64,19 @@ export function checkAssertion(assertion: Assertion, run: RecordedRun): Assertio
     // Coverage is a snapshot, so it needs no note about later messages.
     assertion.kind === 'coverage' ? undefined : describeLaterMessages(deadline, run),
     describeUnsent(run),
+    run.hasSimpleNodes && !isOnlySimple(run)
+      ? 'nodes with the simple strategy neither publish nor store rumors'
+      : undefined,
     describeConflicts(run.findIdConflicts(deadline.by)),
   ];
   return { ...result, measured: details.filter((each) => each !== undefined).join('; ') };
+}
+
+/** Reports whether the run uses simple messages and has no rumors. */
+export function isOnlySimple({ recorder, unsent, hasSimpleNodes }: RecordedRun): boolean {
+  if (recorder.deliveryTable.published.length + unsent.length > 0) return false;
+  // A harness can add nodes with a strategy that the scenario does not name.
+  return hasSimpleNodes || recorder.load.traffic().some(({ kind }) => kind === 'simple');
 }
 
 function describeLaterMessages(deadline: DeliveryDeadline, run: RecordedRun): string | undefined {
@@ -94,6 +110,17 @@ export function measureMiss(assertion: Assertion, run: RecordedRun): number {
     shortest = Math.min(shortest, missed);
   }
   return Number.isFinite(shortest) ? Math.max(0, shortest) : 0;
+}
+
+/**
+ * Reports whether an assertion that requires every delivery has failed only because deliveries were outstanding when the
+ * run ended at `endMs`, in milliseconds since the end of the warm-up. That excludes a deadline that had passed by then.
+ */
+export function isCutOff(assertion: Assertion, run: RecordedRun, endMs: number): boolean {
+  if (!requiresEveryDelivery(assertion, endMs) || run.hasProgramFailed) return false;
+  for (const delivery of listDeliveries(deadlineOf(assertion) as DeliveryDeadline, run))
+    if (!isInTime(delivery) && delivery.dueAt < run.warmUpEnd + endMs) return false;
+  return true;
 }
 
 type Measurement = Omit<AssertionResult, 'assertion'>;
@@ -132,6 +159,7 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
   }
   if (!run.isOrdered)
     return { passed: true, measured: 'not tested because these nodes do not track the order of messages' };
+  if (isOnlySimple(run)) return { passed: true, measured: 'not tested because simple messages have no IDs' };
   const { count, examples } = run.report().outOfOrder;
   const skips = (early: OrderViolation, { origin, id }: OrderViolation) =>
     early.origin === origin && early.expected <= id && id < early.id;
@@ -210,11 +238,8 @@ function sumDeliveries(deadline: DeliveryDeadline, run: RecordedRun): DeliveryTo
 
 /** Checks an assertion about deliveries, which needs a recipient other than the origin unless there is only one node. */
 function measureDeliveries(assertion: Assertion, run: RecordedRun): Measurement {
-  if (run.recorder.deliveryTable.published.length + run.unsent.length === 0) {
-    const hasSimpleMessages = run.recorder.load.traffic().some(({ kind }) => kind === 'simple');
-    const simple = 'simple messages have no IDs, so their deliveries cannot be checked';
-    return withoutEvidence(hasSimpleMessages ? simple : 'no messages were published', run);
-  }
+  if (run.recorder.deliveryTable.published.length + run.unsent.length === 0)
+    return withoutEvidence(isOnlySimple(run) ? SIMPLE_MESSAGES : 'no messages were published', run);
   const deadline = deadlineOf(assertion) as DeliveryDeadline;
   const totals = sumDeliveries(deadline, run);
   const { count, inTime, hasRecipient } = totals;
@@ -273,6 +298,7 @@ function measureMetric(assertion: BoundedAssertion, run: RecordedRun): Measureme
     detections: membership?.detections ?? Number.NaN,
     falseFailures: membership?.falseFailures ?? Number.NaN,
   }[assertion.kind as Exclude<BoundedAssertion['kind'], 'coverage' | 'residue'>];
+  if (assertion.kind in ofDeliveries && isOnlySimple(run)) return withoutEvidence(SIMPLE_MESSAGES, run);
   const result = compareWithBounds(assertion, value);
   const isVacuous =
     (result.passed || run.runningNodes.length < 2) &&

@@ -7,6 +7,7 @@
 
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Engine } from '../engines/engine.js';
+import type { ExternalNode } from '../engines/external/external-node.js';
 import type { NetworkObserver, NodeStateChange } from '../engines/network-observer.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { formatNames } from '../scenario/node-patterns.js';
@@ -43,7 +44,7 @@ export class RunEvidence implements NetworkObserver {
   private readonly uptimes = new Map<number, Uptime[]>();
   private readonly externalNodes = new Set<number>();
   private wasKilled = false;
-  private wasCutShort = false;
+  private unfinishedSchedule: string | undefined;
 
   constructor(
     private readonly engine: Engine,
@@ -88,9 +89,9 @@ export class RunEvidence implements NetworkObserver {
     this.recordError(error);
   }
 
-  /** Records that the run reached its timeout before the end of its schedule. */
-  recordUnfinishedSchedule(): void {
-    this.wasCutShort = true;
+  /** Records why the schedule had not been carried out when the run ended. The first reason is kept. */
+  recordUnfinishedSchedule(reason: string): void {
+    this.unfinishedSchedule ??= reason;
   }
 
   /** The failures of the nodes that are down because they exited by themselves or could not start, by node index. */
@@ -134,6 +135,13 @@ export class RunEvidence implements NetworkObserver {
     );
   }
 
+  /** Returns the running external nodes. */
+  listRunningPrograms(): ExternalNode[] {
+    const { engine } = this;
+    const running = [...this.externalNodes].filter((node) => engine.state(node) === 'up');
+    return running.flatMap((node) => engine.externalNode?.(node) ?? []);
+  }
+
   /** Returns the findings for `computeResult`. */
   findings(): RunFindings {
     // A harness receives the error of an overdue message from SendMessage, and may have ignored it.
@@ -147,13 +155,10 @@ export class RunEvidence implements NetworkObserver {
       const error = this.exits.size === 0 ? errors.get(kind) : undefined;
       return error === undefined ? [] : [error.message];
     };
-    const cut = 'the run timed out before its schedule had finished; increase "timeout", or set "end" to stop early';
     return {
       crashes: [...describe('crashes'), ...this.describeExits()],
       failures: describe('failures'),
-      scheduleProblems: this.hasProgramFailed
-        ? []
-        : [...describe('scheduleProblems'), ...(this.wasCutShort ? [cut] : [])],
+      scheduleProblems: this.hasProgramFailed ? [] : describe('scheduleProblems').concat(this.unfinishedSchedule ?? []),
       wasKilled: this.wasKilled,
     };
   }

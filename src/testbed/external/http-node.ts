@@ -147,7 +147,7 @@ export class HttpInstance extends SupervisedInstance {
   }
 
   private enqueuePublish(publish: () => Promise<number>): Promise<number> {
-    const published = this.publishQueue.then(publish);
+    const published = this.publishQueue.then(this.backlog.add(this.init.time)).then(publish);
     this.publishQueue = published.catch(() => {});
     return published;
   }

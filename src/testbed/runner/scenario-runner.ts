@@ -5,7 +5,7 @@
 // the assertions. Use `openNetwork` to create a `ScenarioRunner`.
 
 import type { Random } from '../../core/protocol/random.js';
-import { checkAssertion, measureMiss, type RecordedRun } from '../checker/assertions.js';
+import { checkAssertion, isCutOff, measureMiss, type RecordedRun } from '../checker/assertions.js';
 import { computeResult } from '../checker/result.js';
 import { type IdConflict, ReusedIdDetector } from '../checker/reused-ids.js';
 import { RunEvidence } from '../checker/run-evidence.js';
@@ -22,6 +22,7 @@ import { NO_NODE, Recorder, type RumorRecord } from '../recording/recorder.js';
 import { HistoryRecorder } from '../recording/run-history.js';
 import type { CheckedReport } from '../report/results.js';
 import { deadlineOf } from '../scenario/assertion.js';
+import { mustDeliverByEnd } from '../scenario/checks/impossible-runs.js';
 import { courseOfNetwork } from '../scenario/external/external-program.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { minimumDelay } from '../scenario/faults/fault.js';
@@ -31,6 +32,7 @@ import { formatNames } from '../scenario/node-patterns.js';
 import { latestEndTimeMs, type Scenario } from '../scenario/scenario.js';
 import type { NamedStrategy } from '../scenario/scenario-node.js';
 import { stableNames } from '../scenario/stable-names.js';
+import { strategiesOf } from '../scenario/strategy.js';
 import { type Incremental, runToCompletion } from '../scenario/topology/incremental.js';
 import { CompleteGraph, countLinks, type Links } from '../scenario/topology/links.js';
 import { type GraphMeasures, measureGraph } from '../scenario/topology/measures.js';
@@ -176,10 +178,45 @@ export class ScenarioRunner {
    * @throws The errors of `checkTestbed`, or an AbortError if `signal` is aborted.
    */
   async finish(signal?: AbortSignal): Promise<CheckedReport> {
-    const measurements = this.measure();
-    if (this.hasReachedLimit) await this.finishStartedActions(signal);
+    const measurements = this.measure(this.hasReachedLimit ? this.explainLateMessages() : undefined);
+    if (this.hasReachedLimit) {
+      this.checkBacklog();
+      await this.finishStartedActions(signal);
+    }
     await this.checkTestbed();
     return this.formVerdict(measurements);
+  }
+
+  /** Returns the reason why some messages had no fair chance to arrive before the run reached its limit, if any. */
+  private explainLateMessages(): string | undefined {
+    const { engine, evidence, generator, endKey } = this;
+    if (generator.activeSenders > 0)
+      return `the workload lasted until the run ended; stop it earlier with "until", or increase "${endKey}"`;
+    if (evidence.listRunningPrograms().some(({ backlog }) => backlog.isDelayed(engine.time.now)))
+      return `the programs took too long to accept the last messages; increase "${endKey}"`;
+    return undefined;
+  }
+
+  /** Records the messages that are still waiting for their programs, because no assertion has examined them. */
+  private checkBacklog(): void {
+    const { engine, evidence, scenario } = this;
+    // If a workload is meant to run until "end", its latest message is often with a client. That is not a backlog.
+    const isCutExpected = scenario.end.kind === 'at' && !mustDeliverByEnd(scenario);
+    const names = evidence
+      .listRunningPrograms()
+      .filter(
+        ({ backlog, clientTimeout }) => engine.time.now - backlog.waitingSince > (isCutExpected ? clientTimeout : 0),
+      )
+      .map(({ name }) => name);
+    if (names.length > 0)
+      evidence.recordUnfinishedSchedule(
+        `the run ended while messages were still queued for ${formatNames(names)}; increase "${this.endKey}", or publish fewer messages`,
+      );
+  }
+
+  /** The key of the network file that limits the duration of the run. */
+  private get endKey(): string {
+    return this.scenario.end.kind === 'at' ? 'end' : 'timeout';
   }
 
   private async finishStartedActions(signal: AbortSignal | undefined): Promise<void> {
@@ -190,7 +227,8 @@ export class ScenarioRunner {
     const hasDecided = isDecided() || (await engine.time.until(isDecided, MAX_OVERTIME_MS, signal));
     // An action that was due at the very moment of the timeout counts as executed.
     const unfinished = timeline.pending + generator.pending - started.countSince(endedAt);
-    if (!hasDecided || (scenario.end.kind === 'converged' && unfinished > 0)) this.evidence.recordUnfinishedSchedule();
+    if (!hasDecided || (scenario.end.kind === 'converged' && unfinished > 0))
+      this.evidence.recordUnfinishedSchedule('the run timed out before its schedule had finished; increase "timeout"');
   }
 
   /**
@@ -303,11 +341,17 @@ export class ScenarioRunner {
     return this.formVerdict(this.measure(), failures);
   }
 
-  private measure(): Measurements {
+  /** @param lateMessages The result of `explainLateMessages`, if the run has reached its limit. */
+  private measure(lateMessages?: string): Measurements {
     const report = this.report();
     const run = this.recordedRun(() => report);
     const { assertions } = this.scenario;
-    const assertionResults = assertions.map((assertion) => checkAssertion(assertion, run));
+    const assertionResults = assertions.map((assertion) => {
+      const result = checkAssertion(assertion, run);
+      if (result.passed || lateMessages === undefined || !isCutOff(assertion, run, latestEndTimeMs(this.scenario)))
+        return result;
+      return { ...result, measured: `${result.measured}; ${lateMessages}`, isInconclusive: true };
+    });
     const { isVirtual } = this.engine.time;
     const misses = assertions.map((each, at) =>
       isVirtual || assertionResults[at]?.passed ? 0 : measureMiss(each, run),
@@ -355,6 +399,7 @@ export class ScenarioRunner {
       hasCheckedTraffic: this.parts.observers?.hasCheckedTraffic === true,
       trackingProblem: this.parts.observers?.trackingProblem,
       hasProgramFailed: evidence.hasProgramFailed,
+      hasSimpleNodes: strategiesOf(scenario).includes('simple'),
       hasSelfPublishingNodes: scenario.programs.some(({ program }) => program.deliveryPattern !== undefined),
       findIdConflicts: (by) => this.conflictsAtDeadlines.get(by) ?? (conflicts ??= this.reusedIds.find()),
     };

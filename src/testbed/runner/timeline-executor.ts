@@ -339,10 +339,11 @@ const FILES_UNSUPPORTED_MESSAGE =
  * random sequence.
  */
 export class WorkloadGenerator {
-  /** Number of senders that still have messages to publish, plus the number of publish calls in progress. */
-  pending = 0;
+  /** Number of senders that still have messages to publish. */
+  activeSenders = 0;
   /** Number of messages submitted, including messages for nodes that had exited unexpectedly. */
   submittedCount = 0;
+  private activeCalls = 0;
   private readonly cancellations = new Set<() => void>();
   private readonly nodes: NodePicker;
 
@@ -354,6 +355,11 @@ export class WorkloadGenerator {
     private readonly track: ActionTracker = () => () => {},
   ) {
     this.nodes = new NodePicker(engine);
+  }
+
+  /** Number of senders that still have messages to publish, plus the number of publish calls in progress. */
+  get pending(): number {
+    return this.activeSenders + this.activeCalls;
   }
 
   /**
@@ -385,7 +391,7 @@ export class WorkloadGenerator {
     const times = publicationTimes(workload, random.fork('times'));
     const first = times.next();
     if (first.done === true) return;
-    this.pending++;
+    this.activeSenders++;
     this.scheduleNext({ workload, startTime, random: random.fork('texts'), node, times, number: 0 }, first.value);
   }
 
@@ -394,7 +400,7 @@ export class WorkloadGenerator {
       this.cancellations.delete(cancel);
       void this.send(sender);
       const next = sender.times.next();
-      if (next.done === true) this.pending--;
+      if (next.done === true) this.activeSenders--;
       else this.scheduleNext(sender, next.value);
     });
     this.cancellations.add(cancel);
@@ -409,7 +415,7 @@ export class WorkloadGenerator {
     const text = createMessageText(sender.workload, number, random);
     if (node === undefined || (engine.state(node) !== 'up' && engine.failureOf?.(node) === undefined)) return;
     this.submittedCount++;
-    this.pending++;
+    this.activeCalls++;
     const onEnd = this.track(node);
     try {
       if (sender.workload.files !== true) await engine.publish(node, text, true);
@@ -420,7 +426,7 @@ export class WorkloadGenerator {
       if (!isDown) this.onFailure(error instanceof Error ? error : new Error(String(error)));
     } finally {
       onEnd();
-      this.pending--;
+      this.activeCalls--;
     }
   }
 }

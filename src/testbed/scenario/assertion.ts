@@ -254,6 +254,17 @@ export function deadlineOf(assertion: Assertion): DeliveryDeadline | undefined {
 }
 
 /**
+ * Reports whether an assertion fails if any delivery is missing at the time `endMs`, in milliseconds since the end of the
+ * warm-up. An assertion with an earlier time does not, because it ignores the messages that are published later.
+ */
+export function requiresEveryDelivery(assertion: Assertion, endMs: number): boolean {
+  const deadline = deadlineOf(assertion);
+  if (deadline === undefined || (deadline.by ?? endMs) < endMs) return false;
+  if (!isBounded(assertion)) return deadline.fraction === 1;
+  return assertion.kind === 'residue' ? assertion.atMost === 0 : assertion.atLeast === 1;
+}
+
+/**
  * Returns the name and value of each time field of an assertion. Times are in milliseconds since the end of the
  * warm-up.
  */
@@ -272,7 +283,7 @@ function formatThreshold(fraction: number): string {
 }
 
 /** Formats a time in milliseconds without rounding it, for example `250 ms` or `12.25 s`. */
-function formatTimeLimit(ms: number): string {
+export function formatTimeLimit(ms: number): string {
   return ms < 10_000 ? `${ms} ms` : `${ms / 1_000} s`;
 }
 

@@ -5,6 +5,7 @@ import { defaultStrategy, isStrategyName } from '../../core/dissemination/built-
 import { invalidSetting } from '../../core/protocol/errors.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import { describeUnusedSetting, findUnusedSettings, validateStrategySettings } from '../../node/option-checks.js';
+import { formatTimeLimit } from './assertion.js';
 import { addedNodes, hasExternalNodes, modeOf, type Scenario } from './scenario.js';
 import { parseStrategyReference } from './strategy-reference.js';
 
@@ -131,7 +132,9 @@ function noteEarlyEnd(scenario: Scenario): string[] {
   const cause = isIdle
     ? 'no messages are published, so the run ends right after the warm-up'
     : 'the run ends as soon as every node has every message, even if the strategy is still sending packets or recording metrics';
-  return [`${cause}; to run for a fixed time, set "end" (for example, end: 10 s)`];
+  // The schedule is known to fit within the timeout, whereas an earlier end could cut it short.
+  const example = isIdle ? '10 s' : formatTimeLimit(end.timeout);
+  return [`${cause}; to run for a fixed time, set "end" (for example, end: ${example})`];
 }
 
 function ownSettings(parts: readonly StrategyHolder[]): Partial<Settings>[] {

@@ -29,6 +29,7 @@ const UNEVENTFUL_RUN = {
   hasCheckedTraffic: false,
   hasProgramFailed: false,
   hasSelfPublishingNodes: false,
+  hasSimpleNodes: false,
 };
 
 describe('delivery assertions', () => {

@@ -383,6 +383,15 @@ assert: noneLost`;
     expect(assertionResults).toMatchObject([{ isInconclusive: true, measured: expect.stringContaining('simple') }]);
   });
 
+  test('assertions name simple messages as the cause even if no datagram was sent', async () => {
+    const { assertionResults } = await runFile(`nodes: 2
+topology: line
+strategy: simple
+timeline: [{ at: 0, unlink: [n1, n2] }, { at: 1 s, publish: { from: n1, text: a } }]
+assert: [noneLost, inOrder, { maxHops: { atMost: 1 } }]`);
+    for (const { measured } of assertionResults) expect(measured).toContain('simple messages have no IDs');
+  });
+
   test('a result mentions the messages that were published too late to be checked', async () => {
     expect(await measure('{ converged: { by: 300 ms } }', '')).toMatchObject({
       passed: true,
@@ -540,6 +549,20 @@ describe('the end of the schedule', () => {
     expect((await runFile(`${file}end: 5 s`)).result.outcome).toBe('PASS');
     expect((await runHarness(`${file}timeout: 5 s`, 'none', () => {})).outcome).toBe('PASS');
   });
+
+  test.each(['end', 'timeout'])(
+    'a message that is in flight when "%s" cuts a workload short is not lost',
+    async (key) => {
+      const slow = `${file.replace('inOrder', '$assertion')}links: { delay: 4 s }\n${key}: 10 s`;
+      const judge = async (assertion: string) => (await runFile(slow.replace('$assertion', assertion))).result;
+      for (const assertion of ['noneLost', '{ delivered: { within: 9 s } }'])
+        expect(await judge(assertion)).toMatchObject({
+          outcome: 'INVALID',
+          reasons: expect.arrayContaining([expect.stringContaining('stop it earlier with "until"')]),
+        });
+      expect((await judge('{ delivered: { within: 1 s } }')).outcome).toBe('FAIL');
+    },
+  );
 
   test('the wait for started actions is not part of the measurements', async () => {
     const { report, result } = await runFile(`${NETWORK}${PROGRAMS}\nend: 1 s\nassert: noneLost`, 'sends late');

@@ -210,10 +210,19 @@ export async function checkOutcome(
   const invalid = strategies.find(({ passRate }) => outcomeOf(passRate) === 'INVALID');
   if (invalid === undefined) return;
   const isOverloaded = invalid.runs.some(({ result }) => (result.machine?.overloadReasons.length ?? 0) > 0);
-  const explanation = isOverloaded
-    ? `the machine was too overloaded for a reliable result; ${adviceForInvalidOutcome(invalid)}`
-    : (invalid.runs.flatMap(({ result }) => result.scheduleProblems ?? [])[0] ??
-      'the assertions could not be evaluated in this run');
+  const inconclusive = invalid.runs.flatMap((run) => run.assertionResults).find((each) => each.isInconclusive);
+  const problem =
+    invalid.runs.flatMap(({ result }) => result.scheduleProblems ?? [])[0] ??
+    (inconclusive && `the assertions could not be evaluated in this run (${inconclusive.measured})`);
+  // Missing evidence comes first, because an idle machine may not provide it either.
+  const explanation = [
+    problem ?? [],
+    isOverloaded
+      ? `the machine was ${problem === undefined ? '' : 'also '}too overloaded for a reliable result; ${adviceForInvalidOutcome(invalid)}`
+      : [],
+  ]
+    .flat()
+    .join('; ');
   io.err(`peerster network: ${nameOf(invalid)}: INVALID: ${explanation}\n`);
   throw new ExitError(INVALID_STATUS);
 }

@@ -61,6 +61,8 @@ export abstract class ExternalNode {
   failure: string | undefined;
   /** Whether the process was killed from outside, possibly by the out-of-memory killer. */
   wasKilled = false;
+  /** The messages that are on their way to the program. */
+  readonly backlog = new SubmissionBacklog();
   protected readonly stopController = new AbortController();
   private readonly lineListeners = new Set<(printed: ParsedLine) => void>();
 
@@ -114,11 +116,15 @@ export abstract class ExternalNode {
     const published = inferredState.waitForPublished(payload, AbortSignal.any([this.ending, cancellation.signal]));
     published.catch(() => {}); // Avoid an unhandled rejection if the program rejects the message.
     const submission = inferredState.addSubmission(payload);
+    const leaveBacklog = this.backlog.add(time);
+    // A client may keep running after the node has published its message.
+    published.then(leaveBacklog, () => {});
     try {
       const submitting = this.submit(payload);
       // Await only if necessary. A stdio node submits synchronously, and the wait below must start at the same virtual
       // time.
       if (submitting !== undefined) await submitting;
+      leaveBacklog();
       // A SimpleMessage has no ID, so its publication cannot be observed.
       if (record.simple) {
         record.publishSimple(this.name, text, time.now);
@@ -127,6 +133,7 @@ export abstract class ExternalNode {
       this.markAccepted(submission);
       return submission.dueAt === undefined ? 0 : await this.awaitId(submission, published, cancellation);
     } finally {
+      leaveBacklog();
       inferredState.discardIfRejected(submission);
       cancellation.abort();
     }
@@ -216,6 +223,33 @@ export abstract class ExternalNode {
   /** Keeps virtual time advancing until the returned function is called. Does nothing in real time. */
   beginWait(): () => void {
     return () => {};
+  }
+}
+
+/** Tracks the messages that wait for a client or for an earlier request. Times are in milliseconds of network time. */
+class SubmissionBacklog {
+  private readonly entries = new Set<{ readonly since: number }>();
+  /** Time at which every earlier message will have been with the program for as long as it had waited. */
+  private recoveredAt = -Infinity;
+
+  /** Records that a message starts to wait. Returns an idempotent function that records the end of the wait. */
+  add(time: Time): () => void {
+    const entry = { since: time.now };
+    this.entries.add(entry);
+    return () => {
+      if (this.entries.delete(entry)) this.recoveredAt = Math.max(this.recoveredAt, 2 * time.now - entry.since);
+    };
+  }
+
+  /** Time since which the oldest message has been waiting, or Infinity if no message is waiting. */
+  get waitingSince(): number {
+    const [oldest] = this.entries;
+    return oldest?.since ?? Infinity;
+  }
+
+  /** Reports whether a message has spent most of its time so far on its way to the program. */
+  isDelayed(now: number): boolean {
+    return this.entries.size > 0 || now < this.recoveredAt;
   }
 }
 

@@ -6,7 +6,7 @@
 
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
-import { checkAssertion, hasOverdueMessages, type RecordedRun } from '../../checker/assertions.js';
+import { checkAssertion, hasOverdueMessages, isOnlySimple, type RecordedRun } from '../../checker/assertions.js';
 import { type ExpectedDelivery, isInTime, listDeliveries } from '../../checker/expected-deliveries.js';
 import { InvariantViolationError } from '../../engines/emulated/invariants.js';
 import type { ProgramStarter, StepObserver } from '../../engines/external/stdio-protocol.js';
@@ -50,6 +50,7 @@ export interface TrialFailure {
 const NOTHING_PUBLISHED = 'no messages were published';
 const NOTHING_DETECTED = 'no failure was detected';
 const NOTHING_EXAMINED = 'nothing was examined';
+const NOTHING_TRACKED = 'nothing was tracked';
 const FAILS_AT_ANY_SIZE = 'fails at any size';
 
 /** The failure categories that cannot be shrunk usefully, each with an explanation for the user. */
@@ -59,6 +60,7 @@ export const UNSHRINKABLE_REASONS: Readonly<Record<string, string>> = {
   [NOTHING_DETECTED]: 'no member was unreachable for long enough to be detected; add a fault or extend the run',
   [NOTHING_EXAMINED]:
     'the run is INVALID, because the assertion examined nothing; keep a sender and a recipient running',
+  [NOTHING_TRACKED]: 'the run is INVALID, because simple messages have no IDs; use another strategy',
   [FAILS_AT_ANY_SIZE]: 'the assertion would fail for a network of any size; check the limit that it sets',
 };
 
@@ -107,7 +109,7 @@ function classifyFailure(assertion: Assertion, run: RecordedRun, paths: Reachabi
     return { category: isInconclusive ? NOTHING_DETECTED : 'limit exceeded', reachableMs: 0 };
   const { rumors, deliveries } = run.report();
   if (hasOverdueMessages(run) && deadlineOf(assertion) !== undefined) return { category: 'never sent', reachableMs: 0 };
-  if (rumors === 0) return { category: NOTHING_PUBLISHED, reachableMs: 0 };
+  if (rumors === 0) return { category: isOnlySimple(run) ? NOTHING_TRACKED : NOTHING_PUBLISHED, reachableMs: 0 };
   if (isInconclusive) return { category: NOTHING_EXAMINED, reachableMs: 0 };
   if (assertion.kind === 'inOrder') return { category: 'out of order', reachableMs: 0 };
   if (isBounded(assertion)) {

@@ -3,24 +3,38 @@
 // These checks depend on the engine and the programs, which a command may replace. They do not apply to a network that a
 // harness controls, because the harness decides when that network ends.
 
-import { formatMs } from '../assertion.js';
+import { deadlineOf, formatMs, formatTimeLimit, requiresEveryDelivery } from '../assertion.js';
 import type { Churn } from '../churn/churn.js';
 import { findDiskFault } from '../disk-behavior.js';
 import { programForNode } from '../external/external-program.js';
 import { hasPercentages, matchesPatterns, type NodePatterns } from '../node-patterns.js';
-import { addedNodes, type Scenario } from '../scenario.js';
+import { addedNodes, latestEndTimeMs, type Scenario } from '../scenario.js';
 import type { RestartMemory } from '../scenario-node.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
 import type { Workload } from '../workload.js';
 import type { ScenarioProblem } from './problem.js';
 
 /**
- * Reports schedules that outlast the timeout, restarts that keep the memory of a process, and unusable disk faults.
+ * Reports schedules that outlast the timeout, messages that have no time to arrive, restarts that keep the memory of a
+ * process, and unusable disk faults.
  *
  * @param planned The result of `planTimeline` for the scenario's timeline.
  */
 export function findImpossibleParts(scenario: Scenario, planned: readonly TimelineEntry[]): ScenarioProblem[] {
-  return [...timeoutProblems(scenario, planned), ...restartProblems(scenario, planned), ...diskProblems(scenario)];
+  return [
+    ...timeoutProblems(scenario, planned),
+    ...lateMessageProblems(scenario),
+    ...restartProblems(scenario, planned),
+    ...diskProblems(scenario),
+  ];
+}
+
+/**
+ * Reports whether every message must have arrived when the run ends. Advice must not suggest "end" for such a scenario,
+ * because correct nodes would fail if the run stopped in the middle of its schedule.
+ */
+export function mustDeliverByEnd(scenario: Scenario): boolean {
+  return scenario.assertions.some((each) => requiresEveryDelivery(each, latestEndTimeMs(scenario)));
 }
 
 /** A timeline entry or a churn model that restarts nodes. */
@@ -47,7 +61,10 @@ function* timeoutProblems(scenario: Scenario, planned: readonly TimelineEntry[])
   const { timeout } = end;
   function* check(where: object, name: string, from: number, until: number) {
     if (from >= timeout || until <= timeout) return;
-    const advice = 'increase "timeout", or set "end" to stop early';
+    // The nodes get as much time after the schedule as the file allows for the whole run.
+    const example = `timeout: ${formatTimeLimit(Math.ceil((until + timeout) / 1_000) * 1_000)}`;
+    const alternative = mustDeliverByEnd(scenario) ? '' : ', or set "end" to stop early';
+    const advice = `increase "timeout" (for example, ${example})${alternative}`;
     yield {
       where,
       message: `${name} lasts until ${formatMs(until)}, but the run times out at ${formatMs(timeout)}; ${advice}`,
@@ -63,6 +80,33 @@ function* timeoutProblems(scenario: Scenario, planned: readonly TimelineEntry[])
   for (const each of churn) if (each.kind !== 'trace') yield* check(each, 'churn', each.from, each.until);
   if (mobility?.movements.some(({ kind }) => kind !== 'scripted'))
     yield* check(mobility, 'movement', 0, mobility.until);
+}
+
+/** Reports the messages that must be delivered although they are published when the run ends. */
+function* lateMessageProblems(scenario: Scenario): Generator<ScenarioProblem> {
+  if (!mustDeliverByEnd(scenario)) return;
+  const { end, workload, timeline, assertions } = scenario;
+  const endMs = latestEndTimeMs(scenario);
+  const ending = `the run ${end.kind === 'at' ? 'ends' : 'times out'} at ${formatTimeLimit(endMs)}`;
+  const reason = 'but an assertion requires every message to be delivered';
+  const extend = `increase "${end.kind === 'at' ? 'end' : 'timeout'}"`;
+  const isTooLate = `this message is published when ${ending}, ${reason}; publish it earlier, or ${extend}`;
+  const longestWithin = Math.max(...assertions.map((each) => deadlineOf(each)?.within ?? 0));
+  for (const where of workload) {
+    const lastMs = knownEndOf(where);
+    if (where.start === endMs) yield { where, message: isTooLate };
+    // `timeoutProblems` covers a workload that outlasts the timeout.
+    else if (end.kind === 'at' ? lastMs >= endMs : lastMs === endMs) {
+      const until = Math.floor(Math.min((where.start + endMs) / 2, endMs - longestWithin));
+      const advice =
+        until >= where.start
+          ? `stop the workload earlier with "until" (for example, until: ${formatTimeLimit(until)})`
+          : `${extend}, and stop the workload earlier with "until"`;
+      yield { where, message: `the workload lasts until ${ending}, ${reason}; ${advice}` };
+    }
+  }
+  for (const where of timeline)
+    if (where.action.do === 'publish' && where.at === endMs) yield { where, message: isTooLate };
 }
 
 /** Returns the time until which a workload lasts, in milliseconds, or its start time if that depends on the seed. */

@@ -32,7 +32,7 @@ import type { Links } from '../topology/links.js';
 import { resolveLinksIncrementally } from '../topology/resolve-links.js';
 import { TRAFFIC_REQUIREMENTS } from '../traffic-requirements.js';
 import type { Workload } from '../workload.js';
-import { findImpossibleParts, listRestarts } from './impossible-runs.js';
+import { findImpossibleParts, listRestarts, mustDeliverByEnd } from './impossible-runs.js';
 import { type FaultTargets, noteIneffectiveFaults } from './ineffective-faults.js';
 import { membershipProblems } from './membership.js';
 import {
@@ -357,7 +357,7 @@ function* problemsOfWorkload(workload: Workload, scenario: Scenario): Generator<
   if (start > latestEndTimeMs(scenario))
     yield `the workload starts at ${start} ms, after the end of the run; start it earlier or extend the run`;
   if (end === undefined && messages === undefined && scenario.end.kind === 'converged')
-    yield 'the workload never ends; set "messages" or "until" on the workload, or set the top-level "end" key';
+    yield `the workload never ends; set "messages" or "until" on the workload${mustDeliverByEnd(scenario) ? '' : ', or set the top-level "end" key'}`;
   if (size !== undefined && text !== undefined) yield '"size" and "text" are mutually exclusive';
   if (size !== undefined && size.max > LIMITS.messageBytes)
     yield `message size of ${size.max} bytes exceeds the limit of ${LIMITS.messageBytes} bytes`;
