@@ -2,7 +2,7 @@
 // grading machine or configuration, in which case the submission stays ungraded.
 
 import { createHash } from 'node:crypto';
-import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseGradingFile } from '../../src/coursework/grader/grading-file.js';

@@ -313,9 +313,9 @@ function explainMissingTraffic(results: readonly CheckResult[]): Gap {
 }
 
 /** Ranks the gaps of a requirement. The most severe gap is reported, so that an excusable gap cannot mask another. */
-function getSeverity(reason: SkipReason, { isMandatory }: ConformanceRun): number {
+function getSeverity(reason: SkipReason, run: ConformanceRun): number {
   if (isUnavailable(reason)) return 0;
-  if (reason.kind === 'blocked' && !isMandatory(reason.by)) return 1;
+  if (reason.kind === 'blocked' && !run.isMandatory(reason.by)) return 1;
   return 2 + ['unobserved', 'blocked', 'machine-busy', 'silent', 'crashed'].indexOf(reason.kind);
 }
 

@@ -157,7 +157,7 @@ class SubmissionFinder {
       return withFailedEntries(found, location.path, failures);
     } catch (error) {
       await removeDirectory(directory);
-      throw new Error(`${(error as Error).message}; ${EXTRACTION_ADVICE}`);
+      throw new Error(`${(error as Error).message}; ${EXTRACTION_ADVICE}`, { cause: error });
     }
   }
 
@@ -298,7 +298,7 @@ function getSkipReason(file: string): string | undefined {
  * files, documents and executables are assumed to be the instructor's.
  */
 function isUnknownBinary(file: string): boolean {
-  const isBinary = [...readMagicBytes(file)].some((byte) => byte < '\t');
+  const isBinary = Buffer.from(readMagicBytes(file), 'latin1').some((byte) => byte < '\t'.charCodeAt(0));
   return isBinary && !DOCUMENT.test(file) && !OFFICE_FILE.test(file) && !isExecutable(file);
 }
 

@@ -96,7 +96,7 @@ test.each([
       attempts,
     });
     expect(recovers.passed.has('F3')).toBe(isPassed);
-    const runAttempt = vi.fn(async () => inconclusive);
+    const runAttempt = vi.fn<() => Promise<typeof inconclusive>>(async () => inconclusive);
     await runWithRetries(check, runAttempt, { attempts });
     expect(runAttempt).toHaveBeenCalledTimes(runs);
   },

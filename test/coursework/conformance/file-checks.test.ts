@@ -212,7 +212,7 @@ class ModelNode extends ScriptedHarness {
 
   private onSearch(request: SearchRequest, sender: number): void {
     const { origin, keywords } = request;
-    const id = this.has('treats all searches of an origin as duplicates') ? origin : `${origin} ${keywords}`;
+    const id = this.has('treats all searches of an origin as duplicates') ? origin : `${origin} ${keywords.join()}`;
     if (this.now - (this.acceptedAt.get(id) ?? -Infinity) < 500) return;
     this.acceptedAt.set(id, this.now);
     const results = [...this.files].flatMap(([key, name]) => {
@@ -229,7 +229,7 @@ class ModelNode extends ScriptedHarness {
 
   private onResults({ origin, results }: SearchReply): void {
     for (const { fileName, metafileHash, chunkMap, chunkCount } of results) {
-      const line = `FOUND match ${fileName} at ${origin} metafile=${toHex(metafileHash)} chunks=${chunkMap}`;
+      const line = `FOUND match ${fileName} at ${origin} metafile=${toHex(metafileHash)} chunks=${chunkMap.join()}`;
       if (this.foundLines.has(line)) continue;
       this.foundLines.add(line);
       this.onLine(line);

@@ -181,7 +181,7 @@ const unusualBlocksCheck: Check = {
 };
 
 /** A download by the node from a scripted peer that has the whole file. */
-export class Download {
+export class ScriptedDownload {
   /** The valid hashes that the node has requested, in hexadecimal. */
   private readonly requested = new Set<string>();
 
@@ -287,7 +287,7 @@ const downloadCheck: Check = {
   needsSockets: true,
   async run(harness) {
     const ann = await announceAnn(harness);
-    await new Download(harness, ann, 'odd.bin', UNALIGNED_FILE).expectCopy('F10');
+    await new ScriptedDownload(harness, ann, 'odd.bin', UNALIGNED_FILE).expectCopy('F10');
     const request = ann.packetsOf('dataRequest').find(({ origin }) => origin !== harness.name);
     if (request !== undefined)
       throw new ViolationError(
@@ -317,8 +317,12 @@ const corruptedDownloadCheck: Check = {
   needsSockets: true,
   async run(harness) {
     const { bytes, metafile, chunks, hashes } = UNALIGNED_FILE;
-    const download = new Download(harness, await announceAnn(harness), 'odd.bin', UNALIGNED_FILE, (block, isFirst) =>
-      isFirst && (block === metafile || block === chunks[0]) ? [corrupt(block), block] : [block],
+    const download = new ScriptedDownload(
+      harness,
+      await announceAnn(harness),
+      'odd.bin',
+      UNALIGNED_FILE,
+      (block, isFirst) => (isFirst && (block === metafile || block === chunks[0]) ? [corrupt(block), block] : [block]),
     );
     await download.startAsPrerequisite();
     const hasCorruptedRequest = () => download.countRequests(corrupt(hashes[0] as Uint8Array)) > 0;
@@ -343,7 +347,7 @@ const duplicateReplyCheck: Check = {
   needsSockets: true,
   async run(harness) {
     const ann = await announceAnn(harness);
-    const download = new Download(harness, ann, 'even.bin', ALIGNED_FILE, (block) => [block, block]);
+    const download = new ScriptedDownload(harness, ann, 'even.bin', ALIGNED_FILE, (block) => [block, block]);
     harness.violatedByCrash = 'B4';
     await download.startAsPrerequisite();
     if (!bytesEqual(await download.waitForFile(), ALIGNED_FILE.bytes))
@@ -358,7 +362,7 @@ const retransmissionCheck: Check = {
   needsSockets: true,
   async run(harness) {
     const { metahash } = UNALIGNED_FILE;
-    const download = new Download(harness, await announceAnn(harness), 'odd.bin', UNALIGNED_FILE, () => []);
+    const download = new ScriptedDownload(harness, await announceAnn(harness), 'odd.bin', UNALIGNED_FILE, () => []);
     await download.startAsPrerequisite();
     await harness.expect(
       'F5',

@@ -19,7 +19,7 @@ import { explain } from '../../../wire/explain.js';
 import { ALIGNED_FILE, bytesEqual, type ChunkedFile, UNALIGNED_FILE } from '../fixtures.js';
 import { type Check, expectLine, type Harness, type ScriptedPeer, SETTLE_TIME_MS } from '../harness/harness.js';
 import { InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
-import { announceAnn, Download, isServed } from './files.js';
+import { announceAnn, isServed, ScriptedDownload } from './files.js';
 
 /** Time during which a repeated search request counts as a duplicate (Q6), in milliseconds. */
 const DUPLICATE_WINDOW_MS = 500;
@@ -43,7 +43,7 @@ const searchResponseCheck: Check = {
     harness.peer(0).send(searchRequest('Ann', 5, ['absent', 'missing']));
     for (const keywords of [['reading-list.txt'], ['absent', 'missing']]) {
       const expected = [
-        `the search for "${keywords}" forwarded with its origin and keywords`,
+        `the search for "${keywords.join()}" forwarded with its origin and keywords`,
         searchRequest('Ann', 2, keywords),
       ] as const;
       await harness.expect('Q2', expected, () => findBudgets(harness.peers.slice(1), 'Ann', keywords).length > 0);
@@ -108,7 +108,7 @@ async function checkReply(harness: Harness, { origin, destination, results }: Se
   if (count === undefined) throw fail('the metahash of the file');
   const chunks = listChunks(count).join();
   if (chunkMap.join() !== chunks || chunkCount !== count)
-    throw fail(`chunks ${chunks} of ${count}`, `chunks ${chunkMap} of ${chunkCount}`);
+    throw fail(`chunks ${chunks.join()} of ${count}`, `chunks ${chunkMap.join()} of ${chunkCount}`);
 }
 
 /**
@@ -280,7 +280,7 @@ const keywordCheck: Check = {
     bob.send(searchRequest('Bob', 2, ['LIST']));
     for (const keywords of [['list'], ['absent', 'list'], ['read*list']])
       if ((await search(harness, keywords)) === undefined)
-        throw timingViolation('Q1', `a reply to the search for "${keywords}"`, harness.deadlines.reply);
+        throw timingViolation('Q1', `a reply to the search for "${keywords.join()}"`, harness.deadlines.reply);
     const hasResult = () => bob.packetsOf('searchReply').some(({ results }) => results.length > 0);
     if (await harness.waitFor(hasResult, SETTLE_TIME_MS))
       throw new ViolationError('Q1', 'no result for the search for "LIST"');
@@ -437,7 +437,9 @@ const foundDownloadCheck: Check = {
     sendMatch(harness, 'Bob', ALIGNED_FILE);
     // The line shows that the node has processed both replies. O17 covers a missing line.
     await harness.waitFor(() => countLines(harness, FINISHED_LINE) > 0);
-    await new Download(harness, ann, 'reading-list.txt', UNALIGNED_FILE).expectCopy('Q21', { namesSource: false });
+    await new ScriptedDownload(harness, ann, 'reading-list.txt', UNALIGNED_FILE).expectCopy('Q21', {
+      namesSource: false,
+    });
   },
 };
 
@@ -452,7 +454,7 @@ const downloadedFileCheck: Check = {
     const [lastChunk, lastHash] = [chunks.at(-1), hashes.at(-1)] as [Uint8Array, Uint8Array];
     const ann = await announceAnn(harness);
     let isWithheld = true;
-    const download = new Download(harness, ann, 'reading-list.txt', UNALIGNED_FILE, (block) =>
+    const download = new ScriptedDownload(harness, ann, 'reading-list.txt', UNALIGNED_FILE, (block) =>
       isWithheld && block === lastChunk ? [] : [block],
     );
     await download.startAsPrerequisite();
