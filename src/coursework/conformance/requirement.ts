@@ -57,7 +57,7 @@ export function timingViolation(
  * - `unobserved`: The behavior did not occur for an unknown reason, or the run was interrupted.
  * - `machine-busy`: The machine was too overloaded for a reliable result.
  * - `crashed`: The node or its client exited or refused a command.
- * - `silent`: The node produced nothing to check.
+ * - `silent`: The node produced nothing to check, or did not start the requested search or download.
  */
 export type SkipReason =
   | { readonly kind: 'no-check' | 'no-sockets' | 'no-client' | 'no-placeholder' }

@@ -614,7 +614,8 @@ export async function runWithRetries(
 
 /** Returns whether a responsive node neither completed the check nor violated a requirement. */
 function isInconclusive({ hasSent, violations, unchecked }: CheckAttempt): boolean {
-  return hasSent && violations.size === 0 && mayBeCausedBySilence(unchecked?.reason);
+  const reason = unchecked?.reason;
+  return hasSent && violations.size === 0 && (mayBeCausedBySilence(reason) || reason?.kind === 'silent');
 }
 
 function markOverloaded(attempt: CheckAttempt): CheckAttempt {

@@ -2,7 +2,7 @@
 //
 // A grade has one part for each network, which is scored by its runs, and one part for the requirements to which the
 // grading file assigns points. All other requirements are feedback. A grade depends only on the submission's own
-// results. Anything that was not observed costs nothing, unless the node's own crash or silence prevented the check.
+// results. Anything that was not observed costs nothing, unless the node crashed, stayed silent or lacks the feature.
 // A submission that needs review is undecided and has no total, so no report can publish it as a grade.
 import { dirname } from 'node:path';
 import { formatSeconds } from '../../testbed/checker/format.js';
@@ -24,6 +24,7 @@ import {
 } from '../conformance/report.js';
 import { isProgramFault, type Requirement } from '../conformance/requirement.js';
 import type { CheckEvidence, EvidenceEntry, RequirementResult } from '../conformance/run-conformance.js';
+import { findFeature } from './features.js';
 import {
   type GradingConfig,
   type GradingScenario,
@@ -342,7 +343,7 @@ function getRequirementFailures(
   return [...problems, ...getPreventedFailures(grading, requirements)];
 }
 
-/** Returns one failure for each crash or silence that prevented the checks of requirements with points. */
+/** Returns one failure for each crash, silence or missing feature that prevented the checks of requirements with points. */
 function getPreventedFailures(
   grading: GradingConfig,
   requirements: readonly RequirementGrade[],
@@ -632,14 +633,14 @@ function explainRuns(runs: readonly NetworkRun[], scenario: Scenario): string {
  * - `passed`: The node met the requirement.
  * - `waived`: The grading file waives the requirement, which therefore counts as passed.
  * - `failed`: The node violated the requirement in a check or a network run.
- * - `prevented`: The behavior was not observed because the node crashed or stayed silent.
- * - `untested`: The behavior was not observed for another reason, for example because an earlier violation hid it.
+ * - `prevented`: The behavior was not observed because the node crashed, stayed silent or lacks the feature.
+ * - `untested`: The behavior was not observed for another reason, for example because an unrelated violation hid it.
  */
 const OUTCOME_LABELS = {
   passed: 'passed',
   waived: 'waived',
   failed: 'failed',
-  prevented: 'prevented by a crash or silence',
+  prevented: 'prevented by another failure',
   untested: 'not tested',
 } as const;
 
@@ -674,13 +675,19 @@ function gradeRequirements(grading: GradingConfig, result: SubmissionResult): re
   const { requiredIds } = COURSES_BY_YEAR[grading.year ?? 2018];
   const seen = collectViolations(grading, result);
   const runs = grading.networks.flatMap((network) => getNetworkRuns(result, network).valid);
+  const checks = result.conformance?.requirements ?? [];
+  const failed = checks.flatMap(({ requirement, state }) =>
+    state === 'failed' && !grading.waived.has(requirement) ? requirement : [],
+  );
   return REQUIREMENTS.flatMap((requirement) => {
-    const check = result.conformance?.requirements.find((each) => each.requirement === requirement);
+    const check = checks.find((each) => each.requirement === requirement);
     const violations = seen.filter(({ violation }) => violation.requirement === requirement);
     const points = grading.requirements.get(requirement) ?? 0;
     if (points === 0 && violations.length === 0 && !(check !== undefined && requiredIds.has(requirement))) return [];
     const observations = { requirement, check, violations };
-    const [outcome, note = '']: Verdict = grading.waived.has(requirement) ? ['waived'] : getVerdict(observations, runs);
+    const [outcome, note = '']: Verdict = grading.waived.has(requirement)
+      ? ['waived']
+      : getVerdict(observations, runs, failed);
     const cost = outcome === 'failed' || outcome === 'prevented' ? points : 0;
     return { ...observations, statement: getRequirementStatement(requirement) ?? '', outcome, note, points, cost };
   });
@@ -696,9 +703,11 @@ function collectViolations({ networks }: GradingConfig, result: SubmissionResult
 
 type Verdict = readonly [outcome: RequirementGrade['outcome'], note?: string];
 
+/** @param failed The requirements that failed their conformance checks and are not waived. */
 function getVerdict(
   { requirement, check, violations }: Pick<RequirementGrade, 'requirement' | 'check' | 'violations'>,
   runs: readonly NetworkRun[],
+  failed: readonly Requirement[],
 ): Verdict {
   if (violations.length > 0 || check?.state === 'failed' || check?.state === 'warning') return ['failed'];
   const wasSeenInTraffic = runs.some(({ result }) => (result.checkCounts[requirement as TrafficRequirement] ?? 0) > 0);
@@ -708,5 +717,9 @@ function getVerdict(
     return runs.length > 0 && runs.every(({ deliveries }) => deliveries === 0)
       ? ['prevented', 'the nodes delivered no messages']
       : ['untested', 'no network run exercised this behavior'];
-  return [isProgramFault(check?.reason) ? 'prevented' : 'untested', check?.note ?? 'the check did not run'];
+  if (check === undefined) return ['untested', 'the check did not run'];
+  if (isProgramFault(check.reason)) return ['prevented', check.note];
+  const feature = findFeature(requirement);
+  const lacksFeature = feature !== undefined && failed.includes(feature) && !needsReview(check);
+  return lacksFeature ? ['prevented', `the node does not meet ${feature}`] : ['untested', check.note];
 }

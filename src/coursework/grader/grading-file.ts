@@ -24,6 +24,7 @@ import {
   UNCHECKED_REQUIREMENTS,
 } from '../conformance/checks/all.js';
 import { GUIDE_CHAPTERS, PROTOCOL_SECTIONS, type Requirement } from '../conformance/requirement.js';
+import { findFeature } from './features.js';
 import type { InstructorOverlay } from './overlay.js';
 
 /** The parsed contents of a grading file, which define how submissions are tested and scored. */
@@ -32,7 +33,7 @@ export interface GradingConfig {
   /** Year of the EPFL course, as in `peerster conform --profile`. If undefined, the checks follow the 2018 course. */
   readonly year: CourseYear | undefined;
   readonly networks: readonly GradingScenario[];
-  /** Requirements for which to run conformance checks, including every requirement that carries points. */
+  /** Requirements for which to run conformance checks, including those with points and the features that they need. */
   readonly checks: readonly Requirement[];
   /** Points of each requirement that the grading file lists, either directly or through its section. */
   readonly requirements: ReadonlyMap<Requirement, number>;
@@ -107,8 +108,8 @@ function sumPoints(grading: Omit<GradingConfig, 'maxPoints'>): number {
 }
 
 /**
- * Returns the YAML of the default grading file. The file is worth 100 points, of which the three gossip
- * networks have a smaller part from homework 2 onward.
+ * Returns the YAML of the default grading file. The file is worth 100 points. From homework 2 onward, the three gossip
+ * networks are worth fewer points, to make room for the later features.
  *
  * The 2019 networks have a longer timeout because 2019 nodes wait ten times as long as 2018 nodes. The workload
  * includes one non-ASCII message and one long message that still fits in the receive buffer of every known node of the
@@ -153,8 +154,9 @@ ${features}
  * rumors.
  *
  * Whole sections have no points, because they include details in which correct programs differ. O16 is the only output
- * format with points, because no packet shows whether a node processes search results. An untested requirement earns its
- * points, so each check must observe its subject before it can stop at the violation of another requirement.
+ * format with points, because no packet shows whether a node processes search results. A hidden requirement earns its
+ * points unless its feature is missing (features.ts), so each check must observe its subject before it can stop at the
+ * violation of another requirement.
  */
 const REQUIREMENT_POINTS_YAML: Readonly<Record<number, string>> = {
   1: '{ G3: 10, G5: 10, G11: 4, S1: 3, S2: 3 }',
@@ -465,11 +467,12 @@ function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>, context:
 
   const { conformance: feedback = isDefault && usesPeersterProtocol } = parsed;
   const selected = feedback === true ? assigned : (feedback || []).flatMap(selectRequirements);
+  const scored = [...requirements.keys()].flatMap((requirement) => [requirement, findFeature(requirement)]);
   const graded = {
     name: parsed.name ?? 'Grades',
     year: year ?? (isDefault ? 2018 : undefined),
     networks: parsed.networks ?? defaults?.networks ?? [],
-    checks: REQUIREMENTS.filter((requirement) => selected.includes(requirement) || requirements.has(requirement)),
+    checks: REQUIREMENTS.filter((requirement) => selected.includes(requirement) || scored.includes(requirement)),
     requirements,
     waived: new Set(parsed.waive?.flatMap(selectRequirements)),
     programs: parsed.programs ?? [],

@@ -1,8 +1,16 @@
 // Runs single conformance checks in virtual time against scripted imitations of a node.
 
 import { describe, expect, test } from 'vitest';
-import { dataReply, searchReply, searchResult, status, want } from '../../../src/core/protocol/packet.js';
+import {
+  dataReply,
+  privateMessage,
+  searchReply,
+  searchResult,
+  status,
+  want,
+} from '../../../src/core/protocol/packet.js';
 import { UNALIGNED_FILE } from '../../../src/coursework/conformance/fixtures.js';
+import type { ClientCall } from '../../../src/testbed/scenario/external/commands.js';
 import { encode } from '../../../src/wire/codec.js';
 import { ScriptedHarness } from './scripted-harness.js';
 
@@ -46,4 +54,46 @@ test.each(['Q2', 'W7'] as const)('a search reply with a wrong, unpacked chunk ma
     if (packet.kind === 'searchRequest') harness.emit(unpacked, from);
   });
   expect(await harness.findViolation(requirement)).toBe(requirement);
+});
+
+/** A node that acknowledges and prints rumors, learns routes from them, and sends its client's private messages. */
+class RoutingNode extends ScriptedHarness {
+  private readonly nextHops = new Map<string, number>();
+
+  constructor(fault?: 'uses a route to itself' | 'prints a route to itself' | 'ignores all peers but the first') {
+    super((packet, from) => {
+      if (packet.kind !== 'rumor' || (from > 0 && fault === 'ignores all peers but the first')) return;
+      const { origin, id } = packet;
+      const { address } = this.peer(from);
+      this.onLine(`RUMOR origin ${origin} from ${address} ID ${id} contents hello Ann`);
+      this.onLine(`PEERS ${this.peers.map((peer) => peer.address).join()}`);
+      if (origin !== this.name || fault === 'uses a route to itself') this.nextHops.set(origin, from);
+      if (origin !== this.name || fault === 'prints a route to itself') this.onLine(`DSDV ${origin} ${address}`);
+      this.emit(status([want(origin, id + 1)]), from);
+    });
+  }
+
+  override async tryClient(call: ClientCall) {
+    const { text = '', dest = '' } = call;
+    const nextHop = this.nextHops.get(dest);
+    if (nextHop !== undefined) this.emit(privateMessage(this.name, 0, text, dest, 9), nextHop);
+    return super.tryClient(call);
+  }
+}
+
+test('a node without a route to itself meets R4', async () => {
+  expect(await new RoutingNode().findViolation('R4')).toBeUndefined();
+});
+
+test.each(['uses a route to itself', 'prints a route to itself'] as const)(
+  'a node that %s violates R4',
+  async (fault) => {
+    expect(await new RoutingNode(fault).findViolation('R4')).toBe('R4');
+  },
+);
+
+test.each(['O6', 'O12'] as const)('%s does not pass if its check stops after the first line', async (requirement) => {
+  const node = new RoutingNode('ignores all peers but the first');
+  await expect(node.findViolation(requirement)).rejects.toThrow('the node did not acknowledge any rumor');
+  expect([...node.passed]).toEqual([]);
 });

@@ -102,6 +102,15 @@ test.each([
   },
 );
 
+test('runWithRetries repeats an attempt in which a responsive node did not start a search or download', async () => {
+  const check = { requirements: { Q4: 'x' } as Record<Requirement, string>, run: async () => {} };
+  const silent: CheckAttempt = { ...attempt([], []), unchecked: { note: '', reason: { kind: 'silent' } } };
+  const result = await runWithRetries(check, async (seed) => (seed === 1 ? silent : attempt(['Q4'], [])), {
+    attempts: 3,
+  });
+  expect(result.passed.has('Q4')).toBe(true);
+});
+
 describe('inspectDatagram', () => {
   const findWireViolations = (bytes: Uint8Array, hasCapabilities?: boolean) =>
     inspectDatagram(bytes, hasCapabilities).violations;

@@ -172,13 +172,34 @@ describe('requirement scoring', () => {
     expect(parts).toEqual([{ name: 'requirements', earned: 6, points: 9, explanation: 'passed: A1 A2; failed: A3' }]);
   });
 
-  test('gradeClass reports a requirement that an earlier violation hid as not tested and deducts nothing', () => {
+  test('gradeClass reports a requirement that an unrelated violation hid as not tested and deducts nothing', () => {
     const text = only('G5: 1, G1: 2, M1: 4');
     const grade = gradeOf(text, {
       conformance: conformance({ G5: 'failed', G1: { note: 'the check stopped early' }, M1: BLOCKED }),
     });
     expect(grade).toMatchObject({ total: 6, reviewNotes: [], failures: [{ cost: 1 }] });
     expect(renderStudentPage(grading(text), grade)).toMatch(/Not tested.*G1.*the check stopped early.*M1/s);
+  });
+
+  test.each([
+    ['M1', 'M2'],
+    ['F10', 'F4'],
+  ] as const)('gradeClass gives no points for a hidden requirement if its feature %s fails (%s)', (feature, hidden) => {
+    const text = only(`${hidden}: 4`);
+    const unobserved = { note: 'nothing happened', reason: { kind: 'unobserved' } } as const;
+    const observe = (states: Parameters<typeof conformance>[0]) => ({
+      conformance: conformance({ [feature]: 'failed', [hidden]: unobserved, ...states }),
+    });
+    expect(grading(text).checks).toContain(feature);
+    const { total, failures } = gradeOf(text, observe({}));
+    expect([total, failures[0]?.title]).toEqual([
+      0,
+      `the node does not meet ${feature}; this prevented the checks of ${hidden}`,
+    ]);
+    expect(gradeOf(text, observe({ [feature]: 'passed' })).total).toBe(4);
+    expect(gradeOf(text, observe({ [hidden]: 'passed' })).total).toBe(4);
+    expect(gradeOf(`${text}\nwaive: [${feature}]`, observe({})).total).toBe(4);
+    expect(gradeOf(text, observe({ [hidden]: { note: '', reason: { kind: 'machine-busy' } } })).total).toBeUndefined();
   });
 
   test.each(['crashed', 'silent'] as const)('gradeClass deducts points for checks that a %s node prevented', (kind) => {

@@ -6,6 +6,7 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { REQUIREMENTS } from '../../../src/coursework/conformance/checks/all.js';
+import { findFeature } from '../../../src/coursework/grader/features.js';
 import {
   defaultGradingFile,
   getCommandOverrides,
@@ -261,4 +262,13 @@ test('docs/reference/grading-file.md contains the default grading file', () => {
   expect(readFileSync(join(ROOT, 'docs/reference/grading-file.md'), 'utf8')).toContain(
     `\`\`\`yaml\n${defaultGradingFile()}\`\`\``,
   );
+});
+
+test('the reference lists the feature that each requirement needs', () => {
+  const reference = readFileSync(join(import.meta.dirname, '../../../docs/reference/grading-file.md'), 'utf8');
+  const documented = [...reference.matchAll(/^\| [A-Z][a-z ]+ \| ([A-Z]\d+) \| (.+) \|$/gm)].flatMap(
+    ([, feature, dependents = '']) => dependents.split(', ').map((each) => `${each} needs ${feature}`),
+  );
+  const actual = REQUIREMENTS.filter(findFeature).map((each) => `${each} needs ${findFeature(each)}`);
+  expect(documented.toSorted()).toEqual(actual.toSorted());
 });

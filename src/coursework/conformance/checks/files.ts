@@ -299,6 +299,7 @@ const downloadCheck: Check = {
     await expectLine(harness, 'O14', 'DOWNLOADING metafile of odd.bin from Ann');
     await expectLine(harness, 'O14', 'DOWNLOADING odd.bin chunk 1 from Ann');
     await expectLine(harness, 'O14', 'DOWNLOADING odd.bin chunk 3 from Ann');
+    harness.markPassed('O14');
     await expectLine(harness, 'O15', 'RECONSTRUCTED file odd.bin');
   },
 };

@@ -15,6 +15,9 @@ const rumorLinesCheck: Check = {
     const [a, b] = [harness.peer(0), harness.peer(1)];
     await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'hello Ann'));
     await expectLineAndPeers(harness, 'O6', `RUMOR origin Ann from ${a.address} ID 1 contents hello Ann`);
+    await harness.sendAndAwaitAck(b, rumor('Ann', 2, 'again'));
+    await expectLine(harness, 'O6', `RUMOR origin Ann from ${b.address} ID 2 contents again`);
+    harness.markPassed('O6');
     // P2 covers the order of the peers.
     const addresses = [0, 1, 2].map((number) => harness.peer(number).address);
     const listsPeers = (line: string) => {
@@ -30,10 +33,8 @@ const rumorLinesCheck: Check = {
     harness.markPassed('O9');
     b.send(rumor('Ann', 1, 'hello Ann'));
     await expectLineAndPeers(harness, 'O19', `RUMOR origin Ann from ${b.address} ID 1 contents hello Ann`);
-    b.send(routeRumor('Ann', 2));
-    await expectLineAndPeers(harness, 'O19', `RUMOR origin Ann from ${b.address} ID 2 contents`);
-    await harness.sendAndAwaitAck(b, rumor('Ann', 3, 'again'));
-    await expectLine(harness, 'O6', `RUMOR origin Ann from ${b.address} ID 3 contents again`);
+    b.send(routeRumor('Ann', 3));
+    await expectLineAndPeers(harness, 'O19', `RUMOR origin Ann from ${b.address} ID 3 contents`);
   },
 };
 
@@ -68,6 +69,7 @@ const statusLinesCheck: Check = {
     await syncedPeers.preloadRumors(rumor('Ann', 1, 'hello'));
     a.send(syncedPeers.vector());
     await expectLine(harness, 'O11', `IN SYNC WITH ${a.address}`);
+    harness.markPassed('O11');
     a.send(status([want('Ann', 3), want('Bob', 2)]));
     await expectLineAndPeers(harness, 'O7', `STATUS from ${a.address} peer Ann nextID 3 peer Bob nextID 2`);
   },
@@ -132,6 +134,7 @@ const privateLinesCheck: Check = {
     const a = harness.peer(0);
     a.send(privateMessage('Zoe', 0, 'for your eyes', harness.name, 4));
     await expectLine(harness, 'O13', 'PRIVATE origin Zoe hop-limit 4 contents for your eyes');
+    harness.markPassed('O13');
     await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'here'));
     await harness.runClient({ text: 'secret', dest: 'Ann' });
     await expectLine(harness, 'O4', 'CLIENT MESSAGE secret dest Ann');

@@ -92,6 +92,7 @@ async function expectForwarded(
     onward,
   ] as const;
   const received = await harness.expect(requirement, expected, () => findPrivateMessage(nextHop, text));
+  harness.markPassed('M1');
   if (received.hopLimit !== 6)
     throw new ViolationError('M2', ['the hop limit decremented from 7 to 6', onward], `hop limit ${received.hopLimit}`);
 }
@@ -99,6 +100,38 @@ async function expectForwarded(
 function findPrivateMessage(peer: ScriptedPeer, text: string): PrivateMessage | undefined {
   return peer.packets().find((packet): packet is PrivateMessage => packet.kind === 'private' && packet.text === text);
 }
+
+/** Returns whether the node has sent a private message with the given text to any peer. */
+function isSent({ peers }: Harness, text: string): boolean {
+  return peers.some((peer) => findPrivateMessage(peer, text) !== undefined);
+}
+
+/**
+ * Sends the node two rumors with its own name. Either rumor could give the node a route to itself, depending on whether
+ * it learns routes from out-of-order rumors.
+ */
+function offerRouteToSelf({ name }: Harness, from: ScriptedPeer): void {
+  for (const id of [1, 5]) from.send(rumor(name, id, 'from before the restart'));
+}
+
+/** A node reveals a route to itself by printing the route, or by using it for a client's private message. */
+const routeToSelfCheck: Check = {
+  requirements: { R4: 'A node must not store a route to itself.' },
+  async run(harness) {
+    const a = harness.peer(0);
+    offerRouteToSelf(harness, a);
+    await sendAnnRumor(harness, a, 1);
+    await harness.tryClient({ text: 'to itself', dest: harness.name });
+    // The second message shows that the node uses its routes, and that a slow node has got to the first message.
+    await harness.runClient({ text: 'to Ann', dest: 'Ann' });
+    const usesRoutes = await harness.waitFor(() => isSent(harness, 'to Ann'));
+    if (await harness.waitFor(() => isSent(harness, 'to itself'), SETTLE_TIME_MS))
+      throw new ViolationError('R4', "the node not to send a client's message for its own name to a peer");
+    const line = harness.lines().find((each) => each.startsWith(`DSDV ${harness.name} ${a.address}`));
+    if (line !== undefined) throw new ViolationError('R4', "no DSDV line for the node's own name", line);
+    if (!usesRoutes) throw new InconclusiveError("the node did not send the client's private message");
+  },
+};
 
 /**
  * Checks hop limits. This check also runs if only passive requirements are selected, because it exercises many of them:
@@ -108,13 +141,11 @@ export const HOP_LIMIT_CHECK: Check = {
   requirements: {
     M3: 'A node must drop a packet that is addressed to another node and has a hop limit of 0.',
     M6: 'A node must accept a packet that is addressed to it, regardless of the hop limit, and must not forward it.',
-    R4: 'A node must not store a route to itself.',
   },
   async run(harness) {
     const [a, b] = [harness.peer(0), harness.peer(1)];
     await sendAnnRumor(harness, a, 1);
-    // Either rumor could give the node a route to itself, depending on whether it learns routes from out-of-order rumors.
-    for (const id of [1, 5]) a.send(rumor(harness.name, id, 'from before the restart'));
+    offerRouteToSelf(harness, a);
     b.send(privateMessage('Zoe', 0, 'no hops left', 'Ann', 0));
     b.send(privateMessage('Zoe', 0, 'for the node', harness.name, 0));
     b.send(privateMessage('Zoe', 0, 'with hops left', harness.name, 5));
@@ -123,12 +154,10 @@ export const HOP_LIMIT_CHECK: Check = {
     const last = await harness.waitFor(() => findPrivateMessage(a, 'two hops left'));
     if (last === undefined) throw new InconclusiveError('the node does not forward private messages');
     await harness.wait(SETTLE_TIME_MS);
-    const everywhere = [0, 1, 2, 3, 4, 5].map((number) => harness.peer(number));
-    const isSent = (text: string) => everywhere.some((peer) => findPrivateMessage(peer, text) !== undefined);
-    if (isSent('no hops left'))
+    if (isSent(harness, 'no hops left'))
       throw new ViolationError('M3', 'the node not to forward a private message with hop limit 0');
     harness.markPassed('M3');
-    if (isSent('for the node') || isSent('with hops left'))
+    if (isSent(harness, 'for the node') || isSent(harness, 'with hops left'))
       throw new ViolationError('M6', 'the node not to forward messages that are addressed to it');
     const isPrinted = (text: string) => harness.lines().some((line) => line.includes(text));
     if (!(await harness.waitFor(() => isPrinted('with hops left'))))
@@ -145,23 +174,30 @@ const privateSendCheck: Check = {
     M8: 'A node must set the ID of its private messages to 0.',
   },
   async run(harness) {
-    const [a, b, c] = [harness.peer(0), harness.peer(1), harness.peer(2)];
+    const a = harness.peer(0);
     await sendAnnRumor(harness, a, 1);
     await harness.runClient({ text: 'to Ann', dest: 'Ann' });
     const received = await harness.waitFor(() => findPrivateMessage(a, 'to Ann'));
     const expectedPacket = privateMessage(harness.name, 0, 'to Ann', 'Ann', 9);
     const description = "the client's private message sent to the neighbor that delivered Ann's rumor";
     if (received === undefined) throw timingViolation('M1', [description, expectedPacket], harness.deadlines.reply);
+    harness.markPassed('M1');
     if (!harness.deadlines.isSourceHopLimit(received.hopLimit))
       throw new ViolationError('M2', ['hop limit 9', expectedPacket], `hop limit ${received.hopLimit}`);
-    harness.markPassed('M1', 'M2');
+    harness.markPassed('M2');
     if (received.id !== 0) throw new ViolationError('M8', ['ID 0', expectedPacket], `ID ${received.id}`);
     harness.markPassed('M8');
     await harness.tryClient({ text: 'to Absent', dest: 'Absent' });
     await harness.wait(SETTLE_TIME_MS);
-    if ([a, b, c].some((peer) => findPrivateMessage(peer, 'to Absent') !== undefined))
+    if (isSent(harness, 'to Absent'))
       throw new ViolationError('M4', 'no message to be sent to a destination without a route');
   },
 };
 
-export const ROUTING_CHECKS: readonly Check[] = [routeRumorCheck, routingTableCheck, HOP_LIMIT_CHECK, privateSendCheck];
+export const ROUTING_CHECKS: readonly Check[] = [
+  routeRumorCheck,
+  routingTableCheck,
+  routeToSelfCheck,
+  HOP_LIMIT_CHECK,
+  privateSendCheck,
+];

@@ -306,9 +306,11 @@ const searchOutputCheck: Check = {
       'O16',
       `FOUND match reading-list.txt at Ann metafile=${UNALIGNED_FILE.metahashHex} chunks=1,2,3`,
     );
+    harness.markPassed('O16');
     sendMatch(harness, 'Ann', UNALIGNED_FILE);
     sendMatch(harness, 'Bob', ALIGNED_FILE);
     await expectLine(harness, 'O17', 'SEARCH FINISHED');
+    harness.markPassed('O17');
     sendMatch(harness, 'Bob', ALIGNED_FILE);
     await harness.wait(SETTLE_TIME_MS);
     const found = countLines(harness, /^FOUND match reading-list\.txt at Ann/);

@@ -236,6 +236,7 @@ export abstract class Harness {
     return this.printed.slice(from);
   }
 
+  /** Records that requirements have passed. Call this method only after the check's last test of each requirement. */
   markPassed(...requirements: readonly Requirement[]): void {
     for (const requirement of requirements) this.passed.add(requirement);
   }
@@ -632,15 +633,14 @@ export class SyncedPeers {
 }
 
 /**
- * Waits for an output line that contains `line`, and marks the requirement as passed. Like `grep` in the test scripts
- * of the EPFL course, the match allows a prefix such as a timestamp.
+ * Waits for an output line that contains `line`. Like `grep` in the test scripts of the EPFL course, the match allows a
+ * prefix such as a timestamp.
  *
  * @throws ViolationError if no such line appears in time.
  */
 export async function expectLine(harness: Harness, requirement: `O${number}`, line: string): Promise<void> {
   const found = await harness.waitFor(() => harness.lines().some((each) => each.includes(line)));
   if (found === undefined) throw timingViolation(requirement, `the line "${line}"`, harness.deadlines.reply);
-  harness.markPassed(requirement);
 }
 
 /** Like `expectLine`, but also waits for a later PEERS line. Other output may appear between the two lines. */
