@@ -56,7 +56,7 @@ import {
   resolveAutoBuild,
   resolveProgramFiles,
 } from './external-programs.js';
-import { allowsColor, ExitError, type Io, UsageError, withUsageErrors, writeOutput } from './io.js';
+import { allowsColor, ExitError, INVALID_STATUS, type Io, UsageError, withUsageErrors, writeOutput } from './io.js';
 import { ProgressLine } from './output/format-values.js';
 import { ShortHelpParser } from './short-help.js';
 
@@ -87,8 +87,6 @@ See docs/guides/conformance.md for details of the checks.`;
 
 const DEFAULT_PROFILE: CourseProfile = { ack: 1_000, antiEntropy: 1_000 };
 const DEFAULT_ATTEMPTS = 3;
-/** Exit status if a mandatory requirement is undecided, as for an INVALID network run. */
-const INVALID_STATUS = 3;
 
 const INTERFACE_HELP =
   'node interface: sockets or stdio; with stdio, checks run in virtual time unless they require sockets (default: sockets)';

@@ -311,6 +311,9 @@ export class ErrorWithHint extends Error {
   }
 }
 
+/** Exit status for an INVALID outcome, which means that the evidence supports neither PASS nor FAIL. */
+export const INVALID_STATUS = 3;
+
 /** Ends a command with the given exit status and no error message. The command has already printed its output. */
 export class ExitError extends Error {
   constructor(readonly status: number) {

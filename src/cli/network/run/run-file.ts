@@ -38,7 +38,7 @@ import {
   readIsolationPayload,
   rerunIsolated,
 } from '../../external-programs.js';
-import { ErrorWithHint, ExitError, type Io, UsageError, writeOutput } from '../../io.js';
+import { ErrorWithHint, ExitError, INVALID_STATUS, type Io, UsageError, writeOutput } from '../../io.js';
 import { findPlaygroundUrl } from '../../web-files.js';
 import {
   formatCommand,
@@ -177,9 +177,6 @@ function createEmptyFile(file: string): void {
     throw new UsageError(`cannot write ${file}: ${(error as Error).message}`);
   }
 }
-
-/** Exit status for an INVALID outcome. */
-const INVALID_STATUS = 3;
 
 /**
  * Checks the outcomes of all strategies, and throws unless every strategy passed.
