@@ -41,10 +41,12 @@ const FAULTS = {
   'relays data requests under its own name': 'F3',
   'accepts corrupted metafiles': 'F4',
   'accepts corrupted chunks': 'F4',
+  'accepts corrupted chunks, and abandons a download after a corrupted metafile': 'F4',
   'never retransmits': 'F5',
   'saves the chunks in reverse order': 'F10 Q21',
   'requires every keyword to match': 'Q1',
   'does not forward a search that matches': 'Q2',
+  'numbers chunks from 0': 'Q2',
   'sends budgets of 0': 'Q13',
   'drops the remainder of the budget': 'Q3',
   'doubles the budget beyond 32': 'Q4',
@@ -61,6 +63,8 @@ const VARIANTS = [
   'has no fault',
   'misses every first reply and retransmits after 10 s',
   'takes 3 s to index a file',
+  'abandons a download after a corrupted block',
+  'lists chunks in descending order',
   'stops a search before the budget reaches 32',
 ] as const;
 
@@ -81,6 +85,7 @@ class ModelNode extends ScriptedHarness {
   private readonly files = new Map<string, string>();
   private readonly pending = new Map<string, () => void>();
   private readonly sources = new Map<string, string>();
+  private readonly abandoned = new Set<string>();
   private readonly acceptedAt = new Map<string, number>();
   private readonly foundLines = new Set<string>();
   private fullMatches = 0;
@@ -174,7 +179,7 @@ class ModelNode extends ScriptedHarness {
   }
 
   private fetch(key: string, source: string, resume: () => void, isFirst = true): void {
-    if (this.blocks.has(key)) return;
+    if (this.blocks.has(key) || this.abandoned.has(key)) return;
     const isSlow = this.has('misses every first reply and retransmits after 10 s');
     if (!(isSlow && isFirst)) this.pending.set(key, resume);
     this.route(dataRequest(this.name, source, 9, Buffer.from(key, 'hex')));
@@ -185,8 +190,17 @@ class ModelNode extends ScriptedHarness {
   private onData({ hashValue, data }: DataReply): void {
     const key = toHex(hashValue);
     const resume = this.pending.get(key);
-    const isTrusted = this.has(this.files.has(key) ? 'accepts corrupted metafiles' : 'accepts corrupted chunks');
-    if (resume === undefined || !(isTrusted || toHex(sha256(data)) === key)) return;
+    const checksOnlyMetafiles = this.has(
+      'accepts corrupted chunks, and abandons a download after a corrupted metafile',
+    );
+    const isTrusted = this.files.has(key)
+      ? this.has('accepts corrupted metafiles')
+      : this.has('accepts corrupted chunks') || checksOnlyMetafiles;
+    if (resume === undefined || this.abandoned.has(key)) return;
+    if (!isTrusted && toHex(sha256(data)) !== key) {
+      if (checksOnlyMetafiles || this.has('abandons a download after a corrupted block')) this.abandoned.add(key);
+      return;
+    }
     this.pending.delete(key);
     this.blocks.set(key, data);
     resume();
@@ -220,7 +234,9 @@ class ModelNode extends ScriptedHarness {
       if (matches.length < (this.has('requires every keyword to match') ? keywords.length : 1)) return [];
       const chunks = this.listChunks(key);
       const isListed = (chunk: string) => this.blocks.has(chunk) || this.has('lists chunks that it has not received');
-      const map = chunks.flatMap((chunk, i) => (isListed(chunk) ? i + 1 : []));
+      const first = this.has('numbers chunks from 0') ? 0 : 1;
+      const map = chunks.flatMap((chunk, i) => (isListed(chunk) ? first + i : []));
+      if (this.has('lists chunks in descending order')) map.reverse();
       return searchResult(name, Buffer.from(key, 'hex'), map, chunks.length);
     });
     if (results.length > 0) this.route(searchReply(this.name, origin, 9, results));

@@ -310,37 +310,52 @@ function corrupt(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Checks a download in which the metafile and the first chunk each arrive corrupted, directly followed by the correct
- * block. Only corrupted data in a request or in the file is a violation, so the verdict does not depend on timing.
+ * Creates a check of a download in which one block arrives corrupted, directly followed by the correct block. Only
+ * corrupted data in a request or in the file is a violation, so the verdict does not depend on timing.
+ *
+ * A node may abandon the download, because F5 does not require it to repeat a request that got a reply. The metafile
+ * and the chunk therefore have separate checks.
+ *
+ * @param hash Hash of the block to corrupt: the metafile or the first chunk of `UNALIGNED_FILE`.
  */
-const corruptedDownloadCheck: Check = {
-  requirements: { F4: 'A node must accept a DataReply only if its data matches the requested hash.' },
-  needsSockets: true,
-  async run(harness) {
-    const { bytes, metafile, chunks, hashes } = UNALIGNED_FILE;
-    const download = new ScriptedDownload(
-      harness,
-      await announceAnn(harness),
-      'odd.bin',
-      UNALIGNED_FILE,
-      (block, isFirst) => (isFirst && (block === metafile || block === chunks[0]) ? [corrupt(block), block] : [block]),
-    );
-    await download.startAsPrerequisite();
-    const hasCorruptedRequest = () => download.countRequests(corrupt(hashes[0] as Uint8Array)) > 0;
-    const corruptedChunk = Buffer.from(corrupt(chunks[0] as Uint8Array));
-    const hasCorruptedChunk = (contents: Uint8Array) => Buffer.from(contents).includes(corruptedChunk);
-    const result = await download.waitForFile((contents) => hasCorruptedRequest() || hasCorruptedChunk(contents));
-    if (hasCorruptedRequest())
-      throw new ViolationError(
-        'F4',
-        'requests only for the hashes in the correct metafile',
-        'a request for a hash from a corrupted metafile',
+function createCorruptedDownloadCheck(description: string, hash: Uint8Array): Check {
+  return {
+    requirements: { F4: `A node must accept ${description} only if its data matches the requested hash.` },
+    needsSockets: true,
+    async run(harness) {
+      const { bytes, chunks, hashes } = UNALIGNED_FILE;
+      const ann = await announceAnn(harness);
+      const download = new ScriptedDownload(harness, ann, 'odd.bin', UNALIGNED_FILE, (block, isFirst) =>
+        isFirst && block === UNALIGNED_FILE.block(hash) ? [corrupt(block), block] : [block],
       );
-    if (hasCorruptedChunk(result))
-      throw new ViolationError('F4', 'a download identical to the shared file', 'a file that contains corrupted data');
-    if (!bytesEqual(result, bytes)) throw new InconclusiveError('the download did not finish');
-  },
-};
+      await download.startAsPrerequisite();
+      const hasCorruptedRequest = () => download.countRequests(corrupt(hashes[0] as Uint8Array)) > 0;
+      const corruptedChunk = Buffer.from(corrupt(chunks[0] as Uint8Array));
+      const hasCorruptedChunk = (contents: Uint8Array) => Buffer.from(contents).includes(corruptedChunk);
+      const result = await download.waitForFile((contents) => hasCorruptedRequest() || hasCorruptedChunk(contents));
+      if (hasCorruptedRequest())
+        throw new ViolationError(
+          'F4',
+          'requests only for the hashes in the correct metafile',
+          'a request for a hash from a corrupted metafile',
+        );
+      if (hasCorruptedChunk(result))
+        throw new ViolationError(
+          'F4',
+          'a download identical to the shared file',
+          'a file that contains corrupted data',
+        );
+      if (bytesEqual(result, bytes)) return;
+      // The unfinished download shows that the node rejected the block only if the node can finish another download.
+      const control = new ScriptedDownload(harness, ann, 'short.bin', SHORT_FILE);
+      const wasRejected =
+        download.countRequests(hash) > 0 &&
+        (await control.start()) &&
+        bytesEqual(await control.waitForFile(), SHORT_FILE.bytes);
+      if (!wasRejected) throw new InconclusiveError('the download did not finish');
+    },
+  };
+}
 
 /** Checks a download in which every reply arrives twice. The file ends with a full chunk. */
 const duplicateReplyCheck: Check = {
@@ -376,7 +391,8 @@ const retransmissionCheck: Check = {
 
 export const FILE_CHECKS: readonly Check[] = [
   retransmissionCheck,
-  corruptedDownloadCheck,
+  createCorruptedDownloadCheck('a metafile', UNALIGNED_FILE.metahash),
+  createCorruptedDownloadCheck('a chunk', UNALIGNED_FILE.hashes[0] as Uint8Array),
   duplicateReplyCheck,
   downloadCheck,
   chunkSizeCheck,

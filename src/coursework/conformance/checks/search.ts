@@ -107,8 +107,9 @@ async function checkReply(harness: Harness, { origin, destination, results }: Se
   const count = await countChunks(harness, metafileHash);
   if (count === undefined) throw fail('the metahash of the file');
   const chunks = listChunks(count).join();
-  if (chunkMap.join() !== chunks || chunkCount !== count)
-    throw fail(`chunks ${chunks.join()} of ${count}`, `chunks ${chunkMap.join()} of ${chunkCount}`);
+  // Q2 prescribes no order for the chunk map.
+  if (chunkMap.toSorted((one, other) => one - other).join() !== chunks || chunkCount !== count)
+    throw fail(`chunks ${chunks} of ${count}`, `chunks ${chunkMap.join()} of ${chunkCount}`);
 }
 
 /**
