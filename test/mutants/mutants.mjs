@@ -444,7 +444,7 @@ export const MUTANTS = [
   {
     name: 'unfinished-schedule-passes',
     file: 'src/testbed/checker/run-evidence.ts',
-    find: 'this.wasCutShort = true;',
+    find: 'this.unfinishedSchedule ??= reason;',
     replace: '',
     testFile: 'test/testbed/runner/verdicts.test.ts',
   },
