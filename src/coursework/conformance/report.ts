@@ -273,7 +273,9 @@ export function suggestNextStep(result: ConformanceResult): string {
   if (undecided?.reason?.kind === 'blocked')
     return `test ${undecided.reason.by} first (--only ${undecided.reason.by}), because the check of ${undecided.requirement} depends on it`;
   const tested = new Set(results.flatMap(({ requirement, state }) => (state === 'skipped' ? [] : requirement)));
-  if (tested.size === 0) return 'see docs/guides/conformance.md for how to start a node and its client';
+  // A program that could not start is among the failures, so a crash here concerns the feature under test.
+  if (tested.size === 0 && undecided?.reason?.kind !== 'crashed')
+    return 'see docs/guides/conformance.md for how to start a node and its client';
   if (undecided !== undefined)
     return `${undecided.requirement} could not be tested; see ${formatDocLinks(undecided.requirement)}`;
   const [untested] = getUntestedResults(results, requiredIds);

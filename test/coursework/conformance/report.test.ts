@@ -286,6 +286,11 @@ describe('suggestNextStep', () => {
       'see docs/guides/conformance.md for how to start a node and its client',
     );
   });
+
+  test('suggestNextStep links to the chapter if the client refused the only selected feature', () => {
+    const requirements = [{ ...makeResult('F1', 'skipped'), reason: { kind: 'crashed' } as const }];
+    expect(suggestNextStep({ failures: [], requirements })).toMatch(/^F1 could not be tested; see .*files\.md$/);
+  });
 });
 
 test('suggestNextStep treats an untested O4 as mandatory in 2019 but not in 2018', () => {

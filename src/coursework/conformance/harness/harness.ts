@@ -330,12 +330,13 @@ export abstract class Harness {
     if (clientUnderTest !== undefined && Object.keys(call).join() === 'text')
       this.failures.push(programFailedError(clientUnderTest, exit).message);
     const reason = exit.crash ?? exit.lines.at(-1)?.text ?? exit.reason;
-    throw new InconclusiveError(
-      clientUnderTest === 'the node'
-        ? `the node rejected the message: ${reason}`
-        : `the client failed: ${reason}; use --client to specify the client command`,
-      { kind: clientUnderTest === undefined ? 'no-client' : 'crashed' },
-    );
+    if (clientUnderTest === undefined)
+      throw new InconclusiveError(
+        `Peerster's own client cannot control the node (${reason}); use --client to specify the node's client`,
+        { kind: 'no-client' },
+      );
+    const problem = clientUnderTest === 'the node' ? 'the node rejected the message' : 'the client failed';
+    throw new InconclusiveError(`${problem}: ${reason}`, { kind: 'crashed' });
   }
 
   /**
