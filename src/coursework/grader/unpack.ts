@@ -35,7 +35,8 @@ const MAX_EXPANSION_RATIO = 20;
 const MAX_FILES = 200_000;
 /** PATH_MAX on Linux. */
 const MAX_PATH_CHARS = 4_096;
-const LIMIT_EXCEEDED_MESSAGE = 'the extracted contents exceed the limit on size or number of files';
+const LIMIT_EXCEEDED_MESSAGE =
+  'the extracted contents exceed the limit on size or number of files, and may fill your disk';
 
 export function hasArchiveExtension(name: string): boolean {
   return ARCHIVE.test(name);
@@ -163,13 +164,20 @@ export class ExtractionBudget {
   }
 }
 
+/** Explains an error message of the ZIP or tar library. */
+function describeDamage(message: string): string {
+  return `damaged or unsupported archive (${message})`;
+}
+
 /** Maps the absolute path of each link in an archive to the absolute path of its target. */
 type Links = Map<string, string>;
 
 async function extractZip(archive: string, { directory, budget, onFailure }: Extraction): Promise<Links> {
   const links: Links = new Map();
   // The ZIP reader rejects entries whose actual size differs from their declared size.
-  const zip = await openPromise(archive, { decodeStrings: false });
+  const zip = await openPromise(archive, { decodeStrings: false }).catch((error: Error) => {
+    throw new Error(describeDamage(error.message));
+  });
   // If an entry fails before its stream is consumed, a later error on the stream would end the whole process.
   const openEntry = async (entry: Entry) => (await zip.openReadStreamPromise(entry)).on('error', () => {});
   for await (const entry of zip.eachEntry()) {
@@ -229,13 +237,18 @@ function extractTar(archive: string, { directory, budget, onFailure }: Extractio
   const onwarn = (code: string, message: string, data: object): void => {
     const { entry } = data as { readonly entry?: ReadEntry };
     if (code === 'TAR_ENTRY_INFO' || code === 'TAR_ENTRY_UNSUPPORTED') return;
-    if (code !== 'TAR_ENTRY_ERROR' || entry === undefined)
-      throw new Error(`damaged or unsupported archive (${message})`);
+    if (code !== 'TAR_ENTRY_ERROR' || entry === undefined) throw new Error(describeDamage(message));
     onFailure(resolveEntryPath(directory, entry.path), message);
   };
   // In asynchronous mode, the library throws some errors outside its promise, which would end the whole process.
   // Zstandard and Brotli stay disabled because a single chunk of either format can expand to gigabytes.
   const reading = { file: archive, sync: true, maxReadSize: TAR_READ_BYTES, zstd: false, brotli: false } as const;
-  extract({ ...reading, cwd: directory, preserveOwner: false, filter, onwarn });
+  try {
+    extract({ ...reading, cwd: directory, preserveOwner: false, filter, onwarn });
+  } catch (error) {
+    // Fatal errors bypass `onwarn`. Their prefix would confuse, because any file that is not a ZIP file ends up here.
+    if (!(error instanceof Error && 'tarCode' in error)) throw error;
+    throw new Error(describeDamage(error.message.replace(/^TAR_\w+: /, '')));
+  }
   return links;
 }

@@ -320,7 +320,7 @@ test('findSubmissions reports an error for each student who submitted no program
     bob: 'no program found, only report.pdf',
     cleo: 'no program found: the directory is empty or contains only symbolic links',
     dan: `cannot read dan.rar: unsupported archive format; ${ADVICE}`,
-    eve: expect.stringMatching(/^cannot read eve\.zip: /),
+    eve: expect.stringMatching(/^cannot read eve\.zip: damaged or unsupported archive \(/),
   });
   const locked = Buffer.from(encodeZip([{ name: 'main.go' }]))
     .toString('latin1')
@@ -477,7 +477,7 @@ test('nested archives count toward the same extraction limit', async () => {
   writeZip(join(inner, 'inner.zip'), [{ name: 'main.go', claimedSize: 2 ** 29 - 10 }]);
   await create({ file: join(outer, 'eve.tar'), cwd: inner }, ['inner.zip']);
   expect(await find(outer)).toMatchObject({
-    eve: `cannot read inner.zip: the extracted contents exceed the limit on size or number of files; ${ADVICE}`,
+    eve: `cannot read inner.zip: the extracted contents exceed the limit on size or number of files, and may fill your disk; ${ADVICE}`,
   });
 });
 
