@@ -76,6 +76,13 @@ test('the refusal of an endless workload suggests "end" only if messages may rem
   expect(await check('noneLost')).toMatch(/set "messages" or "until" on the workload$/m);
 });
 
+test('the refusal of a late workload suggests a longer run only if the workload stops by itself', async () => {
+  const check = async (limit: string) =>
+    (await run('network', 'check', write(`workload: { every: 1 s${limit} }\nend: 20 s\nassert: noneLost`))).io.stderr;
+  expect(await check(', messages: 30')).toContain('until: 10 s), or increase "end"');
+  expect(await check('')).not.toContain('increase');
+});
+
 test('network run checks restarts against the engine and the programs of the command line', async () => {
   for (const flag of ['--engine=processes', '--node=cat'])
     expect((await run('network', 'run', write(RESTART), flag)).io.stderr).toContain('n2 runs as a process');

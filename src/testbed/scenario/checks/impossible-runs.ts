@@ -98,9 +98,11 @@ function* lateMessageProblems(scenario: Scenario): Generator<ScenarioProblem> {
     // `timeoutProblems` covers a workload that outlasts the timeout.
     else if (end.kind === 'at' ? lastMs >= endMs : lastMs === endMs) {
       const until = Math.floor(Math.min((where.start + endMs) / 2, endMs - longestWithin));
+      // A longer run helps only a workload that stops by itself, and it keeps all of that workload's messages.
+      const alternative = Number.isFinite(lastMs) ? `, or ${extend}` : '';
       const advice =
         until >= where.start
-          ? `stop the workload earlier with "until" (for example, until: ${formatTimeLimit(until)})`
+          ? `stop the workload earlier with "until" (for example, until: ${formatTimeLimit(until)})${alternative}`
           : `${extend}, and stop the workload earlier with "until"`;
       yield { where, message: `the workload lasts until ${ending}, ${reason}; ${advice}` };
     }
