@@ -21,6 +21,7 @@ test.each([
   [`${ENDLESS}\nassert: { residue: { atMost: 0 } }`, 'the workload lasts until the run ends'],
   [`${ENDLESS}\nassert: { coverage: { at: 20 s, atLeast: 100% } }`, 'the workload lasts until the run ends'],
   ['workload: { every: 1 s, messages: 61 }\nassert: noneLost', 'the workload lasts until the run times out at 60 s'],
+  ['workload: { every: 200 ms, until: 9.9 s }\nend: 9.9 s\nassert: noneLost', 'the workload lasts until the run ends'],
   ['workload: { once: 1 min }\nassert: noneLost', 'this message is published when the run times out'],
   [
     'timeline: { at: 5 s, publish: { from: n1, text: a } }\nend: 5 s\nassert: noneLost',

@@ -93,10 +93,11 @@ function* lateMessageProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const isTooLate = `this message is published when ${ending}, ${reason}; publish it earlier, or ${extend}`;
   const longestWithin = Math.max(...assertions.map((each) => deadlineOf(each)?.within ?? 0));
   for (const where of workload) {
-    const lastMs = knownEndOf(where);
+    // A workload lasts until its `until` unless it runs out of messages, even if its last message is due slightly earlier.
+    const lastMs = Math.min(where.end ?? Infinity, knownEndOf({ ...where, end: Infinity }));
     if (where.start === endMs) yield { where, message: isTooLate };
     // `timeoutProblems` covers a workload that outlasts the timeout.
-    else if (end.kind === 'at' ? lastMs >= endMs : lastMs === endMs) {
+    else if (lastMs >= endMs && (end.kind === 'at' || knownEndOf(where) <= endMs)) {
       const until = Math.floor(Math.min((where.start + endMs) / 2, endMs - longestWithin));
       // A longer run helps only a workload that stops by itself, and it keeps all of that workload's messages.
       const alternative = Number.isFinite(lastMs) ? `, or ${extend}` : '';
