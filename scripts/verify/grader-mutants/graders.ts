@@ -36,6 +36,8 @@ export interface Subject {
   readonly scratch: string;
   /** Name of a changed file, which determines the example node and the checks. */
   readonly file: string;
+  /** Whether to accept a result on an overloaded machine. A mutant that floods the checker overloads it every time. */
+  readonly isLastAttempt: boolean;
 }
 
 /** The reasons why the graders rejected a program. A reason is undefined if that grader accepted the program. */
@@ -64,19 +66,19 @@ function getCommand({ python, file }: Subject): string {
 
 type Step = 'networks' | { readonly only: readonly Requirement[]; readonly hasClient: boolean };
 
-/** Returns the steps that can detect a change in a file, starting with the step that is most likely to. */
+/** Returns the steps that can detect a change in a file, starting with those that kill the most mutants. */
 function getSteps(file: string, { requirements }: GradingConfig): readonly Step[] {
-  const onSockets = (only: readonly Requirement[]) => ({ only, hasClient: true });
-  if (file === 'files.py') return [onSockets(FILES), onSockets(SEARCH)];
-  if (file === 'search.py') return [onSockets(SEARCH), onSockets(FILES)];
-  const gossip: Step[] = [
+  const withClient = (only: readonly Requirement[]) => ({ only, hasClient: true });
+  const startWith = (first: readonly Requirement[], chapter: readonly Requirement[]) =>
+    [...first.map((each) => [each]), chapter.filter((each) => !first.includes(each))].map(withClient);
+  if (file === 'files.py') return [...startWith(['F10', 'F2'], FILES), withClient(SEARCH)];
+  if (file === 'search.py') return [...startWith(['Q2', 'Q4'], SEARCH), withClient(FILES)];
+  return [
     { only: GOSSIP.filter((each) => requirements.has(each)), hasClient: false },
     { only: GOSSIP, hasClient: false },
     'networks',
-    onSockets(GOSSIP_ON_SOCKETS),
+    withClient(GOSSIP_ON_SOCKETS),
   ];
-  // The later chapters send their packets with the functions of routing.py.
-  return file === 'routing.py' ? [...gossip, onSockets([...FILES, ...SEARCH])] : gossip;
 }
 
 /**
@@ -94,14 +96,17 @@ export async function testInSteps(subject: Subject): Promise<Verdicts> {
     return isVisible ? failures[0]?.title : undefined;
   };
   const verdicts: Verdicts = { warnings: [] };
-  for (const step of getSteps(subject.file, grading)) {
+  const steps = getSteps(subject.file, grading);
+  for (const step of steps) {
+    // The last step covers another part of the node. It is too costly to run only for the chance of a lost point.
+    if (step === steps.at(-1) && verdicts.conform !== undefined) break;
     if (step === 'networks') {
       verdicts.grade ??= findDeduction(await runNetworks(subject, grading));
       continue;
     }
     const canLosePoints = (each: Requirement) =>
       verdicts.grade === undefined && step.hasClient && grading.requirements.has(each);
-    // The first step has already checked the points that need no client.
+    // The points that need no client belong to the first step.
     const only = verdicts.conform === undefined ? step.only : step.only.filter(canLosePoints);
     if (only.length === 0) continue;
     const client = step.hasClient ? ['--client', getCommand(subject)] : [];
@@ -140,7 +145,7 @@ async function conform(subject: Subject, only: readonly Requirement[], flags: re
   if (stdout === '') throw new Error(`peerster conform failed: ${output}`);
   const report: ConformanceReport = JSON.parse(stdout);
   const busy = report.requirements.find(({ reason }) => reason?.kind === 'machine-busy');
-  if (busy !== undefined) throw new Error(busy.note);
+  if (busy !== undefined && !subject.isLastAttempt) throw new Error(busy.note);
   const select = (wanted: string) =>
     report.requirements.flatMap(({ requirement, state }) => (state === wanted ? [requirement] : []));
   const failed = report.failures.length > 0 ? 'crash' : select('failed').join(' ');

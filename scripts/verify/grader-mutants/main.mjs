@@ -15,7 +15,7 @@ import { summarize } from './summary.mjs';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const RESULTS = `${root}.cache/grader-mutants`;
-/** Number of times that a program is tested before an overloaded machine or a failed grader fails the check. */
+/** Maximum number of times that a program is tested if the machine is overloaded or a grader fails. */
 const MAX_ATTEMPTS = 3;
 
 const { values, positionals } = parseArgs({
@@ -54,7 +54,7 @@ const hash = (data) => createHash('sha256').update(data).digest('hex').slice(0, 
 const build = hash(readFileSync(peerster));
 
 /** Returns the verdicts of both graders. A control must also pass the complete commands on sockets. */
-async function test(program) {
+async function test(program, isLastAttempt) {
   const scratch = mkdtempSync(`${work}/program-`);
   const directory = `${scratch}/node`;
   const isControl = controls.includes(program);
@@ -66,7 +66,14 @@ async function test(program) {
     if (isControl) cpSync(`${original}/${name}`, `${directory}/${name}`, { recursive: true });
     else symlinkSync(`${original}/${name}`, `${directory}/${name}`);
   }
-  const subject = { peerster, python: `${python} -S`, directory, scratch, file: Object.keys(program.files)[0] };
+  const subject = {
+    peerster,
+    python: `${python} -S`,
+    directory,
+    scratch,
+    file: Object.keys(program.files)[0],
+    isLastAttempt,
+  };
   try {
     const verdicts = await testInSteps(subject);
     const isAccepted = (verdicts.conform ?? verdicts.grade) === undefined;
@@ -93,7 +100,7 @@ async function testPending() {
     const { name } = program;
     const start = performance.now();
     try {
-      const verdicts = await test(program);
+      const verdicts = await test(program, attempt === MAX_ATTEMPTS);
       const seconds = Math.round((performance.now() - start) / 1_000);
       const result = { name, isControl: controls.includes(program), build, ...verdicts };
       writeFileSync(path, JSON.stringify(result));

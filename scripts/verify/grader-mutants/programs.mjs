@@ -22,9 +22,12 @@ export const SOURCE_PATHS = new Map([
  * @property {Record<string, string>} files Text of the changed files, by file name.
  */
 
+/** The earlier chapters of the guide are not mutated, because they repeat node.py and would count gossip twice. */
+const MUTATED_PATHS = ['node.py', 'guide/files.py', 'guide/search.py'].map((path) => `${EXAMPLES}/${path}`);
+
 /** @returns {Program[]} */
 export function listMutants() {
-  const argv = [`${here}mutate.py`, ...SOURCE_PATHS.values()];
+  const argv = [`${here}mutate.py`, ...MUTATED_PATHS];
   /** @type {{ name: string, file: string, text: string }[]} */
   const mutants = JSON.parse(execFileSync('python3', argv, { encoding: 'utf8', maxBuffer: 2 ** 26 }));
   return mutants.map(({ name, file, text }) => ({ name, files: { [file]: text } }));

@@ -1,10 +1,25 @@
 // Computes the kill rates of the graders, and compares the survivors with survivors.yaml.
 
-/** The graders, with the minimum percentage of the wrong mutants that each must kill. */
 const GRADERS = /** @type {const} */ ([
-  { key: 'conform', title: 'peerster conform', target: 90 },
-  { key: 'grade', title: 'the default grade', target: 70 },
+  { key: 'conform', title: 'peerster conform' },
+  { key: 'grade', title: 'the default grade' },
 ]);
+
+/**
+ * The reported kill rates, with their targets in percent. The target of `conform` includes warnings, because no check
+ * may fail a node for a requirement that is not part of the course.
+ *
+ * @type {readonly { title: string, target: number, kills: (result: Result) => boolean }[]}
+ */
+const RATES = [
+  {
+    title: 'peerster conform with warnings',
+    target: 90,
+    kills: ({ conform, warnings }) => conform !== undefined || warnings.length > 0,
+  },
+  { title: 'peerster conform without warnings', target: 0, kills: ({ conform }) => conform !== undefined },
+  { title: 'the default grade', target: 70, kills: ({ grade }) => grade !== undefined },
+];
 
 /** @typedef {import('./graders.js').Verdicts & { name: string, isControl: boolean }} Result */
 
@@ -44,21 +59,17 @@ export function summarize(results, survivors, isComplete) {
   const crashing = wrong.filter(({ conform }) => conform === 'crash');
   const running = wrong.filter((result) => !crashing.includes(result));
   lines.push('', `${wrong.length} wrong mutants, ${correct.length - controls} correct mutants, ${controls} controls`);
-  for (const { key, title, target } of GRADERS) {
-    lines.push(
-      `${title} kills ${formatRate(wrong, key)}, target ${target}%; of the mutants that do not crash, ${formatRate(running, key)}`,
-    );
-    if (isComplete && 100 * countKills(wrong, key) < target * wrong.length)
+  for (const { title, target, kills } of RATES) {
+    const rates = `${formatRate(wrong, kills)}; without the mutants that crash, ${formatRate(running, kills)}`;
+    lines.push(`${title} kills ${rates}`);
+    if (isComplete && 100 * wrong.filter(kills).length < target * wrong.length)
       problems.push(`${title} misses its target of ${target}%`);
   }
   return { lines, problems };
 }
 
-/** @type {(mutants: readonly Result[], grader: 'conform' | 'grade') => number} */
-const countKills = (mutants, grader) => mutants.filter((result) => result[grader] !== undefined).length;
-
-/** @type {(mutants: readonly Result[], grader: 'conform' | 'grade') => string} */
-const formatRate = (mutants, grader) => {
-  const kills = countKills(mutants, grader);
-  return `${kills} of ${mutants.length} (${((100 * kills) / (mutants.length || 1)).toFixed(1)}%)`;
+/** @type {(mutants: readonly Result[], kills: (result: Result) => boolean) => string} */
+const formatRate = (mutants, kills) => {
+  const { length } = mutants.filter(kills);
+  return `${length} of ${mutants.length} (${((100 * length) / (mutants.length || 1)).toFixed(1)}%)`;
 };
