@@ -39,7 +39,9 @@ for (const [index, step] of steps.entries()) {
   const log = openSync(`${path}.log`, 'a');
   make = spawn('make', [step], { env, stdio: ['ignore', log, log] });
   closeSync(log);
-  const [status] = await once(make, 'exit');
+  const [status, signal] = await once(make, 'exit');
+  // The exit of an interrupted step can be reported before this process handles its own signal.
+  if (signal === 'SIGINT') stopSignal ??= signal;
   if (status === 0) {
     finishLine('ok');
     writeFileSync(`${path}.passed`, '');
