@@ -106,7 +106,6 @@ wrong:
     mutants:
       - "files.py on_data_reply: if reply.hash_value in self.requests and sha256(reply.data).digest() >= reply.hash_value"
       - "search.py download: found = [node for key, node in self.found if key >= metahash]"
-      - "search.py on_search_request: if key in self.recent or request.origin >= self.name"
   - reason: A download from a silent source never fails with an error (F5). Observing that would take minutes.
     mutants:
       - 'files.py fetch: return print(source, "is not responding") => return'

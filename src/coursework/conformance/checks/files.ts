@@ -180,10 +180,16 @@ const unusualBlocksCheck: Check = {
   },
 };
 
+/**
+ * Maximum number of requests for one block that a scripted peer answers. A node that requests a block again after every
+ * reply would otherwise flood the checker, which would then report an overloaded machine.
+ */
+const MAX_REPLIES_PER_BLOCK = 100;
+
 /** A download by the node from a scripted peer that has the whole file. */
 export class ScriptedDownload {
-  /** The valid hashes that the node has requested, in hexadecimal. */
-  private readonly requested = new Set<string>();
+  /** The number of requests for each valid hash that the node has requested. The keys are hexadecimal. */
+  private readonly requested = new Map<string, number>();
 
   /**
    * Makes `source` answer the node's requests to Ann for the blocks of `file`.
@@ -205,9 +211,10 @@ export class ScriptedDownload {
       const block = file.block(hashValue);
       if (block === undefined) return;
       const key = Buffer.from(hashValue).toString('hex');
-      const payloads = toReplies(block, !this.requested.has(key));
-      this.requested.add(key);
-      for (const data of payloads) source.send(dataReply('Ann', origin, 9, hashValue, data));
+      const count = (this.requested.get(key) ?? 0) + 1;
+      this.requested.set(key, count);
+      if (count > MAX_REPLIES_PER_BLOCK) return;
+      for (const data of toReplies(block, count === 1)) source.send(dataReply('Ann', origin, 9, hashValue, data));
     };
   }
 

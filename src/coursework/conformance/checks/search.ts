@@ -236,11 +236,12 @@ const duplicateCheck: Check = {
   needsSockets: true,
   async run(harness) {
     const ann = await announceAnn(harness);
-    await harness.announceRoute(ann, rumor('Bob', 1, 'hello from Bob'));
+    // The two origins sort before and after the node's name, which exposes a wrong comparison with that name.
+    await harness.announceRoute(ann, rumor('Zoe', 1, 'hello from Zoe'));
     const count = (origin: string, keyword: string) =>
       Math.max(...harness.peers.map((peer) => findBudgets([peer], origin, [keyword]).length));
     const others = [
-      ['Bob', 'twice'],
+      ['Zoe', 'twice'],
       ['Ann', 'once'],
     ] as const;
     ann.send(searchRequest('Ann', 5, ['twice']));
