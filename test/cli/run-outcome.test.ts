@@ -58,7 +58,10 @@ test('no replay link is created if it would exceed the maximum length', async ()
 
 function runWith(...requirements: readonly string[]): ScenarioRun {
   const violations = requirements.map((requirement) => ({ requirement }));
-  return { result: { violations, machine: { overloadReasons: ['busy'] } } } as unknown as ScenarioRun;
+  return {
+    assertionResults: [],
+    result: { violations, machine: { overloadReasons: ['busy'] } },
+  } as unknown as ScenarioRun;
 }
 
 test('the hint for a nondeterministic failure suggests --repeat and does not suggest shrinking', async () => {
