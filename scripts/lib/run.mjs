@@ -28,7 +28,13 @@ export function run(program, argv, { cwd, env = {} } = {}) {
   });
 }
 
-/** Runs a program and resolves to its combined output. Throws unless the program exits with status 0. */
+/**
+ * Runs a program and resolves to its combined output. Throws unless the program exits with status 0.
+ *
+ * @param {string} program
+ * @param {Parameters<typeof run>[1]} argv
+ * @param {Parameters<typeof run>[2]} [options]
+ */
 export async function runOrThrow(program, argv, options) {
   const { status, output } = await run(program, argv, options);
   if (status !== 0) throw new Error(`${program} ${argv.join(' ')} exited with status ${status}: ${output}`);

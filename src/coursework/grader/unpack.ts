@@ -248,7 +248,7 @@ function extractTar(archive: string, { directory, budget, onFailure }: Extractio
   } catch (error) {
     // Fatal errors bypass `onwarn`. Their prefix would confuse, because any file that is not a ZIP file ends up here.
     if (!(error instanceof Error && 'tarCode' in error)) throw error;
-    throw new Error(describeDamage(error.message.replace(/^TAR_\w+: /, '')));
+    throw new Error(describeDamage(error.message.replace(/^TAR_\w+: /, '')), { cause: error });
   }
   return links;
 }
