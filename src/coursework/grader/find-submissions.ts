@@ -222,7 +222,7 @@ class SubmissionFinder {
           ...getChildLocation(location, name, student),
           isClass: false,
           isAttributed: student !== stem,
-          // A student must not get further budgets by imitating an export.
+          // Only entries of the class export get their own extraction limit, so a nested export cannot evade the limit.
           ...(location.isClass && { budget: new ExtractionBudget(), isExtracted: false }),
         });
         for (const each of found) idsInCanvas.set(each, idInCanvas);

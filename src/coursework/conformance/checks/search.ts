@@ -439,7 +439,7 @@ const foundDownloadCheck: Check = {
     await startSearch(harness);
     sendMatch(harness, 'Ann', UNALIGNED_FILE);
     sendMatch(harness, 'Bob', ALIGNED_FILE);
-    // The line shows that the node has processed both replies. O17 covers a missing line.
+    // SEARCH FINISHED shows that the node has processed both replies. If it is missing, the check of O17 reports that.
     await harness.waitFor(() => countLines(harness, FINISHED_LINE) > 0);
     await new ScriptedDownload(harness, ann, 'reading-list.txt', UNALIGNED_FILE).expectCopy('Q21', {
       namesSource: false,
