@@ -214,9 +214,10 @@ async function handleJsonCall(
     const text = formatResponse(await readUnaryResponse(method.call(message, context)), method);
     return void response.writeHead(200, { 'content-type': 'application/json' }).end(text);
   }
-  const responses = await startStream(method.call(message, context));
-  response.writeHead(200, { 'content-type': 'application/x-ndjson' });
-  await pipeline(toLines(responses, method), response);
+  await withStream(method.call(message, context), async (responses) => {
+    response.writeHead(200, { 'content-type': 'application/x-ndjson' });
+    await pipeline(toLines(responses, method), response);
+  });
 }
 
 function parseRequest(bytes: Uint8Array, { descriptor }: DecodedMethod): Message {
@@ -360,17 +361,18 @@ async function sendFile(
   metahash: string,
   name?: string,
 ): Promise<void> {
-  const responses = await startStream(node.readFile({ metahash }));
-  const file = await findFile(node, metahash.toLowerCase());
-  response.writeHead(200, {
-    'content-type': 'application/octet-stream',
-    'content-length': String(file.sizeBytes),
-    'content-disposition': `attachment; filename*=UTF-8''${encodeFilename(name ?? file.name)}`,
-    'x-content-type-options': 'nosniff',
+  await withStream(node.readFile({ metahash }), async (responses) => {
+    const file = await findFile(node, metahash.toLowerCase());
+    response.writeHead(200, {
+      'content-type': 'application/octet-stream',
+      'content-length': String(file.sizeBytes),
+      'content-disposition': `attachment; filename*=UTF-8''${encodeFilename(name ?? file.name)}`,
+      'x-content-type-options': 'nosniff',
+    });
+    if (response.req.method === 'HEAD') return void response.end();
+    const data = mapStream(responses, (each) => each.data);
+    await pipeline(data, response, { signal });
   });
-  if (response.req.method === 'HEAD') await responses.return();
-  const data = mapStream(responses, (each) => each.data);
-  await pipeline(data, response, { signal });
 }
 
 /** Returns the description of a file. The file must exist, so call this only after ReadFile has responded. */
@@ -420,23 +422,23 @@ async function readMessage(request: IncomingMessage): Promise<Buffer> {
 }
 
 /**
- * Waits for the first item of a stream, so that an early error can still set the HTTP status. Returns the entire
- * stream, including the first item.
+ * Waits for the first item of a stream, so that an early error can still set the HTTP status. Then passes the entire
+ * stream to `use`, and afterward ends the stream even if `use` has read nothing.
  */
-async function startStream<Item>(items: AsyncIterable<Item>): Promise<AsyncGenerator<Item, void>> {
+async function withStream<T>(items: AsyncIterable<T>, use: (items: AsyncIterable<T>) => Promise<void>): Promise<void> {
   const iterator = items[Symbol.asyncIterator]();
-  return continueStream(iterator, await iterator.next());
+  try {
+    await use(continueStream(iterator, await iterator.next()));
+  } finally {
+    await iterator.return?.();
+  }
 }
 
 async function* continueStream<Item>(
   iterator: AsyncIterator<Item>,
   first: IteratorResult<Item>,
 ): AsyncGenerator<Item, void> {
-  try {
-    for (let item = first; item.done !== true; item = await iterator.next()) yield item.value;
-  } finally {
-    await iterator.return?.();
-  }
+  for (let item = first; item.done !== true; item = await iterator.next()) yield item.value;
 }
 
 /** Converts a gRPC error to a ConnectError. `details` is the encoded google.rpc.Status, if there is one. */

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test, vi } from 'vitest';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { isEqual, seededBytes } from '../../support/bytes.js';
 import { newDirectory } from '../../support/test-directory.js';
@@ -100,4 +100,14 @@ test('an aborted upload shares nothing and causes no internal error', async () =
   expect((await put(web.url, 'whole', 'x')).status).toBe(200);
   expect((await client.listFiles({})).files.map(({ name }) => name)).toEqual(['whole']);
   expect(internalErrors).toEqual([]);
+});
+
+test('a HEAD request releases the file, so that its chunks can be freed', async () => {
+  const { web } = await startWebServer(node);
+  const { metahash } = JSON.parse((await put(web.url, 'film', 'x')).text).file;
+  const content = node.files.content(metahash) as AsyncGenerator<Uint8Array>;
+  vi.spyOn(node.files, 'content').mockReturnValue(content);
+  const release = vi.spyOn(content, 'return');
+  await sendRequest(`${web.url}/files/${metahash}`, { method: 'HEAD' });
+  await expect.poll(() => release).toHaveBeenCalled();
 });
