@@ -4,8 +4,8 @@ import type { X509Certificate } from 'node:crypto';
 
 /**
  * Returns a field of a certificate's subject, or an empty string if the field is missing. CN contains the client's name
- * and OU contains its scope. Node.js prints one field per line and escapes line breaks in values.
+ * and OU contains its scope. If the field is repeated, the first value counts.
  */
-export function getSubjectField({ subject }: X509Certificate, part: 'CN' | 'OU'): string {
-  return new RegExp(`^${part}=(.*)$`, 'm').exec(subject ?? '')?.[1] ?? '';
+export function getSubjectField(certificate: X509Certificate, part: 'CN' | 'OU'): string {
+  return [certificate.toLegacyObject().subject?.[part]].flat()[0] ?? '';
 }

@@ -58,7 +58,9 @@ export async function renewServerCertificate(
   const known = directory.has('server.pem')
     ? listCertificateHosts(new X509Certificate(directory.read('server.pem')))
     : [];
-  const names = [...new Set([...listLocalHosts(), ...hosts, ...known])];
+  // The list starts with the hosts that users have added, and ends with the hosts of the latest machines.
+  const kept = known.filter((_, index) => index < MAX_HOSTS / 2 || index >= known.length - MAX_HOSTS / 2);
+  const names = [...new Set([...hosts, ...kept, ...listLocalHosts()])];
   directory.replace(
     'server.pem',
     await createServerCertificate(
@@ -164,10 +166,10 @@ export function listLocalHosts(): string[] {
   return [...new Set([SERVER_NAME, 'localhost', hostname().toLowerCase(), '127.0.0.1', '::1', ...ips])];
 }
 
-/** Returns the DNS names and IP addresses that a certificate covers, up to `MAX_HOSTS`. */
+/** Returns the DNS names and IP addresses that a certificate covers. */
 export function listCertificateHosts({ subjectAltName = '' }: X509Certificate): string[] {
   const hosts = [...subjectAltName.matchAll(/(?:DNS|IP Address):([^,]+)/g)].map(([, host = '']) => host);
-  return hosts.map((host) => (isIP(host) === 6 ? shorten(host) : host)).slice(0, MAX_HOSTS);
+  return hosts.map((host) => (isIP(host) === 6 ? shorten(host) : host));
 }
 
 /** Converts an IPv6 address to its canonical form, for example 0:0:0:0:0:0:0:1 to ::1. */

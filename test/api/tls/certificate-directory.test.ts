@@ -3,12 +3,15 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { type AddressInfo, connect } from 'node:net';
+import os from 'node:os';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import {
   coversHost,
+  createClientDirectory,
   ensureCertificates,
   listCertificateHosts,
   listLocalHosts,
@@ -102,4 +105,29 @@ test('the TLS server closes a connection that never completes the handshake', as
   socket.on('error', () => {});
   await new Promise((resolve) => socket.resume().once('close', resolve));
   server.close();
+});
+
+test('the server certificate keeps an added host while many containers renew it', { tags: ['slow'] }, async () => {
+  await ensureCertificates(directory);
+  await renewServerCertificate(directory, 100, ['lab.example.org']);
+  const hostname = vi.spyOn(os, 'hostname');
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    hostname.mockRestore();
+    syncBuiltinESMExports();
+  });
+  for (let container = 1; container <= 55; container++) {
+    hostname.mockReturnValue(`container${container}`);
+    await ensureCertificates(directory);
+  }
+  const hosts = listCertificateHosts(certificateOf('server.pem'));
+  expect(hosts).toEqual(expect.arrayContaining(['lab.example.org', 'container54', ...listLocalHosts()]));
+  expect(hosts.length).toBeLessThan(55);
+});
+
+test('a client certificate can be renewed if its name contains special characters', async () => {
+  await ensureCertificates(directory);
+  const client = new CertificateDirectory(newDirectory());
+  const issue = () => createClientDirectory(directory, client, { name: 'Doe, Zoë <ops>', scope: 'read', days: 1 });
+  expect((await issue()).serialNumber).not.toBe((await issue()).serialNumber);
 });
