@@ -32,7 +32,8 @@ export function createHealthService(
     check: async ({ service }, { trailer }) => {
       if (!names.includes(service)) throw new ServerError(Status.NOT_FOUND, `unknown service "${service}"`);
       const problem = findProblem();
-      if (problem !== undefined) trailer.set('not-serving-reason', problem);
+      // The reason can include the name of a member, but metadata must be ASCII.
+      if (problem !== undefined) trailer.set('not-serving-reason', problem.replace(/[^ -~]+/g, encodeURIComponent));
       return { status: statusOf(service) };
     },
     async *watch({ service }, { signal }) {

@@ -247,3 +247,13 @@ test.each(['720H', '43200M', '4294968S', '99999999H'])(
     control.close();
   },
 );
+
+test('a health check reports NOT_SERVING if the reason names a member with a non-ASCII name', async () => {
+  const { channel, control } = await startTestServer();
+  const node = control.query((each) => each);
+  Object.assign(node, { startupWait: { kind: 'history', missingCount: 1, member: 'Zoë' } });
+  let reason: string | undefined;
+  const onTrailer = (trailer: Metadata): void => void (reason = trailer.get('not-serving-reason'));
+  expect(await createClient(HealthDefinition, channel).check({}, { onTrailer })).toEqual({ status: NOT_SERVING });
+  expect(reason).toContain('"Zo%C3%AB"');
+});
