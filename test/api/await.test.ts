@@ -126,3 +126,12 @@ test('AwaitRumors removes its listener when the call is canceled', async () => {
   await expect(call).rejects.toMatchObject({ name: 'AbortError' });
   await expect.poll(() => control.listeners).toBe(0);
 });
+
+test('the list of missing rumors in a timeout error is valid JSON for any length of the names', async () => {
+  const { client } = await startTestServer();
+  for (let length = 2; length <= 20; length++) {
+    const versionVector = Array.from({ length: 40 }, (_, i) => ({ origin: `${i}`.padStart(length, 'n'), lastId: 1 }));
+    const { metadata } = await callError(client.awaitRumors({ versionVector, timeout: NOW }));
+    expect(JSON.parse(metadata['missing'] as string).length).toBeGreaterThan(10);
+  }
+});

@@ -211,7 +211,7 @@ function missingRumorsError(missing: readonly MissingRange[], origins: OriginFor
     MAX_ERROR_BYTES.message,
   );
   const ranges = missing.map((range) => JSON.stringify({ ...range, ...splitOrigin(range.origin) }));
-  const list = joinWithin(ranges, ',', MAX_ERROR_BYTES.metadata);
+  const list = joinWithin(ranges, ',', MAX_ERROR_BYTES.metadata - '[]'.length);
   const rest = missing.length - summary.count;
   return new PeersterError(
     'TIMED_OUT',
