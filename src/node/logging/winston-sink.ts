@@ -19,5 +19,6 @@ export function winstonSink({ name, level, format, to }: LoggerOptions): LogSink
     ),
     transports: [new winston.transports.Stream({ stream, eol: '\n' })],
   });
-  return (severity, message, fields) => void logger.log(severity, message, fields);
+  // With separate arguments, winston would drop the fields if the message contains a placeholder such as `%s`.
+  return (severity, message, fields) => void logger.log({ ...fields, level: severity, message });
 }

@@ -47,6 +47,11 @@ describe('Logger', () => {
     expect(more).toEqual([]);
   });
 
+  test('Logger keeps the fields of a message that contains a percent sign', async () => {
+    const lines = await logged('warn', 'json', (logger) => logger.log('warn', 'fe80::1%docker0', { port: 5000 }));
+    expect(lines.map((line) => JSON.parse(line))).toMatchObject([{ message: 'fe80::1%docker0', port: 5000 }]);
+  });
+
   test('Logger logs rumor ID collisions as errors once per minute, with their total, and omits the message text', async () => {
     const lines = await logged('warn', 'json', (logger) => {
       expect(loggedEventKinds(logger)).toEqual(
