@@ -289,6 +289,7 @@ export class NodeStorage implements DurableLog, StorageControl {
    * run a step.
    */
   close(onClosed: () => void): void {
+    const wasFull = this.full !== undefined;
     let pendingCount = 2;
     const onPartClosed = (): void => {
       if (--pendingCount === 0) onClosed();
@@ -304,6 +305,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.maintenanceTimer.dispose();
     this.store.close((error) => {
       if (error === undefined) this.savedProgress = this.progress;
+      else if (!wasFull) this.fail(error); // A full disk fails the shutdown only if entries were waiting for it.
       this.recordProgress(onPartClosed);
     });
   }

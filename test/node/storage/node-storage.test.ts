@@ -192,3 +192,13 @@ describe('a private message whose route ends while the message waits for the dis
     expect(events.filter(({ step }) => step === 'undelivered')).toHaveLength(1);
   });
 });
+
+test('a node reports a failure of the last sync even if all of its messages were written earlier', () => {
+  const disk = new TestLogDisk();
+  const node = new StorageHarness(disk, { seed: 1, sync: 'interval' });
+  node.node.publish('one');
+  node.save();
+  disk.failsToSync = true;
+  node.close();
+  expect(node.failures).toEqual(['DISK_FAILED']);
+});
