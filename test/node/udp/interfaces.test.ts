@@ -67,3 +67,17 @@ test('a member treats only the current address of a host name in --advertise as 
 test('a new certificate covers the loopback addresses if the interface list is unavailable', () => {
   expect(listLocalHosts()).toEqual(expect.arrayContaining(['localhost', '127.0.0.1', '::1']));
 });
+
+test('a node on an IPv4 socket advertises the IPv4 address of a host name that has both families', async () => {
+  const both = [
+    { address: '::1', family: 6 },
+    { address: '127.0.0.1', family: 4 },
+  ];
+  const lookup = async (_: string, { family }: { family: number }) =>
+    both.filter((each) => !family || each.family === family);
+  vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
+  syncBuiltinESMExports();
+  const node = await openUdpNode({ gossipAddress: '127.0.0.1:0', advertise: 'localhost:0' });
+  onTestFinished(() => node.close());
+  expect(node.info.gossipAddress).toBe(node.boundAddress);
+});

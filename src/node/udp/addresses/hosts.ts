@@ -136,7 +136,7 @@ export async function resolveAdvertisedAddress(bound: Address, configured: Addre
   const family = bound.family === 6 ? 6 : 4;
   if (configured === undefined)
     return { ...bound, host: isUnspecified(bound.host) ? routableHost(family) : bound.host };
-  const [host] = await resolveHosts(configured, { host: '::', port: 0, family: 6 });
+  const [host] = configured.family === 0 ? await resolveHosts(configured, bound) : [configured.host];
   return { host, port: configured.port === 0 ? bound.port : configured.port, family };
 }
 
