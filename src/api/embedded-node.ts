@@ -18,6 +18,7 @@ import {
   toPublicContent,
 } from '../core/protocol/content.js';
 import { epochOf, nodeNameOf } from '../core/protocol/epoch.js';
+import { invalidRequest } from '../core/protocol/errors.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
 import { LIMITS } from '../core/protocol/limits.js';
 import type { Member } from '../core/protocol/member.js';
@@ -215,6 +216,7 @@ export class EmbeddedNode implements AsyncDisposable {
       peers: peers?.map(addressOf),
       join: join?.map(addressOf),
     }).catch(throwPublicError);
+    udp.closing.addEventListener('abort', () => udp.failure && options.onDiagnostic?.('error', udp.failure.message));
     const node = new EmbeddedNode(udp);
     try {
       if (options.uiPort !== undefined) await node.serve(options.uiPort, options);
@@ -246,7 +248,7 @@ export class EmbeddedNode implements AsyncDisposable {
     return this.udp.info.uiAddress;
   }
 
-  /** A signal that aborts when the node starts to close, including after a Shutdown RPC. */
+  /** A signal that aborts when the node starts to close, also after a Shutdown RPC, a disk failure or a name conflict. */
   get closing(): AbortSignal {
     return this.udp.closing;
   }
@@ -476,7 +478,8 @@ export class EmbeddedNode implements AsyncDisposable {
   }
 
   /**
-   * Calls `listener` for each event of the given kinds.
+   * Calls `listener` for each event of the given kinds. The listener runs in the middle of a protocol step, so it must
+   * not throw, and must defer calls that change the node, for example with `queueMicrotask`.
    *
    * @returns A function that removes the listener.
    */
@@ -505,12 +508,14 @@ export class EmbeddedNode implements AsyncDisposable {
    * @throws {PeersterError} `HANDOVER_FAILED` if a message is left only in memory, and either no other node has ever
    *   confirmed it or a responding neighbor is missing it. The node is closed nevertheless. If no peer remains, or if
    *   messages may be lost for another reason, the node only reports a warning through `onDiagnostic`.
+   *   `DISK_FAILED` if a disk failure has stopped the node, or if the last write to the log fails.
    */
   close(): Promise<void> {
     return withPublicErrors(async () => {
       const report = await this.udp.leave();
       await this.server?.close();
       await this.udp.closed;
+      if (this.udp.failure?.code === 'DISK_FAILED') throw this.udp.failure;
       checkDrainReport(report);
     });
   }
@@ -560,6 +565,8 @@ export class EmbeddedNode implements AsyncDisposable {
       ? undefined
       : new BestEffortQueue(this.udp, query.filter, () => reader.waiter.wake());
     try {
+      if (from !== 'beginning' && !(Number.isInteger(from) && from >= 1))
+        throw invalidRequest(`invalid from value ${from}: an offset must be an integer of at least 1`);
       if (from === 'beginning' && isTruncated(log, query.filter)) yield this.describeTruncation(log.oldest);
       while (reader.position < last && !signal?.aborted) {
         const [entry] = bestEffort?.take(reader.position, 0) ?? [];

@@ -152,7 +152,7 @@ export async function listen(
     access,
     sharedPort,
     address: formatAddress({ host, port: bound.port }),
-    close: () => (closing ??= close(server, shutdown)),
+    close: () => (closing ??= close(server, shutdown).then(() => sharedPort?.close())),
   };
 }
 

@@ -13,7 +13,7 @@ import { strategyFactoryFromFunction } from '../../core/dissemination/custom-str
 import type { StrategyFactory } from '../../core/dissemination/strategy.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections } from '../../core/protocol/context.js';
-import { invalidRequest } from '../../core/protocol/errors.js';
+import { invalidRequest, invalidSetting } from '../../core/protocol/errors.js';
 import { memoryLimits } from '../../core/protocol/memory-limits.js';
 import { validateName } from '../../core/protocol/node-name.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
@@ -243,7 +243,13 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
   const { storedFiles, storage, logDisk } =
     directories.data === undefined ? {} : await openData(directories.data, options, book, storedPeers);
   try {
-    const configured = [...options.configured, ...(storage?.configuredPeers ?? []).flatMap(parsePeerList)];
+    const restored = (storage?.configuredPeers ?? []).flatMap(parsePeerList);
+    for (const peer of restored)
+      if (peer.family !== 0 && parseNumericAddress(formatAddress(peer), socket.address) === undefined)
+        throw invalidSetting(
+          `the data directory has the peer ${formatAddress(peer)}, which this node cannot reach over IPv${socket.address.family}; use the previous --gossip-addr, or start the node once with --forget-peers`,
+        );
+    const configured = [...options.configured, ...restored];
     const [startupPeers, startupSeeds] = await Promise.all([
       resolveStartupPeers(configured, socket.address, book),
       resolveStartupPeers(options.seedAddresses, socket.address, book),

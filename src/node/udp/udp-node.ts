@@ -236,7 +236,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       storage && new Promise<void>((resolve) => storage.close(resolve)),
     ]).then(() => {});
     this.configuredPeers.stop(); // Stop only after the storage has recorded the peers under their host names.
-    this.markClosed(this.failure?.code === 'NAME_IN_USE' ? `the node has stopped: ${this.failure.message}` : undefined);
+    this.markClosed(this.failure && `the node has stopped: ${this.failure.message}`);
   }
 
   /**

@@ -1,5 +1,8 @@
 import { createSocket } from 'node:dgram';
-import { getEventListeners } from 'node:events';
+import { getEventListeners, once } from 'node:events';
+import { rmSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { StrategyFactory } from '../../../src/core/dissemination/strategy.js';
 import { searchReply, searchResult } from '../../../src/core/protocol/packet.js';
@@ -7,6 +10,8 @@ import { EmbeddedNode } from '../../../src/index.js';
 import { encode } from '../../../src/wire/codec.js';
 import { toArray } from '../../support/messages.js';
 import { rejectionOf } from '../../support/rejection.js';
+import { requires } from '../../support/requires.js';
+import { newDirectory } from '../../support/test-directory.js';
 import { startNode } from './test-nodes.js';
 
 describe('EmbeddedNode', () => {
@@ -271,4 +276,42 @@ test('send publishes nothing if the destination is empty or its option is misnam
   await expect(node.send('secret', { to: 'bob' } as never)).rejects.toThrow('unknown option "to"');
   await expect(node.send('secret', { destination: '' })).rejects.toThrow(/name|route/);
   expect(await toArray(node.messages())).toEqual([]);
+});
+
+test('a node that stops because its disk has failed reports the cause', { tags: ['slow'] }, async () => {
+  const [data, errors] = [newDirectory(), [] as string[]];
+  const onDiagnostic = (level: string, message: string): unknown => level === 'error' && errors.push(message);
+  const node = await EmbeddedNode.open({ name: 'alice', directories: { data }, onDiagnostic });
+  rmSync(join(data, 'log'), { recursive: true });
+  await once(node.closing, 'abort');
+  expect(errors).toEqual([expect.stringContaining('cannot write the log')]);
+  await expect(node.send('late')).rejects.toThrow('cannot write the log');
+  expect((await rejectionOf(node.close())).reason).toBe('DISK_FAILED');
+});
+
+test.each([0, 1.5, Number.NaN, 'start'])('watch rejects the start position %s', async (from) => {
+  const node = await startNode('alice');
+  expect((await rejectionOf(node.watch({ from: from as number }).next())).reason).toBe('INVALID_REQUEST');
+});
+
+test('close ends a connection that has sent nothing to a protected API', async () => {
+  const node = await startNode('alice', { uiPort: 0, tokenFile: join(newDirectory(), 'tokens') });
+  const open = () =>
+    connect(Number(node.uiAddress.split(':')[1]), '127.0.0.1')
+      .on('error', () => {})
+      .resume();
+  const silent = open();
+  // Connections are accepted in order, so the end of a later connection shows that the first one has been accepted.
+  await new Promise((resolve) => open().end('x').on('close', resolve));
+  await node.close();
+  await expect.poll(() => silent.destroyed).toBe(true);
+});
+
+test('open explains how to start without a stored peer of another address family', requires('ipv6'), async () => {
+  const directories = { data: newDirectory() };
+  const first = await startNode('alice', { directories, gossipAddress: '[::1]:0' });
+  await first.addPeer('[::1]:9');
+  await first.close();
+  await expect(startNode('alice', { directories })).rejects.toThrow('--forget-peers');
+  expect((await startNode('alice', { directories, forgetPeers: true })).peers()).toEqual([]);
 });
