@@ -6,8 +6,8 @@
 import { createHash } from 'node:crypto';
 import type { ServerConnection } from '../../clients/typescript/src/connect.js';
 import type { Random } from '../../src/core/protocol/random.js';
-import { MessageKind, type NodeServiceClient } from '../../src/gen/peerster/v1/node.js';
-import { NodeState } from '../../src/gen/peerster/v1alpha/network.js';
+import { EventKind, MessageKind, type NodeServiceClient } from '../../src/gen/peerster/v1/node.js';
+import { type NetworkEvent, NodeChange, NodeState } from '../../src/gen/peerster/v1alpha/network.js';
 
 /** The state of a running node. Addresses are replaced with node names. */
 interface NodeSnapshot {
@@ -23,12 +23,48 @@ export interface Snapshot {
   readonly links: readonly string[];
   /** Addresses in responses that ListNodes has never returned. */
   readonly unknownAddresses: readonly string[];
+  /** The events since `watchEvents` was called, in alphabetical order. */
+  readonly events: readonly string[];
+}
+
+/** The trace events whose number does not depend on timing, provided that only accepted rumors are counted. */
+const TRACE_KINDS = [
+  EventKind.EVENT_KIND_CLIENT,
+  EventKind.EVENT_KIND_RUMOR,
+  EventKind.EVENT_KIND_PRIVATE,
+  EventKind.EVENT_KIND_RECONSTRUCTED,
+];
+
+/** Name prefix of the nodes that are meant to fail to start. */
+const BROKEN_PREFIX = 'broken';
+
+/** Describes an event without times and addresses. Returns undefined if the event depends on timing. */
+function describeEvent({ node, payload }: NetworkEvent): string | undefined {
+  if (node.startsWith(BROKEN_PREFIX)) return undefined;
+  switch (payload?.$case) {
+    case 'change':
+      return `${node} ${NodeChange[payload.value]}`;
+    case 'link':
+      return `link ${[node, payload.value.peer].sort().join(' ')} ${payload.value.up ? 'up' : 'down'}`;
+    case 'fault':
+      return `fault ${payload.value.id} ${payload.value.active ? 'injected' : 'healed'}`;
+    case 'accepted':
+      return `${node} accepted ${payload.value.origin}/${payload.value.id}`;
+    case 'trace': {
+      const { kind, origin, id, accepted, text } = payload.value;
+      if (kind === EventKind.EVENT_KIND_RUMOR && !accepted) return undefined;
+      return `${node} ${EventKind[kind]} ${origin}/${id} ${text ?? ''}`;
+    }
+    default:
+      return undefined;
+  }
 }
 
 /** One network on one engine. */
 export class NetworkUnderTest {
   /** Node names by every gossip address that ListNodes has returned, oldest first. */
   private readonly names = new Map<string, string>();
+  private readonly events: string[] = [];
 
   constructor(
     private readonly server: ServerConnection,
@@ -48,8 +84,26 @@ export class NetworkUnderTest {
     return [...this.names].find(([, each]) => each === name)?.[0] ?? name;
   }
 
+  /** Starts to collect the network's events and traces for the snapshots, and resolves when the watch is established. */
+  async watchEvents(): Promise<void> {
+    const stream = this.api.watchNetwork({ network: this.network, filter: { traceKinds: TRACE_KINDS } });
+    const responses = stream[Symbol.asyncIterator]();
+    await responses.next();
+    const collect = async (): Promise<void> => {
+      for await (const { event } of { [Symbol.asyncIterator]: () => responses })
+        if (event?.$case === 'batch')
+          this.events.push(...event.value.events.flatMap((each) => describeEvent(each) ?? []));
+    };
+    // The stream fails when the network is deleted. An earlier failure shows in the next snapshot.
+    collect().catch((error: unknown) => this.events.push(String(error)));
+  }
+
   async snapshot(): Promise<Snapshot> {
-    const { nodes, links } = await this.api.getNetwork({ network: this.network });
+    const { nodes: listed, links } = await this.api.getNetwork({ network: this.network });
+    // An engine either refuses a broken node, or lists it as removed after it has failed to start.
+    const nodes = listed.filter(
+      ({ name, state }) => !name.startsWith(BROKEN_PREFIX) || state !== NodeState.NODE_STATE_REMOVED,
+    );
     for (const { name, gossipAddress } of nodes) this.names.set(gossipAddress, name);
     const unknownAddresses: string[] = [];
     const nameOf = (address: string): string => {
@@ -64,6 +118,7 @@ export class NetworkUnderTest {
       nodes: Object.fromEntries(await Promise.all(states)) as Snapshot['nodes'],
       links: links.map(({ a, b }) => `${a} ${b}`),
       unknownAddresses,
+      events: this.events.toSorted(),
     };
   }
 
@@ -100,6 +155,7 @@ export class SequenceGenerator {
   /** Number of rumors that each node has published. */
   private readonly published = new Map<string, number>();
   private counter = 0;
+  private isWatching = false;
 
   constructor(
     private readonly random: Random,
@@ -121,10 +177,12 @@ export class SequenceGenerator {
       [2, () => this.heal()],
       [2, () => this.changeNode('crashNodes', this.anyNode())],
       [2, () => this.restart()],
-      [1, () => this.pause()],
+      [3, () => this.pause()],
+      [3, () => this.watch()],
+      [2, () => this.addAfterFailedStart()],
       [1, () => (this.random.chance(0.5) ? this.addNode() : this.changeNode('removeNodes', this.anyNode()))],
       [3, () => this.unicast()],
-      [2, () => this.badCall()],
+      [3, () => this.badCall()],
     ];
     const weighted = actions.flatMap(([weight, script]) => Array.from({ length: weight }, () => script));
     for (let done = 0; done < count; done++) yield* this.pick(weighted)();
@@ -186,8 +244,7 @@ export class SequenceGenerator {
     return this.command(`${method} ${a} ${b}`, ({ api, network }) => api[method]({ network, links: [{ a, b }] }));
   }
 
-  private partition(): Script {
-    const names = [...new Set([this.anyNode(), this.anyNode()])];
+  private partition(names = [...new Set([this.anyNode(), this.anyNode()])]): Script {
     const others = Object.keys(this.state.nodes).filter((name) => !names.includes(name));
     return this.fail(`partition ${names.join()}`, { groups: [{ names }, { names: others }] });
   }
@@ -220,9 +277,43 @@ export class SequenceGenerator {
   private *pause(): Script {
     const name = this.anyNode();
     yield* this.changeNode('pauseNodes', name);
+    if (this.random.chance(0.5)) yield* this.watch();
+    if (this.random.chance(0.25)) yield* this.changeNode('pauseNodes', name);
     yield* this.changePeer('addPeer', this.anyNode(), name);
     yield* this.publish(this.anyNode());
-    yield* this.changeNode('resumeNodes', name);
+    const end = this.pick([
+      'resumeNodes',
+      'resumeNodes',
+      'resumeNodes',
+      'crashNodes',
+      'restartNodes',
+      'removeNodes',
+    ] as const);
+    yield* this.changeNode(end, name);
+    yield* this.publish(name);
+  }
+
+  private *watch(): Script {
+    if (this.isWatching) return;
+    this.isWatching = true;
+    yield* this.command('watch events', (at) => at.watchEvents());
+  }
+
+  /**
+   * Adds a node whose program exits at once, and then a node that a partition must cut off. The error is not compared,
+   * because only the `processes` engine starts the program and the other engines refuse it.
+   */
+  private *addAfterFailedStart(): Script {
+    const node = { name: `${BROKEN_PREFIX}${++this.counter}`, neighbors: [this.anyNode()], program: { node: 'false' } };
+    yield* this.call(`addNodes ${node.name}`, ({ api, network }) =>
+      api.addNodes({ network, nodes: [node] }).then(
+        () => 'added',
+        () => 'failed',
+      ),
+    );
+    yield* this.addNode();
+    yield* this.partition([this.names.at(-1) as string]);
+    yield* this.publish(this.anyNode());
   }
 
   private addNode(): Script {
@@ -283,6 +374,32 @@ export class SequenceGenerator {
       'an unknown node': (at) => at.node('absent').getNode({}),
       'an unknown fault': ({ api, network }) => api.healFaults({ network, ids: ['x'] }),
       'a name in use': ({ api, network }) => api.addNodes({ network, nodes: [{ name: 'n1' }] }),
+      // A request whose second item is invalid must not apply its first item.
+      'a new node and a name in use': ({ api, network }) =>
+        api.addNodes({ network, nodes: [{ name: 'extra', neighbors: [name] }, { name: 'n1' }] }),
+      'a new node and an invalid name': ({ api, network }) =>
+        api.addNodes({ network, nodes: [{ name: 'extra', neighbors: [name] }, { name: 'x'.repeat(300) }] }),
+      'a new node and an invalid setting': ({ api, network }) =>
+        api.addNodes({ network, nodes: [{ name: 'extra' }, { name: 'other', settings: { antiEntropy: -1 } }] }),
+      'a crash that includes an unknown node': ({ api, network }) =>
+        api.crashNodes({ network, nodes: { names: [name, 'absent'] } }),
+      'a link and a link to an unknown node': ({ api, network }) =>
+        api.addLinks({
+          network,
+          links: [
+            { a: 'n1', b: 'n3' },
+            { a: name, b: 'absent' },
+          ],
+        }),
+      'a fault and a fault on an unknown node': ({ api, network }) =>
+        api.addFaults({
+          network,
+          faults: [name, 'absent'].map((sender) => ({
+            selection: { senders: { names: [sender] } },
+            kind: { $case: 'linkFailure', value: {} } as const,
+          })),
+        }),
+      'a resume without a pause': ({ api, network }) => api.resumeNodes({ network, nodes: { names: [name] } }),
       'an unknown destination': (at) => at.node(name).sendMessage({ text: 'x', destination: 'absent' }),
     };
     const [label, run] = this.pick(Object.entries(calls));

@@ -1,6 +1,6 @@
 // A differential test of the engines. Each seed generates a sequence of API calls on an emulated network. The `local`
-// and `processes` engines must then return the same results and error codes, and settle in the same state after each
-// call. `make verify CHECK=engines` runs 200 seeds.
+// and `processes` engines must then return the same results and error codes, and settle in the same state, with the same
+// events and traces, after each call. `make verify CHECK=engines` runs 200 seeds.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -27,7 +27,7 @@ const SETTLE_TIMEOUT_MS = 15_000;
  */
 const STABLE_SNAPSHOTS = 4;
 
-const server = connectToRegistry(new NetworkRegistry(undefined, ['emulated', 'local', 'processes']));
+const server = connectToRegistry(new NetworkRegistry({ allowsPrograms: true }, ['emulated', 'local', 'processes']));
 afterAll(() => server.close());
 
 // Nodes on real sockets save their downloads below the working directory.
@@ -115,10 +115,13 @@ async function settle(network: NetworkUnderTest, expected: Snapshot): Promise<Sn
 
 test.concurrent.each(seeds(2))('API sequence %i has the same outcomes on every engine', async (seed) => {
   const random = new Random(seed);
+  const strategy = random.chance(0.5) ? 'tree' : 'mongering';
   const request: Partial<CreateNetworkRequest> = {
     seed: BigInt(seed),
     shape: { $case: 'topology', value: { name: 'line', nodes: 3 + random.below(2) } },
-    strategy: random.chance(0.5) ? 'tree' : 'mongering',
+    strategy,
+    // Only the course mode accepts external programs, which can fail to start.
+    course: strategy === 'mongering' && random.chance(0.7),
     storage: random.chance(0.5),
     settings: { antiEntropy: ANTI_ENTROPY_MS },
   };

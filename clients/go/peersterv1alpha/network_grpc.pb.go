@@ -137,6 +137,8 @@ type NetworkServiceClient interface {
 	//   - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
 	//   - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
 	//     custom strategy.
+	//   - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
+	//     in the request remain without links, and the nodes after it are not added.
 	AddNodes(ctx context.Context, in *AddNodesRequest, opts ...grpc.CallOption) (*AddNodesResponse, error)
 	// Stops nodes and permanently removes them from the network.
 	//
@@ -715,6 +717,8 @@ type NetworkServiceServer interface {
 	//   - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
 	//   - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
 	//     custom strategy.
+	//   - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
+	//     in the request remain without links, and the nodes after it are not added.
 	AddNodes(context.Context, *AddNodesRequest) (*AddNodesResponse, error)
 	// Stops nodes and permanently removes them from the network.
 	//

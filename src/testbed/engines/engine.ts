@@ -81,7 +81,7 @@ export interface Engine {
   find(name: string): number | undefined;
   state(node: number): NodeState;
 
-  /** Adds and starts a node without links. Returns the node's index. */
+  /** Adds and starts a node without links. Returns the node's index. A node that fails to start is removed. */
   add(scenarioNode: ScenarioNode): Promise<number>;
   /** Removes a node permanently. With membership, a node that is up leaves gracefully, whereas a crash is silent. */
   remove(node: number): Promise<void>;

@@ -50,8 +50,8 @@ export interface EngineOptions {
   readonly links: Links;
   readonly behavior: LinkBehavior;
   /**
-   * The link faults that `behavior` implements, as plain data. Attached nodes need this form because they apply the
-   * faults themselves.
+   * The link faults that `behavior` implements. The engine registers each node that it adds when it assigns the node's
+   * index. Attached nodes need the faults as plain data, because they apply the faults themselves.
    */
   readonly linkFaults?:
     | { readonly faults: ActiveFaults; readonly described: readonly LinkWithProperties[] }

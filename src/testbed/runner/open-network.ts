@@ -111,9 +111,6 @@ export async function openNetwork(
     strategies,
     storage: scenario.storage,
   });
-  engine.observe({
-    onNodeChange: (_at, node, change) => change === 'added' && faults.addNode(engine.names[node] as string),
-  });
   members ??= monitorMembers(engine);
   members?.start();
   return new ScenarioRunner(

@@ -20179,6 +20179,8 @@ export const NetworkServiceDefinition = {
      * - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
      * - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
      *   custom strategy.
+     * - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
+     *   in the request remain without links, and the nodes after it are not added.
      */
     addNodes: {
       name: "AddNodes",
@@ -20662,6 +20664,8 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    * - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
    * - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
    *   custom strategy.
+   * - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
+   *   in the request remain without links, and the nodes after it are not added.
    */
   addNodes(request: AddNodesRequest, context: CallContext & CallContextExt): Promise<DeepPartial<AddNodesResponse>>;
   /**
@@ -21014,6 +21018,8 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    * - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
    * - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
    *   custom strategy.
+   * - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
+   *   in the request remain without links, and the nodes after it are not added.
    */
   addNodes(request: DeepPartial<AddNodesRequest>, options?: CallOptions & CallOptionsExt): Promise<AddNodesResponse>;
   /**

@@ -129,6 +129,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     if (scenarioNode.program !== undefined) await this.prepareProgram(scenarioNode.program);
     const index = this.nodes.add(scenarioNode, this.now);
     this.links.addNode();
+    this.options.linkFaults?.faults.addNode(scenarioNode.name);
     this.note(`add ${index}`);
     runToCompletion(this.create(index));
     this.reportChange(index, 'added');

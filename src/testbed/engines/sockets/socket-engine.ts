@@ -194,8 +194,14 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     this.checkOpen();
     checkClusterNode(scenarioNode, this.options);
     const node = this.addSlot(scenarioNode);
-    await this.commands.run([node], () => this.startInstance(node));
-    this.reportChange(node, 'added');
+    this.options.linkFaults?.faults.addNode(scenarioNode.name);
+    try {
+      await this.commands.run([node], () => this.startInstance(node));
+    } finally {
+      // A node that fails to start keeps its index, so observers must learn that it is not running.
+      this.reportChange(node, 'added');
+      if (this.state(node) === 'removed') this.reportChange(node, 'removed');
+    }
     return node;
   }
 

@@ -264,6 +264,8 @@ class NetworkServiceServicer(object):
         - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
         - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
         custom strategy.
+        - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
+        in the request remain without links, and the nodes after it are not added.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -129,6 +129,8 @@ class NetworkServiceStub:
     - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
     - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
       custom strategy.
+    - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
+      in the request remain without links, and the nodes after it are not added.
     """
 
     RemoveNodes: grpc.UnaryUnaryMultiCallable[
@@ -522,6 +524,8 @@ class NetworkServiceAsyncStub:
     - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
     - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
       custom strategy.
+    - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
+      in the request remain without links, and the nodes after it are not added.
     """
 
     RemoveNodes: grpc.aio.UnaryUnaryMultiCallable[
@@ -929,6 +933,8 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
         - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
           custom strategy.
+        - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
+          in the request remain without links, and the nodes after it are not added.
         """
 
     @abc.abstractmethod

@@ -6447,6 +6447,8 @@ export const NetworkService: GenService<{
    * - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
    * - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
    *   custom strategy.
+   * - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
+   *   in the request remain without links, and the nodes after it are not added.
    *
    * @generated from rpc peerster.v1alpha.NetworkService.AddNodes
    */
