@@ -14,15 +14,8 @@ import { checkDataVersion } from '../../node/storage/data-version.js';
 import { ensureDurableDirectory } from '../../node/storage/ensure-directory.js';
 import { isBackup, restoreBackup, verifyBackup, writeBackup } from '../../node/storage/log/backup.js';
 import { compactLog } from '../../node/storage/log/compact-log.js';
-import { DirectoryDisk, logDirectory, openLogDirectory } from '../../node/storage/log/directory-disk.js';
-import type { LogDisk } from '../../node/storage/log/log-disk.js';
-import {
-  type DamagedRange,
-  type LogContents,
-  type LogVisitor,
-  readLog,
-  runSteps,
-} from '../../node/storage/log/read-log.js';
+import { DirectoryDisk, LogSnapshot, logDirectory, openLogDirectory } from '../../node/storage/log/directory-disk.js';
+import { type DamagedRange, type LogContents, type LogVisitor, readLog } from '../../node/storage/log/read-log.js';
 import type { StoredEntry } from '../../node/storage/log/records.js';
 import { listSegments, segmentName } from '../../node/storage/log/segment.js';
 import { openAndLockFile } from '../../node/storage/open-locked.js';
@@ -169,7 +162,7 @@ async function verifyLog(directory: string, { skipDamaged }: DamageFlags, io: Io
       if (!isRepaired) damage ??= describeDamage(range, false);
     },
   };
-  const contents = runSteps(readLog(findLog(directory), reader));
+  const contents = await readSnapshot(directory, reader);
   io.out(formatSegments(contents));
   if (damage !== undefined) {
     io.err(`${formatNumber(readable)} messages are readable\n`);
@@ -215,7 +208,7 @@ async function compact(
   io: Io,
 ): Promise<void> {
   const retention = parseRetention(retentionSize, retentionAge);
-  findLog(directory);
+  requireLog(directory);
   await withDirectoryLock(directory, async () => {
     const before = getLogSize(directory);
     const onDamage = reportDamage(io, skipDamaged);
@@ -257,7 +250,7 @@ function getLogSize(dataDirectory: string): number {
 
 /** Copies the log and keys to a new backup directory and verifies the copy. */
 async function backUp(directory: string, flags: DamageFlags, io: Io, backup: string): Promise<void> {
-  findLog(directory);
+  requireLog(directory);
   if (existsSync(backup)) throw new Error(`${backup} already exists; specify a new directory`);
   writeBackup(directory, backup);
   try {
@@ -312,14 +305,12 @@ async function exportLog(
     },
     onDamage: reportDamage(io, skipDamaged),
   };
-  const steps = readLog(findLog(directory), reader);
-  let step = steps.next();
-  for (; step.done !== true; step = steps.next()) {
+  const { state } = await readSnapshot(directory, reader, async () => {
     io.out(lines.splice(0).join(''));
     if (io.onFlushed !== undefined) await new Promise<void>((resolve) => io.onFlushed?.(resolve));
-  }
+  });
   io.out(lines.join(''));
-  if (metadata) for (const [key, value] of step.value.state.metadata) io.out(`${JSON.stringify({ key, value })}\n`);
+  if (metadata) for (const [key, value] of state.metadata) io.out(`${JSON.stringify({ key, value })}\n`);
 }
 
 /** Returns the line for an entry, or an empty string if users do not see the entry. */
@@ -330,10 +321,28 @@ function formatStored(stored: StoredEntry, position: number): string {
   return formatMessageJson({ ...message, receivedFrom: entry.receivedFrom ?? '' });
 }
 
-/** Opens the log in a data directory read-only, because a node may be writing to it. Throws if there is no log. */
-function findLog(dataDirectory: string): LogDisk {
-  const disk = new DirectoryDisk(logDirectory(dataDirectory), { isReadOnly: true });
-  if (listSegments(disk).length > 0) return disk;
+/** Reads the log as it is now, even if a node is writing to it, and awaits `onStep` regularly. */
+async function readSnapshot(
+  directory: string,
+  visitor: LogVisitor,
+  onStep?: () => Promise<void>,
+): Promise<LogContents> {
+  requireLog(directory);
+  const snapshot = new LogSnapshot(logDirectory(directory));
+  try {
+    const steps = readLog(snapshot, visitor);
+    for (let step = steps.next(); ; step = steps.next()) {
+      if (step.done === true) return step.value;
+      await onStep?.();
+    }
+  } finally {
+    snapshot.close();
+  }
+}
+
+/** Throws if a data directory has no log. */
+function requireLog(dataDirectory: string): void {
+  if (listSegments(new DirectoryDisk(logDirectory(dataDirectory))).length > 0) return;
   if (existsSync(logDirectory(dataDirectory, 'written'))) {
     // An empty log directory means that a restore into a new directory was interrupted, so the new log is incomplete.
     const isRestored = existsSync(logDirectory(dataDirectory));

@@ -16,7 +16,7 @@ import type { RestoredState } from '../../../src/core/rumors/log.js';
 import { ENTRY_KINDS, summarize } from '../../../src/core/rumors/log-entry.js';
 import { GapReason, MessageKind } from '../../../src/gen/peerster/v1/node.js';
 import { DATA_FORMAT_VERSION } from '../../../src/node/storage/data-version.js';
-import { DirectoryDisk } from '../../../src/node/storage/log/directory-disk.js';
+import { LogSnapshot } from '../../../src/node/storage/log/directory-disk.js';
 import { decodeIndex, readIndexHead, readSummary } from '../../../src/node/storage/log/index-file.js';
 import { readLog, recoverLog, runSteps } from '../../../src/node/storage/log/read-log.js';
 import { RecordKind, type StoredEntry } from '../../../src/node/storage/log/records.js';
@@ -91,7 +91,7 @@ function restoreFileIdentity(): void {
   });
 }
 
-const openDisk = (directory: string): DirectoryDisk => new DirectoryDisk(join(directory, 'log'), { isReadOnly: true });
+const openDisk = (directory: string): LogSnapshot => new LogSnapshot(join(directory, 'log'));
 
 function readEntries(directory: string): StoredEntry[] {
   const reader = new RecordingReader();

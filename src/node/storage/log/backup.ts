@@ -94,7 +94,7 @@ function listBackupFiles(dataDirectory: string): string[] {
     ? readdirSync(join(dataDirectory, 'tls'), { withFileTypes: true })
     : [];
   const keys = certificates.filter((entry) => entry.isFile()).map(({ name }) => `tls/${name}`);
-  const log = new DirectoryDisk(logDirectory(dataDirectory), { isReadOnly: true }).list().map((name) => `log/${name}`);
+  const log = new DirectoryDisk(logDirectory(dataDirectory)).list().map((name) => `log/${name}`);
   const isIncluded = (name: string): boolean => BACKUP_FILE_PATTERN.test(name);
   const numberOf = (name: string): number => Number.parseInt(basename(name), 10);
   return [

@@ -124,13 +124,9 @@ export class DirectoryDisk implements LogDisk {
   private progressWrite = Promise.resolve();
   private readonly reserveFile: ReserveFile;
 
-  /** Opens a log directory. Set `isReadOnly` to inspect the log of a running node. */
-  constructor(
-    private readonly directory: string,
-    private readonly options: { readonly isReadOnly: boolean } = { isReadOnly: false },
-  ) {
+  constructor(protected readonly directory: string) {
     this.reserveFile = new ReserveFile(join(directory, '..', 'log.reserve'));
-    this.indexes = new DirectoryIndexFiles(directory);
+    this.indexes = new DirectoryIndexFiles(directory, (name) => this.openToRead(name));
     this.progress = readProgress(listDirectory(join(directory, '..', PROGRESS_DIRECTORY)));
   }
 
@@ -139,7 +135,7 @@ export class DirectoryDisk implements LogDisk {
   }
 
   open(name: string): LogFile {
-    return this.openFile(name, this.options.isReadOnly ? constants.O_RDONLY : constants.O_RDWR);
+    return this.openFile(name, constants.O_RDWR);
   }
 
   create(name: string): LogFile {
@@ -190,18 +186,74 @@ export class DirectoryDisk implements LogDisk {
     await syncDirectory(join(this.directory, '..'));
   }
 
+  protected openToRead(name: string): LogFile {
+    return this.openFile(name, constants.O_RDONLY);
+  }
+
   private openFile(name: string, flags: number, suffix = ''): LogFile {
     const path = join(this.directory, name);
     return new DirectoryFile(path, openSync(path + suffix, flags, 0o600), (ms) => this.onSync(ms));
   }
 }
 
+/**
+ * A read-only view of a log directory at one moment, which is equivalent to the directory after a crash. The view keeps
+ * all files open until `close`, so a running node can append to the log and delete its segments in the meantime.
+ */
+export class LogSnapshot extends DirectoryDisk {
+  private names: readonly string[] = [];
+  private readonly files = new Map<string, PinnedFile>();
+
+  constructor(directory: string) {
+    super(directory);
+    for (let names = this.listCommitted(); names.join() !== this.names.join(); names = this.listCommitted()) {
+      this.close();
+      this.names = names;
+      // The order matters because the sizes are fixed here: an index must not list records that its segment lacks.
+      for (const name of names) {
+        const path = join(directory, name);
+        try {
+          this.files.set(name, new PinnedFile(path, openSync(path, constants.O_RDONLY), () => {}));
+        } catch {
+          // If the file still exists, `open` repeats the error to a caller that can handle it.
+        }
+      }
+    }
+  }
+
+  override list(): readonly string[] {
+    return this.names;
+  }
+
+  override open(name: string): LogFile {
+    return this.openToRead(name);
+  }
+
+  close(): void {
+    for (const file of this.files.values()) file.release();
+    this.files.clear();
+  }
+
+  protected override openToRead(name: string): LogFile {
+    if (!this.names.includes(name)) throw new Error(`${join(this.directory, name)} does not exist`);
+    return this.files.get(name) ?? super.openToRead(name);
+  }
+
+  /** Lists the newest files first, and an index before its segment. */
+  private listCommitted(): string[] {
+    const names = super.list().filter((name) => /^\d{8,}\.(segment|index|repair)$/.test(name));
+    return names.sort((a, b) => Number.parseInt(b, 10) - Number.parseInt(a, 10) || (a < b ? -1 : 1));
+  }
+}
+
 class DirectoryIndexFiles implements IndexFiles {
-  constructor(private readonly directory: string) {}
+  constructor(
+    private readonly directory: string,
+    private readonly openByName: (name: string) => ReadableFile,
+  ) {}
 
   open(number: number): ReadableFile {
-    const path = this.pathOf(number);
-    return new DirectoryFile(path, openSync(path, constants.O_RDONLY), () => {});
+    return this.openByName(indexName(number));
   }
 
   write(number: number, at: number, bytes: Uint8Array, onDone: DiskCallback): void {
@@ -338,6 +390,15 @@ class DirectoryFile implements LogFile {
 
   close(): void {
     void this.file.close();
+  }
+}
+
+/** A file of a `LogSnapshot`, which stays open although its readers close it after each use. */
+class PinnedFile extends DirectoryFile {
+  override close(): void {}
+
+  release(): void {
+    super.close();
   }
 }
 

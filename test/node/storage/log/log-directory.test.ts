@@ -164,7 +164,7 @@ describe('compactLog', () => {
   });
 
   function sizeOf(): number {
-    const disk = new DirectoryDisk(logDirectory(directory), { isReadOnly: true });
+    const disk = new DirectoryDisk(logDirectory(directory));
     return disk.list().reduce((sum, name) => sum + disk.open(name).size, 0);
   }
 });
