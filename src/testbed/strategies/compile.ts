@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { createRequire, SourceMap, type SourceMapPayload } from 'node:module';
 import { homedir } from 'node:os';
 import { dirname, relative, resolve } from 'node:path';
+import { unescape as decodeUrl } from 'node:querystring';
 import type { build, Message } from 'esbuild';
 import { strategyHash } from '../../core/dissemination/custom-strategy.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
@@ -15,6 +16,8 @@ export interface CompiledModule {
   readonly map: SourceMap;
   /** Hash of the source code, which does not depend on the location of the files. */
   readonly hash: number;
+  /** Absolute paths of the bundled files. */
+  readonly sources: readonly string[];
 }
 
 /**
@@ -26,7 +29,7 @@ export interface CompiledModule {
 export async function compileModule(path: string): Promise<CompiledModule> {
   const esbuild = await loadCompiler();
   try {
-    const { outputFiles } = await esbuild.build({
+    const { outputFiles, metafile } = await esbuild.build({
       entryPoints: [path],
       outfile: `${path}.compiled`,
       bundle: true,
@@ -35,12 +38,15 @@ export async function compileModule(path: string): Promise<CompiledModule> {
       target: 'node20',
       packages: 'external',
       sourcemap: 'external',
+      metafile: true,
       write: false,
       logLevel: 'silent',
     });
     const text = (end: string) => outputFiles.find((file) => file.path.endsWith(end))?.text ?? '';
     const map = JSON.parse(text('.map')) as SourceMapPayload;
-    return { code: text('.compiled'), map: new SourceMap(map), hash: strategyHash(JSON.stringify(map.sourcesContent)) };
+    const hash = strategyHash(JSON.stringify(map.sourcesContent));
+    const sources = Object.keys(metafile.inputs).map((input) => resolve(input));
+    return { code: text('.compiled'), map: new SourceMap(map), hash, sources: sources.filter(existsSync) };
   } catch (error) {
     const [first] = (error as { readonly errors?: readonly Message[] }).errors ?? [];
     throw first === undefined ? error : invalidRequest(formatMessage(first, path));
@@ -52,8 +58,7 @@ export async function compileModule(path: string): Promise<CompiledModule> {
  */
 export async function listSources(path: string): Promise<readonly string[]> {
   try {
-    const { map } = await compileModule(path);
-    return map.payload.sources.map((source) => resolve(dirname(path), source));
+    return (await compileModule(path)).sources;
   } catch {
     return [path];
   }
@@ -113,5 +118,5 @@ export function sourceLocation(stack: string, path: string, { map }: CompiledMod
   const [, line, column] = (at < 0 ? null : /:(\d+):(\d+)/.exec(stack.slice(at + path.length))) ?? [];
   const entry = map.findEntry(Number(line) - 1, Number(column) - 1);
   if (line === undefined || !('originalSource' in entry)) return displayPath(path);
-  return `${displayPath(resolve(dirname(path), entry.originalSource))}:${entry.originalLine + 1}`;
+  return `${displayPath(resolve(dirname(path), decodeUrl(entry.originalSource)))}:${entry.originalLine + 1}`;
 }

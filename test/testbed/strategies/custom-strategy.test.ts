@@ -7,6 +7,7 @@ import { COURSE_MODE } from '../../../src/core/protocol/node-mode.js';
 import type { CheckedReport } from '../../../src/testbed/report/results.js';
 import type { Scenario } from '../../../src/testbed/scenario/scenario.js';
 import { formatStrategyReference, parseStrategyReference } from '../../../src/testbed/scenario/strategy-reference.js';
+import { listSources } from '../../../src/testbed/strategies/compile.js';
 import { loadStrategy, resolveParameters } from '../../../src/testbed/strategies/load-strategy.js';
 import { ROOT } from '../../architecture/sources.js';
 import { captureAsyncError } from '../../support/capture-error.js';
@@ -59,6 +60,20 @@ timeout: 5 s
 }
 
 describe('custom strategies', () => {
+  test('file names with special characters appear unchanged in the list of sources and in errors', async () => {
+    const helper = write('aide #1/été 100%.ts', "throw new Error('boom');");
+    const path = write('été.ts', "import './aide #1/été 100%.ts';");
+    expect(await listSources(path)).toEqual([helper, path]);
+    await expect(loadStrategy(path)).rejects.toThrow(`${helper}:1: Error: boom`);
+  });
+
+  test('the list of sources contains a compiled import instead of the files that its source map names', async () => {
+    write('built.js.map', JSON.stringify({ version: 3, sources: ['missing.ts'], names: [], mappings: 'AAAA' }));
+    const built = write('built.js', `export default () => ({});\n//# ${'source'}MappingURL=built.js.map`);
+    const path = write('wrapper.ts', "export { default } from './built.js';");
+    expect(await listSources(path)).toEqual([built, path]);
+  });
+
   test('the flooding strategy uses shortest paths and sends at most 2 × links − (nodes − 1) rumor packets', async () => {
     const { report } = await run(FLOOD);
     expect(report.coverage.at(-1)).toEqual({ fraction: 1, ms: 6 * 20 });
