@@ -74,6 +74,12 @@ describe('the toolchains in the sandbox', requires('sandbox'), () => {
     },
   );
 
+  test("the user's Node.js takes precedence over the directory of the system's tools", async () => {
+    const prefix = join(home, '.nvm/versions/node/v20');
+    writeScript(join(prefix, 'bin/node'), 'echo works');
+    expect(await runInSandbox(prefix, 'node --version')).toBe('works\n');
+  });
+
   test("a toolchain's link to ~/.local/share does not reveal that directory", async () => {
     const prefix = join(home, 'tools');
     writeScript(join(prefix, 'bin/node'), 'echo works');

@@ -11,7 +11,7 @@ import { homedir } from 'node:os';
 import { basename, delimiter, dirname, isAbsolute, join } from 'node:path';
 
 export interface Toolchains {
-  /** The directories for the sandbox's PATH. */
+  /** The directories for the sandbox's PATH, except /usr/bin, which must come last so that it hides no toolchain. */
   readonly binDirectories: readonly string[];
   /** The files and directories to mount. */
   readonly readable: readonly string[];
@@ -59,7 +59,7 @@ export function findToolchains(): Toolchains {
     const paths = isPersonal(prefix, homes) ? select(prefix, ownFiles) : parts;
     // An entry can be a symbolic link to a home directory.
     for (const path of paths) if (!isPersonal(path, homes)) readable.add(path);
-    binDirectories.add(join(prefix, 'bin'));
+    if (prefix !== '/usr') binDirectories.add(join(prefix, 'bin'));
   }
   return { binDirectories: [...binDirectories], readable: [...readable] };
 }
