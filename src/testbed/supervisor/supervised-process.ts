@@ -56,7 +56,8 @@ export class SupervisedProcess {
       spawn(program as string, args, { detached: true, windowsHide: true, stdio: [...stdio], ...options }),
     );
     this.pipes?.onStarted(this.child.pid);
-    for (const stream of [this.child.stdout, this.child.stderr]) if (stream !== null) this.readOutput(stream);
+    // Contrary to their type, the streams are undefined if the supervisor has run out of file descriptors.
+    for (const stream of [this.child.stdout, this.child.stderr]) if (stream) this.readOutput(stream);
     const watching = this.watchUsage();
     this.child.once('error', (error) =>
       this.end(explainMissingShell(program) ?? explainStartFailure(launch) ?? describeSpawnError(error), undefined),
@@ -193,7 +194,7 @@ export function raisePriority(): void {
 /** Calls `start` at the original priority, because a child process inherits the priority of its parent. */
 function startAtNormalPriority<T>(start: () => T): T {
   const own = getPriority();
-  if (own === normalPriority) return start();
+  if (own >= normalPriority) return start(); // Only root can undo a reduction of the priority.
   setPriority(normalPriority);
   try {
     return start();
@@ -432,7 +433,7 @@ export class OutputTail {
     const lines: OutputLine[] = [];
     let open = '';
     for (const { wall, text } of this.pieces) {
-      const ended = (open + text).split('\n');
+      const ended = (open + text).split(/\r?\n/);
       open = ended.pop() as string;
       for (const each of ended) lines.push({ wall, text: each });
     }

@@ -1,9 +1,10 @@
 // Tests for the building blocks of the `processes` engine: process supervision, output handling and node flags.
 
-import { EventEmitter } from 'node:events';
+import { spawn } from 'node:child_process';
+import { EventEmitter, on } from 'node:events';
 import { chmodSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { PLAIN_MODE } from '../../../../src/core/protocol/node-mode.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
 import { buildNodeFlags } from '../../../../src/testbed/engines/processes/process-engine.js';
@@ -110,6 +111,17 @@ test.each([
   await ended;
 });
 
+test('the supervisor reports that it has run out of file descriptors, and keeps running', async () => {
+  const argv = [process.execPath, findBuiltProgram(), 'network', 'supervisor'];
+  const child = spawn('sh', ['-c', 'ulimit -n 64; exec "$@"', 'sh', ...argv], {
+    stdio: ['ignore', 'ignore', 2, 'ipc'],
+  });
+  onTestFinished(() => void child.kill());
+  for (let id = 0; id < 32; id++) child.send({ kind: 'start', id, launch: { argv: ['sleep', '60'] } });
+  for await (const [message] of on(child, 'message'))
+    if (message.kind === 'ended') return expect(message.reason).toBe('spawn sleep EMFILE');
+});
+
 test('the output filter drops lines about rumors and repeated copies of the same PEERS line', () => {
   const lines = [
     'PEERS 1.2.3.4:5',
@@ -147,7 +159,7 @@ test('LineSplitter joins lines across chunks and truncates very long lines', () 
 test('OutputTail returns the last lines with timestamps, including an unterminated line', () => {
   let now = 0;
   const tail = new OutputTail(() => ++now);
-  for (const chunk of ['one\ntw', 'o\n\nthr', 'ee']) tail.add(chunk);
+  for (const chunk of ['one\r\ntw', 'o\n\nthr', 'ee']) tail.add(chunk);
   expect(tail.lines(9)).toEqual([
     { wall: 1, text: 'one' },
     { wall: 2, text: 'two' },
