@@ -111,6 +111,11 @@ test('a sweep stops after the minimum number of runs if no run reaches the targe
   expect(runUntilPrecise(() => Number.POSITIVE_INFINITY, 0.05)).toHaveLength(MIN_RUNS_PER_COMBINATION);
 });
 
+test('a sweep does not stop while it is uncertain whether the typical run reaches the target coverage', () => {
+  const runs = Array.from({ length: 32 }, (_, at) => runOf(at < 15 ? 100 : Number.POSITIVE_INFINITY));
+  expect(isPreciseEnough(runs, 0.05)).toBe(false);
+});
+
 // Stopping as soon as the confidence interval is narrow makes it contain the true median less than 95% of the time.
 // This test checks that the effect is small.
 test.each([

@@ -142,10 +142,10 @@ export function isPreciseEnough(runs: readonly SweepRun[], fraction: number): bo
     return false;
   const { value, interval } = estimateMedian(runs.map(({ metrics }) => metrics[STOPPING_METRIC]));
   // Equal bounds are always precise enough. This includes two infinite bounds, which mean that typical runs never reach
-  // full coverage.
-  return (
-    interval !== undefined && (interval.low === interval.high || (interval.high - interval.low) / 2 <= fraction * value)
-  );
+  // full coverage. An interval with only one infinite bound is never precise enough.
+  if (interval === undefined) return false;
+  const halfWidth = (interval.high - interval.low) / 2;
+  return interval.low === interval.high || (Number.isFinite(halfWidth) && halfWidth <= fraction * value);
 }
 
 /** An estimate with its 95% confidence interval. The interval is undefined if there are too few runs. */
