@@ -67,15 +67,15 @@ export interface SourceFile {
   readonly path: string;
   readonly bytes: number;
   readonly sha256: string;
-  /** Contents of the file. Undefined if the file is larger than 64 KiB. */
+  /** Contents of the file. Undefined if the file is larger than 64 KiB or is not valid text. */
   readonly text?: string;
 }
 
 function describeSource(path: string, bytes: Uint8Array): SourceFile {
-  return {
-    path,
-    bytes: bytes.length,
-    sha256: hashOf(bytes),
-    ...(bytes.length <= MAX_EMBEDDED_FILE_BYTES && { text: decodeText(bytes) }),
-  };
+  const file = { path, bytes: bytes.length, sha256: hashOf(bytes) };
+  try {
+    return bytes.length <= MAX_EMBEDDED_FILE_BYTES ? { ...file, text: decodeText(bytes) } : file;
+  } catch {
+    return file; // The compiler accepts a strategy whose comments are in a legacy encoding.
+  }
 }

@@ -8,7 +8,7 @@ import { type ChartData, collectChartData } from '../../../src/testbed/report/ch
 import { compareStrategies, type StrategyRuns } from '../../../src/testbed/report/comparison.js';
 import { comparisonToJson, deliveryCsvRows } from '../../../src/testbed/report/exports.js';
 import { comparisonPage } from '../../../src/testbed/report/html/comparison-page.js';
-import { reportPage } from '../../../src/testbed/report/html/sections.js';
+import { meanCoverageCurve, reportPage } from '../../../src/testbed/report/html/sections.js';
 import { provenanceOf } from '../../../src/testbed/report/provenance.js';
 import type { ReportSource, ScenarioRun } from '../../../src/testbed/report/results.js';
 import { computeCoverageCurve, getMetric, summarize } from '../../../src/testbed/report/results.js';
@@ -111,6 +111,16 @@ test('the HTML report shows the lower bounds for latency and rumors per delivery
   const html = pageOf(RING);
   expect(html).toContain('lower bound 120 ms');
   expect(html).toContain('Rumors per delivery: 1.18 (the lower bound is 1).');
+});
+
+test('the coverage chart of a network without delays reaches full coverage', async () => {
+  const { runs } = await runScenario({ ...SCENARIO, links: [] });
+  expect(meanCoverageCurve(runs).mean.at(-1)).toBe(1);
+});
+
+test('the provenance identifies a source file that is not UTF-8 text by its hash', () => {
+  const { files } = provenanceOf('', SCENARIO, [['strategy.ts', Buffer.from('// café\n', 'latin1')]]);
+  expect(files).toEqual([{ path: 'strategy.ts', bytes: 8, sha256: expect.any(String) }]);
 });
 
 test('the HTML report of several runs shows the mean, a percentile band and a row per seed', async () => {

@@ -25,6 +25,7 @@ import {
   formatMetric,
   getMetric,
   hasOnlyOtherMetrics,
+  maxDeliveryLatency,
   measurementNotes,
   medianOf,
   membershipTable,
@@ -312,8 +313,9 @@ function coverageTable(runs: StrategyRuns['runs'], bound: number): string {
  *
  * @param end End of the curve, in milliseconds. Defaults to the highest delivery latency.
  */
-export function meanCoverageCurve(runs: Reports, end?: number): CoverageCurve {
-  const { step, mean: fractions, p10, p90 } = computeCoverageCurve(runs, end);
+export function meanCoverageCurve(runs: Reports, end = maxDeliveryLatency(runs)): CoverageCurve {
+  // If the links have no delay, all latencies are zero, and the curve would have no points.
+  const { step, mean: fractions, p10, p90 } = computeCoverageCurve(runs, end || 1);
   const curve = { times: [0, ...fractions.map((_, at) => (at + 1) * step)], mean: [0, ...fractions] };
   return runs.length === 1 ? curve : { ...curve, low: [0, ...p10], high: [0, ...p90] };
 }
