@@ -158,7 +158,7 @@ function toGroup(run: readonly RenderedNode[]): NodeGroup {
 
 /**
  * Splits a name such as `n12` into the prefix `n` and the number 12. Returns undefined if the name does not end in a
- * digit. Leading zeros remain in the prefix.
+ * number, or if the number has leading zeros.
  */
 function splitName(name: string): { readonly prefix: string; readonly number: number } | undefined {
   const [, prefix, digits] = /^(.*\D|)(0|[1-9]\d{0,8})$/su.exec(name) ?? [];
