@@ -69,7 +69,7 @@ export function expectedChildBlock(block: HashBlock, index: number): ExpectedBlo
  * @returns The block, or an error message if the block is invalid.
  */
 export function readHashBlock(bytes: Uint8Array, expected: ExpectedBlock | undefined): HashBlock | string {
-  const block = isTreeBlock(bytes) ? readTreeBlock(bytes) : readMetafile(bytes, expected?.size);
+  const block = isTreeBlock(bytes) ? readTreeBlock(bytes, expected === undefined) : readMetafile(bytes, expected?.size);
   if (typeof block === 'string' || expected === undefined) return block;
   return block.level === expected.level && block.size === expected.size
     ? block
@@ -102,18 +102,16 @@ function readMetafile(bytes: Uint8Array, size: number | undefined): HashBlock | 
   return createHashBlock(0, size, bytes, 0);
 }
 
-function readTreeBlock(bytes: Uint8Array): HashBlock | string {
+function readTreeBlock(bytes: Uint8Array, isRoot: boolean): HashBlock | string {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const level = bytes[MAGIC.length] as number;
   const size = view.getUint32(8) * 4_294_967_296 + view.getUint32(12);
   if (level < 1 || size > LIMITS.fileBytes)
     return `invalid hash tree block: level ${level}, size ${size} bytes (maximum file size: ${LIMITS.fileBytes} bytes)`;
   const count = (bytes.length - HEADER_BYTES) / HASH_BYTES;
-  if (
-    size <= fileBytesPerBlock(level - 1) ||
-    Math.ceil(size / fileBytesPerBlock(level - 1)) !== count ||
-    count > MAX_TREE_CHILDREN
-  )
+  // The last block of a level may have a single child. A root with a single child would be unnecessary.
+  const minCount = isRoot ? 2 : 1;
+  if (count < minCount || count > MAX_TREE_CHILDREN || Math.ceil(size / fileBytesPerBlock(level - 1)) !== count)
     return 'the number of hashes in a hash tree block does not match its declared size';
   return createHashBlock(level, size, bytes, HEADER_BYTES);
 }

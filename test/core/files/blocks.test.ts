@@ -95,6 +95,21 @@ describe('metahashes', () => {
     expect([...blocks.values()].every(({ length }) => length <= CHUNK_BYTES)).toBe(true);
   });
 
+  test.each([510 * MiB + 1, 512 * MiB, 1_022 * MiB])(
+    'the hash tree of a %i-byte file is valid although its last tree block lists a single metafile',
+    (size) => {
+      const blocks = new Map<string, Uint8Array>();
+      const hashBlock = (bytes: Uint8Array) => (bytes.buffer === chunk.buffer ? chunkHash : nativeSha256(bytes));
+      const [chunk, chunkHash] = [new Uint8Array(CHUNK_BYTES), new Uint8Array(32)];
+      const indexer = new HashTreeBuilder(hashBlock, (hash, block) => void blocks.set(toHex(hash), block));
+      for (let at = 0; at < size; at += CHUNK_BYTES) indexer.add(chunk.subarray(0, Math.min(CHUNK_BYTES, size - at)));
+      const tree = new HashTree(indexer.finish().metahash);
+      for (let next = tree.nextBlock(); next !== undefined; next = tree.nextBlock())
+        expect(tree.addBlock(blocks.get(next.key) as Uint8Array)).toBeUndefined();
+      expect(tree.parts.reduce((sum, { count }) => sum + count, 0)).toBe(Math.ceil(size / CHUNK_BYTES));
+    },
+  );
+
   test('readHashBlock rejects a block whose level or size does not match its parent', () => {
     const { metahash, blocks } = indexFile(5 * MiB, (at) => at & 0xff);
     const root = blocks.get(metahash) as Uint8Array;
