@@ -215,6 +215,14 @@ describe('canceling searches', () => {
     expect(budgets(node.wait(60_000))).toEqual([]);
     expect(lines(node.receive(a, reply('Ann', 'f1', X, [1], 1), reply('Bob', 'f1', X, [1], 1)))).toEqual([]);
   });
+
+  test('the late results of a canceled search do not count for an unrelated search', () => {
+    const { node, one } = startSearch();
+    const other = search(node, ['g']);
+    node.run(({ services }) => services.searches.cancel(one.id));
+    node.receive(a, reply('Ann', 'f1', X, [1], 1), reply('Bob', 'f1', X, [1], 1));
+    expect([other.matches, other.endReason]).toEqual([[], undefined]);
+  });
 });
 
 describe('starting searches', () => {
@@ -222,6 +230,7 @@ describe('starting searches', () => {
     [[], 0],
     [['', ''], 0],
     [['x'.repeat(LIMITS.searchKeywordBytes + 1)], 0],
+    [new Array(LIMITS.searchKeywords + 1).fill('f'), 0],
     [['f'], -1],
     [['f'], 1.5],
     [['f'], 2 ** 53],
@@ -270,6 +279,17 @@ describe('forwarding search requests', () => {
       ['searchRequest', b],
       ['searchReply', a],
     ]);
+  });
+
+  test('a course node receives the results for small files that follow a whole reply of large files', () => {
+    const disk = new MemoryDisk(() => {}, nativeSha256);
+    const node = new CourseHarness({ peers: [a], fileHost: () => disk });
+    node.run(({ services: { files } }) => {
+      for (let at = 0; at < 200; at++) files.share({ name: `f${at}`, metahash: X, chunkCount: 300, size: 300 * 8_192 });
+      files.share(disk.index('f', Uint8Array.of(1)));
+    });
+    const replies = node.receive(a, request('Ann', 1, 'f')).takePackets('searchReply');
+    expect(replies.flatMap(({ packet }) => packet.results.map(({ fileName }) => fileName))).toEqual(['f']);
   });
 
   test('a node does not forward a search request to an unvalidated peer if that would exceed the anti-amplification limit', () => {

@@ -196,8 +196,8 @@ export const LIMITS = {
    */
   searchMatches: 4_096,
   /**
-   * Maximum number of keywords of an incoming search request that a node matches against its file names. Further
-   * keywords are ignored.
+   * Maximum number of keywords in a search. A node refuses to start a search with more keywords, and ignores the further
+   * keywords of an incoming search request.
    */
   searchKeywords: 64,
   /** Maximum total length of the keywords of one search, in UTF-8 bytes. */

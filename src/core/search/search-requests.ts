@@ -95,8 +95,9 @@ export class SearchRequestHandler {
       const count = sentCount + results.length + trees.length;
       if (count > LIMITS.searchMatches) return { sentCount, dropReason: this.refuse('searchMatches') };
       const dropReason = this.router.send(searchReply(this.parts.context.name, origin, hopLimit, results, trees));
-      if (dropReason !== undefined) return { sentCount, dropReason };
-      sentCount = count;
+      if (dropReason === undefined) sentCount = count;
+      // A course node cannot receive a reply that has only large files (F16), but it can receive the later replies.
+      else if (results.length > 0) return { sentCount, dropReason };
     }
     return { sentCount };
   }

@@ -184,13 +184,16 @@ export class SearchManager implements Timer {
   /**
    * Returns the searches that a match belongs to. Replies do not identify their request, so a match goes to every
    * running search with matching keywords, or else to the newest ended search that matches. If no search matches, the
-   * match goes to the newest search, because other implementations may use different matching rules.
+   * match goes to the newest search, because other implementations may use different matching rules. A canceled search
+   * gets no matches.
    */
   private searchesFor({ fileName, metahash }: Match): readonly Search[] {
-    const notCanceled = this.searches.filter(({ endReason }) => endReason !== 'canceled');
-    const matching = notCanceled.filter(({ keywords }) => matchesSearch(keywords, fileName, metahash));
+    const matching = this.searches.filter(({ keywords }) => matchesSearch(keywords, fileName, metahash));
     const running = matching.filter(({ endReason }) => endReason === undefined);
-    return running.length > 0 ? running : (matching.length > 0 ? matching : notCanceled).slice(-1);
+    if (running.length > 0) return running;
+    return (matching.length > 0 ? matching : this.searches)
+      .filter(({ endReason }) => endReason !== 'canceled')
+      .slice(-1);
   }
 
   /**
@@ -248,6 +251,12 @@ export class SearchManager implements Timer {
 function checkQuery(keywords: readonly string[], budget: number): void {
   if (keywords.length === 0)
     throw invalidRequest('a search requires at least one keyword; use "*" to match every file');
+  if (keywords.length > LIMITS.searchKeywords)
+    throw limitError(
+      'INVALID_REQUEST',
+      'searchKeywords',
+      `too many keywords: ${keywords.length} (limit: ${LIMITS.searchKeywords}); split them among several searches`,
+    );
   if (keywordBytes(keywords) > LIMITS.searchKeywordBytes)
     throw limitError(
       'INVALID_REQUEST',
