@@ -4561,8 +4561,8 @@ func (*ForceLeaveResponse) Descriptor() ([]byte, []int) {
 //
 // Errors:
 //
-//   - INVALID_ARGUMENT (INVALID_REQUEST): The request has no keywords, the keywords exceed 8,192 bytes in total, or the
-//     budget is too large.
+//   - INVALID_ARGUMENT (INVALID_REQUEST): The request has no keywords or more than 64, the keywords exceed 8,192 bytes in
+//     total, or the budget is too large.
 //   - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
 //   - RESOURCE_EXHAUSTED (TOO_MANY_SEARCHES): The node is already running 64 searches.
 //   - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
@@ -5660,7 +5660,7 @@ type DownloadFileRequest struct {
 	// The download replaces a file with the same name only when it is complete. Until then, ListFiles returns both files.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// Optional. The names of the nodes to download from. If empty, the node uses the sources that its earlier searches
-	// found.
+	// found. If the download is already running, the nodes are added to its sources.
 	Sources       []string `protobuf:"bytes,3,rep,name=sources,proto3" json:"sources,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

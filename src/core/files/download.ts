@@ -105,6 +105,8 @@ export class Download implements BlockReceiver {
     if (this.state !== 'running') return;
     if (this.hashTree.isComplete) return this.assemble();
     this.scheduler.send((filter) => this.nextChunkRequest(filter));
+    // A stored chunk of the wrong length fails the download while the scheduler is still creating requests.
+    if (this.hasEnded) this.scheduler.abandon();
   }
 
   onBlock({ part, index }: BlockTarget, bytes: Uint8Array): void {

@@ -70,8 +70,8 @@ export class FileSharing implements Timer {
   }
 
   /**
-   * Starts a download, or returns the active download with the same metahash and name. A file that already has the name
-   * is replaced only when the download is complete.
+   * Starts a download, or adds the sources to the active download with the same metahash and name. A file that already
+   * has the name is replaced only when the download is complete.
    *
    * @param metahash The file's metahash, as 64 hex digits.
    * @param name Name of the output file. Any directories are stripped.
@@ -83,9 +83,9 @@ export class FileSharing implements Timer {
     if (hash === undefined) throw new PeersterError('INVALID_REQUEST', 'invalid metahash: must be 64 hex digits');
     const spec = { id: ++this.lastId, name: sanitizeFileName(name), metahash: toHex(hash), hash, from };
     const running = this.downloads.get(spec.metahash);
-    if (running !== undefined) return joinDownload(running, spec.name);
-    const download = new Download(this.shared, spec);
-    this.checkStart(download);
+    const download = running ?? new Download(this.shared, spec);
+    if (running === undefined) this.checkStart(download);
+    else joinDownload(running, spec.name, from);
     this.downloads.set(spec.metahash, download);
     download.advance();
     this.rearm();
@@ -223,13 +223,13 @@ export class FileSharing implements Timer {
   }
 }
 
-function joinDownload(running: Download, name: string): Download {
-  const { name: known } = running.spec;
-  if (known === name) return running;
-  throw new PeersterError(
-    'INVALID_STATE',
-    `this file is already being downloaded as ${known}; wait for that download to finish, or cancel it`,
-  );
+function joinDownload({ spec, scheduler }: Download, name: string, from: readonly string[]): void {
+  if (spec.name !== name)
+    throw new PeersterError(
+      'INVALID_STATE',
+      `this file is already being downloaded as ${spec.name}; wait for that download to finish, or cancel it`,
+    );
+  if (from.length > 0) scheduler.updateSources(from);
 }
 
 /** Serves blocks from the block store to other nodes, including the chunks of incomplete downloads. */

@@ -155,8 +155,9 @@ export class RequestScheduler {
     }
   }
 
-  private updateSources(): void {
-    const { from, metahash } = this.spec;
+  /** Adds the nodes in `from` as sources. If the list is empty, adds the nodes that searches have found. */
+  updateSources(from = this.spec.from): void {
+    const { metahash } = this.spec;
     const holders =
       from.length > 0 ? from.map((node) => ({ node, chunks: undefined })) : this.shared.finder.holders(metahash);
     for (const holder of holders) {
@@ -193,19 +194,17 @@ export class RequestScheduler {
     if (chunk !== undefined && !this.mayRequestFrom(source, chunk)) return false;
     if (!request.wasSentTo(source.name)) return true;
     return !this.sources.some(
-      (other) => !other.isUnresponsive && !request.wasSentTo(other.name) && this.sourceHas(other, chunk),
+      (other) => other.isUsable && !request.wasSentTo(other.name) && this.sourceHas(other, chunk),
     );
   }
 
   /**
-   * Returns whether `source` may be asked for a chunk. An unresponsive source is used only if no responsive source has
+   * Returns whether `source` may be asked for a chunk. An unresponsive source is used only if no usable source has
    * the chunk.
    */
   private mayRequestFrom(source: Source, chunk: number): boolean {
     if (!this.sourceHas(source, chunk)) return false;
-    return (
-      !source.isUnresponsive || !this.sources.some((other) => !other.isUnresponsive && this.sourceHas(other, chunk))
-    );
+    return !source.isUnresponsive || !this.sources.some((other) => other.isUsable && this.sourceHas(other, chunk));
   }
 
   private sourceHas(source: Source, chunk: number | undefined): boolean {
@@ -349,6 +348,11 @@ class Source {
     return this.consecutiveTimeouts >= UNRESPONSIVE_AFTER_TIMEOUTS;
   }
 
+  /** Whether requests can be left to this source. A source without a route gets no requests, so it has no timeouts. */
+  get isUsable(): boolean {
+    return !this.isUnresponsive && this.noRouteUntil === Number.NEGATIVE_INFINITY;
+  }
+
   /** Time until which requests are suspended because no route to the source was found, in monotonic milliseconds. */
   get blockedUntil(): number {
     return this.noRouteUntil;
@@ -385,6 +389,7 @@ class Source {
     request.onSent(this.name, now, this.timeout(2 ** Math.min(request.attemptsAt(this.name), 8)));
     this.inflight.push(request);
     this.awaitedSince ??= now;
+    this.noRouteUntil = Number.NEGATIVE_INFINITY;
   }
 
   /** Records that the source is responsive. */

@@ -1,7 +1,7 @@
 // Tests file downloads: block verification, the request window, retries, source selection and resumption.
 
 import { describe, expect, test, vi } from 'vitest';
-import { fromHex } from '../../../src/core/hashing/hash.js';
+import { fromHex, toHex } from '../../../src/core/hashing/hash.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import { type DataBlock, type DataRequest, dataReply } from '../../../src/core/protocol/packet.js';
@@ -244,6 +244,41 @@ describe('downloads', () => {
     }
     expect(download.state).toBe('done');
     expect(unanswered).toBeLessThan(40);
+  });
+
+  test.each([1_000, 20_000])(
+    'a download recovers from an outage of %i ms although another source has no route',
+    (outageMs) => {
+      const harness = new FilesHarness();
+      harness.unreachable.add('Absent');
+      const { bob, metahash, download } = startDownload(seededBytes(40 * CHUNK_BYTES), ['Absent', 'Bob'], harness);
+      harness.replyFrom(bob, bytesOfHash(metahash));
+      harness.wait(outageMs);
+      harness.takeRequests();
+      harness.wait(5_000);
+      transferAll(harness, bob);
+      expect(download.state).toBe('done');
+    },
+  );
+
+  test('a repeated request adds its sources to the running download', () => {
+    const harness = new FilesHarness();
+    harness.unreachable.add('Typo');
+    const { bob, metahash, download } = startDownload(seededBytes(1), ['Typo'], harness);
+    expect(harness.files.download(metahash, 'copy', ['Bob'])).toBe(download);
+    transferAll(harness, bob);
+    expect(download.state).toBe('done');
+  });
+
+  test('a download that meets a chunk of the wrong length while it sends requests leaves no request behind', () => {
+    const bytes = seededBytes(2 * MiB + 1);
+    const { harness, bob, download } = startDownload(bytes);
+    const key = toHex(nativeSha256(bytes.subarray(40 * CHUNK_BYTES, 41 * CHUNK_BYTES)));
+    for (let count = 0; count < 2; count++) harness.replyFrom(bob, harness.takeRequests()[0]?.hashValue as Uint8Array);
+    harness.disk.put(key, Uint8Array.of(1));
+    for (const asked = [...harness.takeRequests()]; !download.hasEnded; asked.push(...harness.takeRequests()))
+      harness.replyFrom(bob, asked.shift()?.hashValue as Uint8Array);
+    expect([download.error?.code, download.scheduler.requestCount]).toEqual(['CORRUPT_FILE', 0]);
   });
 
   test('a download sends the next batch of requests when a quarter of its request window is free', () => {

@@ -1798,8 +1798,8 @@ export interface ForceLeaveResponse {
  *
  * Errors:
  *
- * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no keywords, the keywords exceed 8,192 bytes in total, or the
- *   budget is too large.
+ * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no keywords or more than 64, the keywords exceed 8,192 bytes in
+ *   total, or the budget is too large.
  * - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
  * - RESOURCE_EXHAUSTED (TOO_MANY_SEARCHES): The node is already running 64 searches.
  * - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
@@ -2044,7 +2044,7 @@ export interface DownloadFileRequest {
   name: string;
   /**
    * Optional. The names of the nodes to download from. If empty, the node uses the sources that its earlier searches
-   * found.
+   * found. If the download is already running, the nodes are added to its sources.
    */
   sources: string[];
 }
