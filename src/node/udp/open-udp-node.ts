@@ -367,8 +367,9 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
       peerOf: (address) => {
         const known = peers.get(address);
         if (known !== undefined) return known;
-        const { host, port } = parseAddress(address, 'peer');
-        const peer = book.intern(host, port);
+        // A socket reported this address. `parseAddress` would reject some source addresses, for example 240.0.0.1.
+        const colon = address.lastIndexOf(':');
+        const peer = book.intern(address.slice(0, colon).replaceAll(/^\[|\]$/g, ''), Number(address.slice(colon + 1)));
         peers.set(address, peer);
         return peer;
       },

@@ -4,10 +4,12 @@ import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } fr
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { nodeNameOf } from '../../../src/core/protocol/epoch.js';
+import { rumor } from '../../../src/core/protocol/packet.js';
 import { SyncMode } from '../../../src/gen/peerster/v1/node.js';
 import { compactLog } from '../../../src/node/storage/log/compact-log.js';
 import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
+import { encode } from '../../../src/wire/codec.js';
 import { close, startUdpNode, waitForMessages } from '../../api/embedded-node/test-nodes.js';
 import { startTestServer } from '../../api/test-server.js';
 import { captureAsyncError } from '../../support/capture-error.js';
@@ -135,6 +137,21 @@ test('a restarted node restores its peers and routes unless forgetPeers is set',
   const third = await start({ forgetPeers: true }); // The old addresses may now belong to other nodes.
   expect(third.query((core) => [core.listPeers(), core.routes.list()])).toEqual([[], []]);
 });
+
+test.for(['240.0.0.1', '::', 'fe80::1%wg_0'])(
+  'a node restarts after it has stored a message from %s, which users cannot configure as a peer',
+  async (host) => {
+    const datagram = encode(rumor('Bob', 1, 'hello'), 'course');
+    const first = await start({
+      course: true,
+      wrapSocket: () => ({ send() {}, receive: (onDatagram) => void setImmediate(onDatagram, datagram, host, 5000) }),
+    });
+    await waitForMessages(first, 1);
+    await close(first);
+    const second = await start({ course: true, forgetPeers: true });
+    expect(second.query((core) => core.log.at(0).receivedFrom)).toMatchObject({ host, port: 5000 });
+  },
+);
 
 test('a restarted node remembers that a peer has stopped', async () => {
   const first = await start();
