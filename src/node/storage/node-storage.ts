@@ -112,6 +112,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     if (this.isNewIncarnation) for (const { key, value } of this.createIncarnation()) store.setMetadata(key, value);
     this.hasRenewed = this.isNewIncarnation;
     store.onFull = () => this.onDiskFull();
+    store.onUnsynced = () => this.syncTimer.start();
     const reporter = new RetentionReporter(options);
     store.onDeleting = (deletion) => reporter.add(deletion, this.findFirstUnsentPosition() < deletion.to);
     store.getFirstKeptPosition = () => this.findFirstKeptPosition();
@@ -249,7 +250,6 @@ export class NodeStorage implements DurableLog, StorageControl {
     if (this.announcedEnd === store.end) return;
     this.announcedEnd = store.end;
     this.announceSaved();
-    if (this.sync === 'interval') this.syncTimer.start();
   }
 
   saved(): Promise<void> {

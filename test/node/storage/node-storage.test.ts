@@ -65,6 +65,27 @@ test.each(['always', 'interval'] as const)(
   },
 );
 
+test('the sync mode "interval" syncs a message that was waiting behind a write when the interval ended', () => {
+  const disk = new TestLogDisk();
+  const ann = new StorageHarness(disk, { seed: 1, sync: 'interval' });
+  for (const text of ['one', 'two']) {
+    ann.node.publish(text);
+    ann.storage.flush();
+  }
+  ann.fireTimers();
+  disk.run();
+  ann.runTimers();
+  expect(new StorageHarness(disk.afterPowerLoss(), { seed: 2 }).messages.size).toBe(2);
+});
+
+test('the sync mode "interval" syncs an added peer even if no message follows', () => {
+  const disk = new TestLogDisk();
+  const ann = new StorageHarness(disk, { seed: 1, sync: 'interval' });
+  ann.node.node.addPeer(peer(1));
+  for (let round = 0; round < 2; round++) ann.runTimers();
+  expect(new StorageHarness(disk.afterPowerLoss(), { seed: 2 }).storage.configuredPeers).toHaveLength(1);
+});
+
 test('a node that stops on a full disk reports only its unsaved messages as lost', () => {
   const disk = new TestLogDisk();
   const ann = new StorageHarness(disk, { seed: 1 });

@@ -91,6 +91,8 @@ export class LogStore {
   full: PeersterError | undefined;
   /** Called each time that a write fails because the disk is full. */
   onFull: () => void = () => {};
+  /** Called after each write that was not synced. The host must then call `sync` within its sync interval. */
+  onUnsynced: () => void = () => {};
   /** The summaries of the retained segments, which include the buffered messages. */
   readonly catalog = new Catalog<StoredSegment>();
   readonly ages: SegmentAges;
@@ -451,6 +453,7 @@ export class LogStore {
     this.isWriting = false;
     this.full = undefined;
     this.isSynced = isSynced;
+    if (!isSynced) this.onUnsynced();
     this.savedEnd = this.readableEnd = group.endPosition;
     this.segments.lastSaved = { number: group.segment.number, end: group.end };
     this.dropFirst();
