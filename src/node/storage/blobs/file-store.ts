@@ -313,7 +313,11 @@ export class DownloadWriter {
   /** Aborts the download and deletes the temporary file. */
   discard(): void {
     this.isDiscarded = true;
-    rmSync(this.path, { force: true });
+    try {
+      rmSync(this.path);
+    } catch {
+      // The file was never created, or its directory is inaccessible. A later run removes a file that remains.
+    }
     void this.copied.catch(() => {}).then(() => this.close());
   }
 

@@ -283,6 +283,12 @@ describe('indexFile and DownloadWriter', () => {
     });
   });
 
+  test('DownloadWriter fails with DISK_FAILED if it cannot even look up its partial file', async () => {
+    const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
+    const saved = saveFile(metahash, 'copy', join(directory, 'film', 'got'));
+    expect(await captureAsyncError(saved.then(() => undefined))).toMatchObject({ code: 'DISK_FAILED' });
+  });
+
   test('DownloadWriter keeps a partial download out of the downloads directory and deletes it when the download is discarded', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     const hashTree = new HashTree(fromHex(metahash) as Uint8Array);
