@@ -119,6 +119,7 @@ class LogCopy implements LogVisitor {
     for (const [origin, nextId] of nextIds)
       if (nextId > (written.get(origin) ?? 0))
         store.append({ kind: 'route', rumor: routeRumor(origin, nextId - 1), receivedFrom: undefined, at: this.time });
+    for (const origin of written.keys()) if (!nextIds.has(origin)) store.forgetOrigin(origin);
     for (const [key, value] of metadata) if (key !== SHUTDOWN_STATE_KEY) store.setMetadata(key, value);
     store.flush();
     await new Promise<void>((resolve, reject) =>

@@ -95,6 +95,17 @@ describe('compactLog', () => {
     await close(store);
   });
 
+  test('compactLog does not bring back an origin that the log has forgotten', async () => {
+    await writeLog([1]);
+    const { store: writer } = openLog(openLogDirectory(directory));
+    writer.forgetOrigin('Ann');
+    await close(writer);
+    await compactLog(directory, { ...options, retention: { age: 60_000 } });
+    const { store } = openLog(openLogDirectory(directory));
+    expect([store.nextIds.size, store.firstIds.size]).toEqual([0, 0]);
+    await close(store);
+  });
+
   test('compactLog keeps the route rumors before intact and damaged messages', async () => {
     const { store: writer } = openLog(openLogDirectory(directory));
     for (const id of [3, 6, 9]) writer.append({ ...message(id), routeCount: 2 });
