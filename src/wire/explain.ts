@@ -59,7 +59,7 @@ export interface EncryptedDatagram {
 
 /**
  * Whether a node would accept or drop a datagram, judging only by the datagram's bytes. Checks that depend on what the
- * node has received before are not applied.
+ * node has received before are not applied, and the rumors in a bundle are only decoded.
  */
 type Disposition =
   | { readonly dropped: false; readonly kind: MessageKind | 'encrypted' }
@@ -167,10 +167,12 @@ function dispositionOf(
 }
 
 const VALIDATION_MESSAGES: Partial<Record<DropReason, string>> = {
-  malformed: `a topic requires a payload and must consist of at most ${LIMITS.attributeLength} ASCII letters, digits and "._-/:"`,
+  malformed: `a topic must consist of at most ${LIMITS.attributeLength} ASCII letters, digits and "._-/:"`,
   'bad-id': `rumor IDs must be between 1 and ${LIMITS.maxRumorId}`,
   oversize: `a strategy message must be at most ${LIMITS.strategyMessageBytes} bytes long`,
   'bad-name': `a name must be 1 to ${LIMITS.nameBytes} bytes long`,
+  'bad-epoch': 'the rumor has an invalid request ID or previous epoch',
+  'bad-status': 'the history of the Status has too many ranges, or an invalid name or ID',
 };
 
 function describeDecodeError(
@@ -183,7 +185,7 @@ function describeDecodeError(
   if (reason === 'oversize')
     return `the packet size of ${bytes} bytes exceeds the UDP datagram limit of ${LIMITS.datagramBytes} bytes`;
   if (reason === 'malformed')
-    return parseError || 'a rumor with a data field must have a non-empty binary payload and no text';
+    return parseError || 'a rumor must not have empty data, both data and text, or a topic without a payload';
   if (reason === 'bad-fragment')
     return `a fragment must have an index below its count, a count of at most ${MAX_FRAGMENTS}, and ${FRAGMENT_DATA_BYTES} bytes of data, or fewer in the last fragment`;
   if (reason === 'bad-status')

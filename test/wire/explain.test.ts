@@ -115,6 +115,18 @@ describe('explanation of dropped datagrams', () => {
       'dropped: bad-status: a Status must not specify both a range and a list of origins, have more than one purpose, or have an unknown kind of history',
     ],
     ['12050a01411000', 'dropped: bad-id: rumor IDs must be between 1 and 4294967294'],
+    [
+      '12130a014110011a0178b20108080122040a001001',
+      'dropped: bad-epoch: the rumor has an invalid request ID or previous epoch',
+    ],
+    [
+      '1a07f2010412020a00',
+      'dropped: bad-status: the history of the Status has too many ranges, or an invalid name or ID',
+    ],
+    [
+      '120f0a014110011a00b2010508012a0174',
+      'dropped: malformed: a rumor must not have empty data, both data and text, or a topic without a payload',
+    ],
     ['12021001', 'dropped: bad-name: a name must be 1 to 255 bytes long'],
   ])('formatExplanation reports the drop reason for datagram "%s"', (hex, line) => expect(verdict(hex)).toBe(line));
 
