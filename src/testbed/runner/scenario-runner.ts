@@ -93,6 +93,8 @@ export class ScenarioRunner {
   /** Whether to create `history` when the recording starts. Must be set before the run starts. */
   recordsHistory = false;
   history: HistoryRecorder | undefined;
+  /** Called when the timeline or a workload submits a message. The node may publish the message later, or never. */
+  onSubmit: ((node: number, text: string) => void) | undefined;
   private startedAt: number;
   /** Whether the run has lasted until its `end` or `timeout`. */
   private hasReachedLimit = false;
@@ -120,14 +122,18 @@ export class ScenarioRunner {
     this.isConverged = makeConvergenceCheck(engine, this.convergenceTarget, (_, node) => engine.state(node) === 'up');
     this.evidence = new RunEvidence(engine, faults, scenario);
     const fail = (error: Error) => this.evidence.recordActionError(error);
+    const track = (publisher?: number, text?: string) => {
+      if (publisher !== undefined && text !== undefined) this.onSubmit?.(publisher, text);
+      return this.evidence.started.start(publisher);
+    };
     this.timeline = new TimelineExecutor(
       engine,
       faults,
       (at, text) => this.recorder.recordAction(at - this.startedAt, text),
       fail,
-      this.evidence.started.start,
+      track,
     );
-    this.generator = new WorkloadGenerator(engine, parts.random.fork('workload'), fail, this.evidence.started.start);
+    this.generator = new WorkloadGenerator(engine, parts.random.fork('workload'), fail, track);
     // If any two nodes can exchange datagrams, the lower bounds assume a complete graph.
     const isComplete = isFullyConnected(scenario);
     // Real nodes use a link before it is reported, and members create a link by sending a datagram.

@@ -29,8 +29,8 @@ export interface TimedCommand {
   readonly action: TimelineAction | 'settle';
 }
 
-/** Called when an action starts, with the index of the node if it publishes. Returns the callback for its end. */
-type ActionTracker = (publisher: number | undefined) => () => void;
+/** Called when an action starts, with the node's index and the text if it publishes. Returns the callback for its end. */
+type ActionTracker = (publisher?: number, text?: string) => () => void;
 
 /** Schedules timeline actions and applies them to an engine. */
 export class TimelineExecutor {
@@ -219,7 +219,7 @@ export class TimelineExecutor {
     if (this.isOutdated(action)) return void this.pending--;
     const id = action.do === 'fault' ? ` (${action.fault.id})` : '';
     this.onAction(this.engine.time.now, `${describeAction(action)}${id}`);
-    const onEnd = this.track(action.do === 'publish' ? this.engine.find(action.from) : undefined);
+    const onEnd = action.do === 'publish' ? this.track(this.engine.find(action.from), action.text) : this.track();
     try {
       await this.apply(action);
     } catch (error) {
@@ -416,7 +416,7 @@ export class WorkloadGenerator {
     if (node === undefined || (engine.state(node) !== 'up' && engine.failureOf?.(node) === undefined)) return;
     this.submittedCount++;
     this.activeCalls++;
-    const onEnd = this.track(node);
+    const onEnd = this.track(node, text);
     try {
       if (sender.workload.files !== true) await engine.publish(node, text, true);
       else if (engine.publishFile === undefined) throw new PeersterError('UNSUPPORTED', FILES_UNSUPPORTED_MESSAGE);

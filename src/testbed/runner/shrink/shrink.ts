@@ -6,13 +6,11 @@
 // 3. The failure is explained, by a counterexample if an external node misbehaved, or otherwise by the point at which
 //    the failure became inevitable.
 
-import { textOf } from '../../../core/protocol/content.js';
 import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { timeoutSignal } from '../../../node/udp/system-clock.js';
 import { formatSeconds } from '../../checker/format.js';
-import type { ProgramEvent } from '../../engines/external/stdio-protocol.js';
 import { StepLog } from '../../external/stdio/step-log.js';
 import type { RumorRecord } from '../../recording/recorder.js';
 import { courseOfNetwork } from '../../scenario/external/external-program.js';
@@ -409,33 +407,19 @@ interface Message {
 
 /**
  * Returns a scenario that produces the same run for the given seed but lists every link, message, churn event and
- * mobility event explicitly. The shrinker can then remove each item individually. The run can differ if a message had to
- * wait for its node, because the new scenario does not preserve its order among the events of the same millisecond.
+ * mobility event explicitly. The shrinker can then remove each item individually. The run can differ if a message shares
+ * its millisecond with other events, because the new scenario does not preserve their order.
  */
 export async function expandGeneratedEvents(scenario: Scenario, options: TrialOptions): Promise<Scenario> {
   /** The messages that clients submitted during the run. */
   const published: { readonly at: number; readonly node: number; readonly text: string }[] = [];
   let explicit = scenario;
   let network: ScenarioRunner | undefined;
-  /**
-   * For external nodes, record each message when the node receives it from the client, because the program may fail
-   * before it publishes the message.
-   */
-  const note = (name: string, event: ProgramEvent): unknown =>
-    event.event === 'send' &&
-    published.push({ at: event.now, node: network?.engine.find(name) as number, text: event.text });
   await runTrial(scenario, {
     ...options,
-    stepObserver: { add: note, fail: note },
     onOpen: (opened) => {
       network = opened;
-      opened.engine.observe({
-        wants: (kind) => kind === 'client',
-        onEvent: (at, node, event) =>
-          event.kind === 'client' &&
-          opened.engine.externalNode?.(node) === undefined &&
-          published.push({ at, node, text: textOf(event) }),
-      });
+      opened.onSubmit = (node, text) => void published.push({ at: opened.engine.time.now, node, text });
       explicit = withExplicitStructure(scenario, opened, options.seed);
     },
   });

@@ -345,8 +345,8 @@ describe('expandGeneratedEvents', () => {
     { tags: ['slow'] },
     async (shape) => {
       const scenario = read(`${shape}${SHARED}`);
-      // With some other seeds, the expanded scenario reorders two events of one millisecond, which changes the digest.
-      const seed = 11;
+      // With churn and this seed, a message has to wait for its node to recover from a restart.
+      const seed = 12;
       const explicit = await expandGeneratedEvents(scenario, { seed, invariants: false });
       expect(explicit).toMatchObject({ seed, churn: [], mobility: undefined });
       expect(explicit.workload.every(({ from, messages }) => from.length === 1 && messages === 1)).toBe(true);
