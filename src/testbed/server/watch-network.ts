@@ -39,7 +39,8 @@ export const watchNetwork: NetworkHandler<'watchNetwork'> = async function* (hos
   }
 };
 
-function readInterval({ aggregateInterval, resumeToken, fromBeginning }: api.WatchNetworkRequest): number | undefined {
+function readInterval(request: api.WatchNetworkRequest): number | undefined {
+  const { aggregateInterval, resumeToken, fromBeginning, filter } = request;
   if (aggregateInterval === undefined) return undefined;
   const interval = Math.floor(toMilliseconds(aggregateInterval, 'aggregate_interval'));
   if (interval < 1) throw apiError('INVALID_REQUEST', (term) => `${term('aggregate_interval')} must be at least 1 ms`);
@@ -49,6 +50,8 @@ function readInterval({ aggregateInterval, resumeToken, fromBeginning }: api.Wat
       (term) =>
         `${term('aggregate_interval')} cannot be combined with ${term('resume_token or from_beginning')}, because aggregation starts at the current time`,
     );
+  if (filter !== undefined && (filter.origin !== '' || filter.kinds.length + filter.traceKinds.length > 0))
+    throw apiError('INVALID_REQUEST', (term) => `${term('aggregate_interval')} can be filtered only by node`);
   return interval;
 }
 
@@ -78,11 +81,10 @@ async function* streamEvents(
     while (!signal.aborted) {
       hosted.checkOpen();
       const missed = eventLog.oldest - position;
-      if (missed > 0) {
-        position = eventLog.oldest;
-        yield response({ $case: 'missedEventCount', value: BigInt(missed) });
-      }
+      position = Math.max(position, eventLog.oldest);
+      // Read before yielding, because new events overwrite the oldest events while the stream waits for its client.
       const batch = readEvents(hosted, position, filter);
+      if (missed > 0) yield response({ $case: 'missedEventCount', value: BigInt(missed) });
       position = batch.position;
       if (batch.events.length > 0) yield response({ $case: 'batch', value: { events: batch.events } });
       else if (position < eventLog.end) await setImmediate();

@@ -1,6 +1,6 @@
 // Tests the WatchNetwork method.
 
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { EventKind } from '../../../src/gen/peerster/v1/node.js';
 import {
@@ -10,8 +10,10 @@ import {
   NodeMemory,
   type WatchNetworkResponse,
 } from '../../../src/gen/peerster/v1alpha/network.js';
+import { connectToRegistry } from '../../../src/testbed/server/in-process-connection.js';
+import { NetworkRegistry } from '../../../src/testbed/server/network-registry.js';
 import { callError, stepReader } from '../../api/test-server.js';
-import { startTestNetwork } from './test-server.js';
+import { networkRequest, startTestNetwork } from './test-server.js';
 
 function eventsOf({ event }: WatchNetworkResponse): readonly NetworkEvent[] {
   return event?.$case === 'batch' ? event.value.events : [];
@@ -134,6 +136,32 @@ test('WatchNetwork tells a slow client how many events it missed, and rejects an
   for (let item = (await all.next()).event; items.at(-1) !== 'missedEventCount'; item = (await all.next()).event)
     items.push(item?.$case ?? '');
   expect(items.at(-1)).toBe('missedEventCount');
+});
+
+test('WatchNetwork keeps the events in order if the network continues while the stream reports a gap', async () => {
+  const registry = new NetworkRegistry();
+  const connection = connectToRegistry(registry);
+  onTestFinished(() => connection.close());
+  await connection.networks.createNetwork(networkRequest('line', 2));
+  const { eventLog } = registry.find('');
+  const record = (count: number): void => {
+    while (count-- > 0) eventLog.recordFault(0, { id: String(eventLog.end + 1), active: true, description: '' });
+  };
+  const watch = stepReader(connection.networks.watchNetwork({}));
+  await watch.next();
+  record(70_000);
+  expect((await watch.next()).event?.$case).toBe('missedEventCount');
+  record(1);
+  const [first] = eventsOf(await watch.next());
+  expect(first?.payload?.value).toMatchObject({ id: String(first?.offset) });
+});
+
+test('WatchNetwork refuses a filter that aggregates would ignore', async () => {
+  const { networks } = await startTestNetwork('line', 2);
+  for (const filter of [{ origin: 'n1' }, { kinds: [Kind.NETWORK_EVENT_KIND_NODE] }]) {
+    const watch = stepReader(networks.watchNetwork({ filter, aggregateInterval: toDuration(1_000) }));
+    expect(await callError(watch.next())).toMatchObject({ reason: 'INVALID_REQUEST' });
+  }
 });
 
 test('WatchNetwork with aggregate_interval reports totals per interval', { tags: ['slow'] }, async () => {
