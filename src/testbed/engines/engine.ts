@@ -81,6 +81,8 @@ export interface Engine {
   find(name: string): number | undefined;
   state(node: number): NodeState;
 
+  /** Throws INVALID_NAME or INVALID_SETTING if `add` would reject the node's name or options. */
+  checkNewNode(scenarioNode: ScenarioNode): void;
   /** Adds and starts a node without links. Returns the node's index. A node that fails to start is removed. */
   add(scenarioNode: ScenarioNode): Promise<number>;
   /** Removes a node permanently. With membership, a node that is up leaves gracefully, whereas a crash is silent. */

@@ -2,6 +2,7 @@
 // options.
 
 import { BUILT_IN_STRATEGIES, defaultStrategy, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
+import { validateClusterNodeName } from '../../core/protocol/epoch.js';
 import { invalidSetting, PeersterError } from '../../core/protocol/errors.js';
 import { type Tags, validateTags } from '../../core/protocol/member.js';
 import type { NodeMode } from '../../core/protocol/node-mode.js';
@@ -14,6 +15,7 @@ import { type ExternalProgram, type ProgramAssignment, programForNode } from '..
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import type { LinkBehavior } from '../scenario/links/link-rule.js';
 import type { NetworkMembership } from '../scenario/membership.js';
+import { validateTestbedNodeName } from '../scenario/node-name.js';
 import type { NamedStrategy, ScenarioNode } from '../scenario/scenario-node.js';
 import type { LinkWithProperties } from '../scenario/topology/formats/named-graph.js';
 import type { Links } from '../scenario/topology/links.js';
@@ -160,7 +162,7 @@ export function deriveNodeRandom(seeds: Random, name: string, instance: number):
 
 /**
  * Throws INVALID_SETTING if the network is not in the course mode but the node requires that mode because of its
- * program, strategy or settings.
+ * program, strategy or settings. Throws INVALID_NAME if the node's name is invalid in the network's mode.
  */
 export function checkClusterNode(
   scenarioNode: ScenarioNode,
@@ -168,7 +170,9 @@ export function checkClusterNode(
 ): void {
   const { mode, programs } = network;
   resolveNodeMembership(scenarioNode, network);
+  validateTestbedNodeName(scenarioNode.name);
   if (mode.kind === 'course') return;
+  validateClusterNodeName(scenarioNode.name);
   if (programForNode(scenarioNode, programs) !== undefined) throw courseRequiredError('an external program', mode);
   const extensions = scenarioNode.settings?.extensions ?? network.settings.extensions;
   validateModeFeatures(mode, { extensions }, resolveNodeStrategy(scenarioNode, network).isSimple === true);

@@ -9,6 +9,7 @@ import { isStrategyName } from '../../core/dissemination/built-in-strategies.js'
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { toModeOptions } from '../../core/protocol/node-mode.js';
 import type { Random } from '../../core/protocol/random.js';
+import { checkSettings } from '../../core/protocol/settings.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
 import { checkStrategyName } from '../../node/option-checks.js';
@@ -212,6 +213,7 @@ const READERS: Partial<Record<FieldDefinition['unit'], (value: never) => unknown
   ends: ({ a, b }: api.NetworkLink) => [a, b],
   ids: ({ ids }: api.HealAction) => ids,
   memory: (value: api.NodeMemory) => readRestartMemory(value),
+  settings: checkSettings,
   strategy: (value: string) => readStrategy(value),
 };
 

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
-import { NetworkEventKind, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
+import { NetworkEventKind, NewNode, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
 import { writeUploadedStrategies } from '../../../src/testbed/server/uploaded-strategies.js';
 import { callError } from '../../api/test-server.js';
@@ -31,6 +31,15 @@ test('CreateNetwork accepts an edge list with per-node settings and additional n
     ['dave', 2],
   ]);
   expect((await node('bob').getNode({})).node?.settings).toContainEqual({ name: 'antiEntropy', value: 0, unit: 'ms' });
+});
+
+test('CreateNetwork links a node of the topology to its neighbors, and rejects a second entry for the node', async () => {
+  const { networks } = await startTestServer();
+  const twice = networkRequest('line', 3, { nodes: ['n1', 'n1'].map((name) => NewNode.fromPartial({ name })) });
+  expect(await callError(networks.createNetwork(twice))).toMatchObject({ reason: 'NAME_IN_USE' });
+  const nodes = [NewNode.fromPartial({ name: 'n1', neighbors: ['n2', 'n3'] })];
+  await networks.createNetwork(networkRequest('line', 3, { nodes }));
+  expect((await networks.listLinks({})).links.map(({ a, b }) => `${a}-${b}`)).toEqual(['n1-n2', 'n1-n3', 'n2-n3']);
 });
 
 test('CreateNetwork accepts GraphML and rejects malformed XML', async () => {
@@ -345,6 +354,21 @@ test("initial and added nodes can override the network's strategy", async () => 
     ['n1', 'n2', 'late', 'usual'].map(async (name) => (await node(name).getNode({})).node?.strategy),
   );
   expect(strategies).toEqual(['tree', 'simple', 'simple', 'tree']);
+});
+
+test('AddNodes adds no node if the name or the mode of a later node is invalid', async () => {
+  const { networks } = await startTestNetwork('line', 2);
+  for (const invalid of [{ name: '*' }, { name: 'x'.repeat(250) }, { strategy: 'simple' }]) {
+    await callError(networks.addNodes({ nodes: [{ name: 'valid' }, invalid] }));
+    expect((await networks.getNetwork({})).network?.nodeCount).toBe(2);
+  }
+});
+
+test('a timeline cannot add a node without extensions outside the course mode', async () => {
+  const { networks } = await startTestNetwork('line', 2);
+  const value = { name: 'late', settings: { extensions: 0 } };
+  await networks.runTimeline({ entries: [{ action: { $case: 'add', value } }] });
+  expect((await networks.getNetwork({})).network?.failure).toContain('requires the course mode');
 });
 
 test("AddNodes rejects a setting that does not apply to the node's strategy", async () => {

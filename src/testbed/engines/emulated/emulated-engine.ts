@@ -124,6 +124,10 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     return this.nodes.at(index).state;
   }
 
+  checkNewNode(scenarioNode: ScenarioNode): void {
+    checkClusterNode(scenarioNode, this.options);
+  }
+
   async add(scenarioNode: ScenarioNode): Promise<number> {
     checkClusterNode(scenarioNode, this.options);
     if (scenarioNode.program !== undefined) await this.prepareProgram(scenarioNode.program);

@@ -190,6 +190,10 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     return this.slotOf(node).state;
   }
 
+  checkNewNode(scenarioNode: ScenarioNode): void {
+    checkClusterNode(scenarioNode, this.options);
+  }
+
   async add(scenarioNode: ScenarioNode): Promise<number> {
     this.checkOpen();
     checkClusterNode(scenarioNode, this.options);

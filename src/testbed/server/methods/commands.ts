@@ -45,10 +45,11 @@ export function addNodes(
     await checkSandboxAvailable(programs);
     const added = new Set(names);
     requests.forEach(({ settings, strategy, neighbors }, at) => {
-      const checked = checkSettings(settings);
-      if (readStrategy(strategy) === undefined) validateStrategySettings(checked, hosted.strategy);
+      const node = readScenarioNode({ settings, strategy }, names[at] as string, programs[at]);
+      engine.checkNewNode(node);
+      if (node.strategy === undefined) validateStrategySettings(node.settings ?? {}, hosted.strategy);
       for (const neighbor of neighbors) {
-        checkLinkEnds(names[at] as string, neighbor);
+        checkLinkEnds(node.name, neighbor);
         if (!added.has(neighbor)) resolveNodeIndex(engine, neighbor);
       }
     });
@@ -202,10 +203,10 @@ export function removeLinks(hosted: HostedNetwork, links: readonly api.NetworkLi
         'INVALID_STATE',
         `cannot unlink ${missing.a} and ${missing.b} because they are not linked`,
       );
-    for (const [at, [a, b]] of ends.entries()) {
+    for (const [a, b] of ends) {
       if (!engine.areLinked(a, b)) continue; // The request lists the link twice.
       await engine.unlink(a, b);
-      commands.add({ $case: 'unlink', value: links[at] as api.NetworkLink });
+      commands.add({ $case: 'unlink', value: { a: engine.names[a] as string, b: engine.names[b] as string } });
     }
     return {};
   });

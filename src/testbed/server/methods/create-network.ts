@@ -56,7 +56,7 @@ import {
 import { checkStrategyAllowed, readAttachedMessage, readLinkSettings, readStrategy } from '../network-messages.js';
 import type { NetworkRegistry } from '../network-registry.js';
 import type { ScenarioWithFiles } from '../uploaded-strategies.js';
-import { addNodes, readScenarioNode } from './commands.js';
+import { addLinks, addNodes, readScenarioNode } from './commands.js';
 
 /**
  * Creates and registers a network. If creation fails or the call is canceled, all resources are released.
@@ -489,14 +489,19 @@ function scenarioNodesFor(
   });
 }
 
-/** Adds the requested nodes that are not in the topology. */
+/** Adds the requested nodes that are not in the topology, and the neighbors of the nodes that are. */
 async function addUnlinkedNodes(
   hosted: HostedNetwork,
   { nodes }: CreateNetworkRequest,
   policy: ProgramPolicy,
 ): Promise<void> {
-  const extras = nodes.filter(({ name }) => name === '' || hosted.engine.find(name) === undefined);
+  const inTopology = nodes.filter(({ name }) => hosted.engine.find(name) !== undefined);
+  const configured = new Map(inTopology.map((node) => [node.name, node]));
+  // A second entry for a node counts as an additional node, so that `addNodes` rejects its name.
+  const extras = nodes.filter((node) => configured.get(node.name) !== node);
   if (extras.length > 0) await addNodes(hosted, extras, policy);
+  const links = inTopology.flatMap(({ name: a, neighbors }) => neighbors.map((b) => ({ a, b })));
+  if (links.length > 0) await addLinks(hosted, links);
 }
 
 /** Throws INVALID_SETTING if the number of nodes exceeds the engine's limit. */
