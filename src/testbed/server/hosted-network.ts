@@ -144,7 +144,7 @@ export class HostedNetwork {
     faults.onChange((fault, active) =>
       this.eventLog.recordFault(engine.time.now, { id: fault.id, active, description: describeLinkFault(fault) }),
     );
-    this.trace = new Trace(engine, faults, network.recorder, network.scenario.storage !== undefined);
+    this.trace = new Trace(engine, faults, network, network.scenario.storage !== undefined);
     this.randomFaults = new RandomFaultInjector(this);
     this.latestOrigins = new LatestOrigins(engine);
     this.streamedPositions = new StreamedPositions(engine);
@@ -436,6 +436,7 @@ class CommandHistory {
   begin(request: CreateNetworkRequest): void {
     this.request = request;
     this.commands.length = 0;
+    this.omittedCommands.clear();
   }
 
   get now(): Moment {

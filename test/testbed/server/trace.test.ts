@@ -241,6 +241,21 @@ describe('the trace', () => {
     ]);
   });
 
+  test('does not pair a delivery with an identical message that arrived before a restart', async () => {
+    const { networks, send, run, lines } = await startApplications();
+    await networks.crashNodes(N2);
+    await send({ outputs: [bestEffort('beat')] });
+    await run(100);
+    await networks.restartNodes({ ...N2, memory: api.NodeMemory.NODE_MEMORY_KEPT });
+    await run(100);
+    await networks.pauseNodes(N2);
+    await send({ outputs: [bestEffort('beat')] });
+    await run(100);
+    await networks.resumeNodes(N2);
+    await run(100);
+    expect(await lines(/deliver #/)).toEqual(['n2 deliver #2 from n1 after 100 ms: beat']);
+  });
+
   test('marks duplicates, replays after a restart, and messages to a node that is down', async () => {
     const { networks, node, send, run, lines } = await startApplications();
     await networks.addFaults({ faults: [duplication(1)] });

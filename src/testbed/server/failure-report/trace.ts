@@ -164,7 +164,8 @@ export class Trace {
   constructor(
     private readonly engine: Engine,
     faults: ActiveFaults,
-    private readonly recorder: Pick<Recorder, 'startedAt' | 'origins'>,
+    /** The network replaces its recorder when the warm-up ends. */
+    private readonly network: { readonly recorder: Recorder },
     private readonly hasStorage: boolean,
   ) {
     for (const fault of faults.list()) if (!fault.isBase) this.recordFault(fault, true);
@@ -225,7 +226,7 @@ export class Trace {
     const { kind, origin, destination, gap } = received;
     const name = this.nameOf(node);
     if (gap !== undefined) {
-      const skipped = `messages ${gap.firstId} to ${gap.lastId} of ${this.recorder.origins.format(originOf(received))}`;
+      const skipped = `messages ${gap.firstId} to ${gap.lastId} of ${this.network.recorder.origins.format(originOf(received))}`;
       return this.recordNote({ at, sequence }, 'gap', node, skipped);
     }
     const isPrivate = kind === MessageKind.MESSAGE_KIND_PRIVATE;
@@ -309,7 +310,8 @@ export class Trace {
     if (isNewId) this.lastIds.set(origin, id);
     // A restarted node reports its stored log again, with the original times. In the course mode, it can also reuse the
     // ID of a message or of a route rumor. The index contains only messages.
-    else if (!this.index.hasRumor(origin, id) && (hasEpoch(origin) || at < this.recorder.startedAt(node))) return;
+    else if (!this.index.hasRumor(origin, id) && (hasEpoch(origin) || at < this.network.recorder.startedAt(node)))
+      return;
     const message = this.findRumor(origin, id, this.nameOf(node), content.payload, hashPayload(content.payload));
     if (message.number !== 0) return;
     message.topic = content.attributes.topic;
@@ -333,7 +335,7 @@ export class Trace {
     const { origin, offset, acceptTime } = received;
     const [name, kind] = [this.nameOf(node), received.bestEffort ? 'best-effort' : 'private'] as const;
     const at = fromTimestamp(acceptTime) - this.engine.time.toWall(0);
-    const acceptance = { at, offset, startedAt: this.recorder.startedAt(node) };
+    const acceptance = { at, offset, startedAt: this.network.recorder.startedAt(node) };
     const identical = this.index.listIdentical(origin, name, hash).filter((each) => each.kind === kind);
     const message =
       chooseAccepted(identical, acceptance) ??
