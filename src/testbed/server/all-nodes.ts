@@ -226,8 +226,8 @@ class AllNodesWatch {
       },
     });
     try {
-      const pace = createPacer({ signal: AbortSignal.any([signal, closing]) });
-      for (let node = 0; node < engine.names.length; node++) {
+      const pace = createPacer({ signal: closing });
+      for (let node = 0; node < engine.names.length && !signal.aborted; node++) {
         this.follow(node, true);
         if ((node + 1) % STREAMS_PER_STEP === 0) await pace();
       }

@@ -61,13 +61,12 @@ export class NetworkRegistry {
    */
   find(name: string): HostedNetwork {
     const [first, second] = this.listed;
-    if (name === '' && first !== undefined && second === undefined) return first;
-    if (name === '' && first !== undefined)
+    if (name === '' && second !== undefined)
       throw apiError(
         'INVALID_REQUEST',
         (term) => `the server has several networks (${this.formatNames()}); ${term('specify one in the request')}`,
       );
-    const found = this.byName.get(name);
+    const found = name === '' ? first : this.byName.get(name);
     if (found === undefined) throw this.unknownNetwork(name);
     found.lastCallAt = performance.now();
     return found;
