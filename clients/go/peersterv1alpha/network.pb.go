@@ -1084,7 +1084,7 @@ func (x *NetworkLink) GetB() string {
 // A set of nodes in a network. Either `names` or `all` must be set.
 //
 // If nodes are selected with `all`, a range or a pattern, a command skips the nodes to which it does not apply. For
-// example, PauseNodes skips nodes that are down.
+// example, PauseNodes skips nodes that are down. The node actions of a timeline accept no ranges and skip no nodes.
 type NodeSelection struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Node names, ranges or glob patterns. The range `n3..n7` selects n3, n7 and all nodes that were added between them.
@@ -1770,7 +1770,7 @@ type Fault struct {
 	//	*Fault_Mtu
 	Kind isFault_Kind `protobuf_oneof:"kind"`
 	// Optional. The time after which the fault heals automatically. If unset, the fault stays active until it is healed
-	// explicitly. In responses, this field contains the remaining time.
+	// explicitly. In responses, this field contains the remaining time, except for the faults of a timeline.
 	Duration *durationpb.Duration `protobuf:"bytes,11,opt,name=duration,proto3" json:"duration,omitempty"`
 	// Output only. A human-readable summary of the fault, for example "loss of 20% on all links".
 	Description   string `protobuf:"bytes,12,opt,name=description,proto3" json:"description,omitempty"`
@@ -4317,7 +4317,7 @@ type RemoveLinksRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the network. Can be empty if the server has exactly one network.
 	Network string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
-	// Required. The links to remove. Links that do not exist are ignored.
+	// Required. The links to remove.
 	Links         []*NetworkLink `protobuf:"bytes,2,rep,name=links,proto3" json:"links,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4795,7 +4795,8 @@ func (x *PublishAction) GetText() string {
 // A timeline action that heals faults.
 type HealAction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Optional. The IDs of the faults to heal. If empty, all active faults are healed.
+	// Optional. The IDs of the faults to heal. If empty, the action heals the faults of its timeline and those that were
+	// active when the timeline was submitted. With `defer_validation`, it heals all active faults.
 	Ids           []string `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7669,8 +7670,8 @@ type WatchNetworkRequest struct {
 	// Optional. The criteria that events must match. If unset, all events except trace events are delivered.
 	Filter *NetworkEventFilter `protobuf:"bytes,4,opt,name=filter,proto3" json:"filter,omitempty"`
 	// Optional. If set, the stream delivers totals for each interval of network time instead of individual events.
-	// Intervals without activity are skipped. The minimum is 1 ms. Cannot be combined with `resume_token` or
-	// `from_beginning`.
+	// Intervals without activity are skipped. The minimum is 1 ms. Cannot be combined with `resume_token`,
+	// `from_beginning`, or a filter other than `nodes`.
 	AggregateInterval *durationpb.Duration `protobuf:"bytes,5,opt,name=aggregate_interval,json=aggregateInterval,proto3" json:"aggregate_interval,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache

@@ -838,7 +838,7 @@ export interface NetworkLink {
  * A set of nodes in a network. Either `names` or `all` must be set.
  *
  * If nodes are selected with `all`, a range or a pattern, a command skips the nodes to which it does not apply. For
- * example, PauseNodes skips nodes that are down.
+ * example, PauseNodes skips nodes that are down. The node actions of a timeline accept no ranges and skip no nodes.
  */
 export interface NodeSelection {
   /**
@@ -1031,7 +1031,7 @@ export interface Fault {
     | undefined;
   /**
    * Optional. The time after which the fault heals automatically. If unset, the fault stays active until it is healed
-   * explicitly. In responses, this field contains the remaining time.
+   * explicitly. In responses, this field contains the remaining time, except for the faults of a timeline.
    */
   duration:
     | Duration
@@ -1613,7 +1613,7 @@ export interface AddLinksResponse {
 export interface RemoveLinksRequest {
   /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Required. The links to remove. Links that do not exist are ignored. */
+  /** Required. The links to remove. */
   links: NetworkLink[];
 }
 
@@ -1688,7 +1688,10 @@ export interface PublishAction {
 
 /** A timeline action that heals faults. */
 export interface HealAction {
-  /** Optional. The IDs of the faults to heal. If empty, all active faults are healed. */
+  /**
+   * Optional. The IDs of the faults to heal. If empty, the action heals the faults of its timeline and those that were
+   * active when the timeline was submitted. With `defer_validation`, it heals all active faults.
+   */
   ids: string[];
 }
 
@@ -2294,8 +2297,8 @@ export interface WatchNetworkRequest {
     | undefined;
   /**
    * Optional. If set, the stream delivers totals for each interval of network time instead of individual events.
-   * Intervals without activity are skipped. The minimum is 1 ms. Cannot be combined with `resume_token` or
-   * `from_beginning`.
+   * Intervals without activity are skipped. The minimum is 1 ms. Cannot be combined with `resume_token`,
+   * `from_beginning`, or a filter other than `nodes`.
    */
   aggregateInterval: Duration | undefined;
 }

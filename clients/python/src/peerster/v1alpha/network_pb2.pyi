@@ -627,7 +627,7 @@ class NodeSelection(google.protobuf.message.Message):
     """A set of nodes in a network. Either `names` or `all` must be set.
 
     If nodes are selected with `all`, a range or a pattern, a command skips the nodes to which it does not apply. For
-    example, PauseNodes skips nodes that are down.
+    example, PauseNodes skips nodes that are down. The node actions of a timeline accept no ranges and skip no nodes.
     """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -1000,7 +1000,7 @@ class Fault(google.protobuf.message.Message):
     @property
     def duration(self) -> google.protobuf.duration_pb2.Duration:
         """Optional. The time after which the fault heals automatically. If unset, the fault stays active until it is healed
-        explicitly. In responses, this field contains the remaining time.
+        explicitly. In responses, this field contains the remaining time, except for the faults of a timeline.
         """
 
     def __init__(
@@ -2223,7 +2223,7 @@ class RemoveLinksRequest(google.protobuf.message.Message):
     """The name of the network. Can be empty if the server has exactly one network."""
     @property
     def links(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NetworkLink]:
-        """Required. The links to remove. Links that do not exist are ignored."""
+        """Required. The links to remove."""
 
     def __init__(
         self,
@@ -2428,7 +2428,9 @@ class HealAction(google.protobuf.message.Message):
     IDS_FIELD_NUMBER: builtins.int
     @property
     def ids(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
-        """Optional. The IDs of the faults to heal. If empty, all active faults are healed."""
+        """Optional. The IDs of the faults to heal. If empty, the action heals the faults of its timeline and those that were
+        active when the timeline was submitted. With `defer_validation`, it heals all active faults.
+        """
 
     def __init__(
         self,
@@ -3672,8 +3674,8 @@ class WatchNetworkRequest(google.protobuf.message.Message):
     @property
     def aggregate_interval(self) -> google.protobuf.duration_pb2.Duration:
         """Optional. If set, the stream delivers totals for each interval of network time instead of individual events.
-        Intervals without activity are skipped. The minimum is 1 ms. Cannot be combined with `resume_token` or
-        `from_beginning`.
+        Intervals without activity are skipped. The minimum is 1 ms. Cannot be combined with `resume_token`,
+        `from_beginning`, or a filter other than `nodes`.
         """
 
     def __init__(

@@ -289,7 +289,7 @@ export const NetworkLinkSchema: GenMessage<NetworkLink> = /*@__PURE__*/
  * A set of nodes in a network. Either `names` or `all` must be set.
  *
  * If nodes are selected with `all`, a range or a pattern, a command skips the nodes to which it does not apply. For
- * example, PauseNodes skips nodes that are down.
+ * example, PauseNodes skips nodes that are down. The node actions of a timeline accept no ranges and skip no nodes.
  *
  * @generated from message peerster.v1alpha.NodeSelection
  */
@@ -736,7 +736,7 @@ export type Fault = Message<"peerster.v1alpha.Fault"> & {
 
   /**
    * Optional. The time after which the fault heals automatically. If unset, the fault stays active until it is healed
-   * explicitly. In responses, this field contains the remaining time.
+   * explicitly. In responses, this field contains the remaining time, except for the faults of a timeline.
    *
    * @generated from field: google.protobuf.Duration duration = 11;
    */
@@ -2079,7 +2079,7 @@ export type RemoveLinksRequest = Message<"peerster.v1alpha.RemoveLinksRequest"> 
   network: string;
 
   /**
-   * Required. The links to remove. Links that do not exist are ignored.
+   * Required. The links to remove.
    *
    * @generated from field: repeated peerster.v1alpha.NetworkLink links = 2;
    */
@@ -2314,7 +2314,8 @@ export const PublishActionSchema: GenMessage<PublishAction> = /*@__PURE__*/
  */
 export type HealAction = Message<"peerster.v1alpha.HealAction"> & {
   /**
-   * Optional. The IDs of the faults to heal. If empty, all active faults are healed.
+   * Optional. The IDs of the faults to heal. If empty, the action heals the faults of its timeline and those that were
+   * active when the timeline was submitted. With `defer_validation`, it heals all active faults.
    *
    * @generated from field: repeated string ids = 1;
    */
@@ -3825,8 +3826,8 @@ export type WatchNetworkRequest = Message<"peerster.v1alpha.WatchNetworkRequest"
 
   /**
    * Optional. If set, the stream delivers totals for each interval of network time instead of individual events.
-   * Intervals without activity are skipped. The minimum is 1 ms. Cannot be combined with `resume_token` or
-   * `from_beginning`.
+   * Intervals without activity are skipped. The minimum is 1 ms. Cannot be combined with `resume_token`,
+   * `from_beginning`, or a filter other than `nodes`.
    *
    * @generated from field: google.protobuf.Duration aggregate_interval = 5;
    */
