@@ -36,6 +36,7 @@ async function runCommand(): Promise<void> {
   // Imported on demand so that the help and the version do not wait for `node:crypto` to load.
   const { runBundle } = await import('./bundle.js');
   const exitStatus = await runBundle(bundlePath, argv, io);
+  io.preserveExitStatus();
   // Exit explicitly, because open connections would keep the process alive.
   io.onFlushed(() => process.exit(exitStatus));
 }

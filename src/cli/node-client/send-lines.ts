@@ -50,6 +50,7 @@ export async function sendLines(
   flags: NodeClientFlags & { readonly minReplicas?: number; readonly topic?: string },
   io: Io,
 ): Promise<void> {
+  io.preserveExitStatus(); // Status 0 must mean that all lines were published.
   let [published, lastLine] = [0, 0];
   const countAsPublished = (batch: Batch): void => {
     published += batch.texts.length;

@@ -217,6 +217,7 @@ export async function runUntil(
   { networks, network, flags, io }: HandlerContext<{ readonly timeout: string; readonly at?: string }>,
   words: readonly string[],
 ): Promise<void> {
+  io.preserveExitStatus();
   const condition = readCondition(words, flags.at);
   const limit = toDuration(parseDurationMs(flags.timeout, '--timeout'));
   const response = await networks.runUntil({ network, condition, timeout: limit }, { signal: io.stopSignal() });
