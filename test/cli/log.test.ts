@@ -175,6 +175,12 @@ describe('peerster log', () => {
       expect((await run('backup', data, backup)).status).toMatch(/already exists; specify a new directory/);
     });
 
+    test('log compact refuses to rewrite a backup, which could then no longer be restored', async () => {
+      await run('backup', data, backup);
+      expect((await run('compact', backup)).status).toMatch(/because it is a backup/);
+      expect((await run('restore', backup, `${data}-new`)).status).toBe(0);
+    });
+
     test('log restore writes to a new directory, and overwrites an existing log only with --replace', async () => {
       await run('backup', data, backup);
       const fresh = `${data}-new`;

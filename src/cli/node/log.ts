@@ -208,6 +208,7 @@ async function compact(
   io: Io,
 ): Promise<void> {
   const retention = parseRetention(retentionSize, retentionAge);
+  if (isBackup(directory)) throw new Error(`cannot compact ${directory} because it is a backup; restore it first`);
   requireLog(directory);
   await withDirectoryLock(directory, async () => {
     const before = getLogSize(directory);
