@@ -3,6 +3,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { newDirectory } from '../support/test-directory.js';
 import { run } from './fake-io.js';
 import './preload-commands.js';
 
@@ -39,6 +40,13 @@ describe('peerster network up', () => {
   ])('peerster network %j exits with status 2 and a one-line error', async (args, message) => {
     const line = expect.stringMatching(new RegExp(`^peerster network: [^\n]*${message}[^\n]*\n$`));
     expect(await peerster('network', ...args)).toEqual([2, '', line]);
+  });
+
+  test('network up detects the build commands for --build auto', { tags: ['slow'] }, async () => {
+    const program = ['--directory', newDirectory(), '--node', './absent', '--build', 'auto'];
+    const [status, , stderr] = await peerster('network', 'up', '--once', '--port', '0', ...program);
+    expect([status, stderr]).toEqual([1, expect.stringContaining('absent')]);
+    expect(stderr).not.toContain('auto: ');
   });
 
   test('network up exits with status 1 and a one-line error if the requested UIPort is in use', async () => {

@@ -15,12 +15,12 @@ import { hasCredentialPath } from '../../testbed/scenario/attached-node.js';
 import { NETWORK_PORT_LABELS, type NetworkServer, serveNetworks } from '../../testbed/server/serve-networks.js';
 import { ShrinkSupport } from '../../testbed/server/shrink-support.js';
 import { type Daemon, type LogFormatter, runAsDaemon } from '../daemon.js';
-import { applyAndPrintRecipes } from '../external-programs.js';
+import { applyAndPrintRecipes, resolveAutoBuild } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
 import { logProcessErrorsAsJson } from '../output/process-errors.js';
 import { findWebUiFile } from '../web-files.js';
-import { type ProgramFlags, programFromFlags } from './options.js';
+import { type ProgramFlags, resolveProgramAssignments } from './options.js';
 import { readNodeList } from './read-network-file.js';
 import { formatShrinkPrefix } from './shrink-test/command-line.js';
 
@@ -77,11 +77,11 @@ async function serveUntilStopped(
 ): Promise<void> {
   const { port, host, insecure = false, tls, metrics, attach } = flags;
   const stop = io.stopSignal();
-  const defaultProgram = programFromFlags(flags);
+  const programs = await resolveAutoBuild(resolveProgramAssignments(flags));
   const policy = {
     allowsPrograms: flags.allowPrograms ?? false,
     allowsStrategies: flags.allowStrategies ?? false,
-    defaultProgram,
+    defaultProgram: programs[0]?.program,
     attached: attach === undefined ? [] : readNodeList(attach),
   };
   // Other local users can reach a server that a client has started for itself, so it is confined or requires a token.
@@ -91,8 +91,7 @@ async function serveUntilStopped(
   const { tokenFile = needsToken ? reserveTokenFile() : undefined } = flags;
   withUsageErrors(() => checkBindHost({ host, insecure, tls, tokenFile, labels: NETWORK_PORT_LABELS }));
   // Detect the build and start commands here only to print them. Detection runs again whenever a network is created.
-  if (defaultProgram !== undefined)
-    applyAndPrintRecipes([{ nodes: ['*'], program: defaultProgram }], { err: (line) => log(line.trimEnd(), 'info') });
+  applyAndPrintRecipes(programs, { err: (line) => log(line.trimEnd(), 'info') });
   const server = await serveNetworks({
     host,
     port,

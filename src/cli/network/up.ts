@@ -30,7 +30,7 @@ import { bisect } from '../../testbed/scenario/topology/measures.js';
 import { makeTopology } from '../../testbed/scenario/topology/registry.js';
 import { type NetworkServer, serveNetworks } from '../../testbed/server/serve-networks.js';
 import { formatPercent } from '../../text/format.js';
-import { applyAndPrintRecipes } from '../external-programs.js';
+import { applyAndPrintRecipes, resolveAutoBuild } from '../external-programs.js';
 import { allowsColor, type Io, UsageError, withUsageErrors } from '../io.js';
 import { programName } from '../output/format-values.js';
 import { findWebUiFile } from '../web-files.js';
@@ -46,7 +46,7 @@ const DEMO_SPEED = { watched: 1, once: 20 };
 
 /** Starts and serves a network and runs the demo. The network then runs until Ctrl-C, unless --once is set. */
 export async function runUp(given: UpFlags, io: Io, preferredPorts = DEFAULT_PORTS): Promise<void> {
-  const programs = applyAndPrintRecipes(resolveProgramAssignments(given), io);
+  const programs = applyAndPrintRecipes(await resolveAutoBuild(resolveProgramAssignments(given)), io);
   const attached = readAttachedNodes(given, programs);
   const flags = { ...given, engine: chooseEngine(given, programs) };
   const seed = flags.seed ?? chooseDefaultSeed();
