@@ -295,7 +295,7 @@ export function parseProfile(text: string): CourseProfile {
   const times = { ack: 1_000, 'anti-entropy': 1_000 };
   for (const part of /^\d/.test(text) ? [`ack=${text}`, `anti-entropy=${text}`] : text.split(',')) {
     const [, name, seconds] = /^ *(ack|anti-entropy)=(\d+(?:\.\d+)?) *$/.exec(part) ?? [];
-    if (!(Number(seconds) > 0 && Number(seconds) <= 3_600))
+    if (!(Number(seconds) > 0 && Number(seconds) <= 3_600) || /^20\d\d$/.test(text))
       throw new InvalidArgumentError(
         'must be 2018, 2019, a number of seconds up to 3600, or a list such as ack=1,anti-entropy=10',
       );

@@ -155,7 +155,7 @@ describe('peerster conform', () => {
     expect(parseProfile(text)).toEqual(profile);
   });
 
-  test.each(['0', 'fast', 'ack=', 'acknowledgment=1', 'ack=1;anti-entropy=2', '9999'])(
+  test.each(['0', 'fast', 'ack=', 'acknowledgment=1', 'ack=1;anti-entropy=2', '9999', '2021'])(
     '--profile rejects the invalid value %j',
     (text) => {
       expect(() => parseProfile(text)).toThrow('must be 2018, 2019, a number of seconds');

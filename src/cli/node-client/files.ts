@@ -4,6 +4,7 @@ import { access, chmod, constants, realpath, rename, rm, stat } from 'node:fs/pr
 import { basename, dirname } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { Option } from 'commander';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { findEquivalentName } from '../../core/protocol/names.js';
@@ -71,11 +72,12 @@ export const shareCommand = commanderCommand((io) =>
     .argument('<file>', 'local file to share, or - for standard input')
     .option(...JSON_OPTION)
     .option('--as <name>', 'name under which to share the file (default: the file name)')
-    .option('--shared', "treat <file> as a path in the node's shared directory")
+    .addOption(new Option('--shared', "treat <file> as a path in the node's shared directory").conflicts('as'))
     .action((file: string, flags: ShareFlags) => shareFile(file, flags, io)),
 );
 
 async function shareFile(file: string, flags: ShareFlags, io: Io): Promise<void> {
+  if (file === '-' && flags.as === undefined) throw new UsageError('standard input has no name; add --as NAME');
   const size = flags.shared || file === '-' ? 0 : await getFileSize(file);
   const shared = await withNodeConnection(flags, (node) => {
     if (flags.shared) return node.sharePath(file);
@@ -186,6 +188,8 @@ function append(name: string, names: readonly string[] | undefined): readonly st
 
 async function runDownload(metahash: string, flags: DownloadFlags, io: Io): Promise<void> {
   if (!/^[0-9a-f]{64}$/i.test(metahash)) throw new UsageError(`invalid metahash "${metahash}": must be 64 hex digits`);
+  if (flags.cancel && (flags.as ?? flags.output ?? flags.from[0]) !== undefined)
+    throw new UsageError('--cancel cannot be combined with --as, --from or --output');
   await withNodeConnection(flags, async (node) => {
     if (flags.cancel) return node.cancelDownload(metahash);
     const file = await download(node, metahash, flags, io);
@@ -212,7 +216,7 @@ async function download(node: Node, metahash: string, { as, from }: DownloadFlag
 }
 
 function formatProgress({ storedChunkCount, chunkCount, bytesPerSecond, sources }: DownloadProgress): string {
-  const responsive = sources.filter(({ unresponsive }) => !unresponsive).map(({ name }) => name);
+  const responsive = sources.filter(({ unresponsive }) => !unresponsive).map(({ name }) => escapeName(name));
   const from = responsive.length === 0 ? '  (no sources are responding)' : `  from ${responsive.join(', ')}`;
   return chunkCount === 0n
     ? `waiting for the metafile${from}`

@@ -243,9 +243,10 @@ type Condition =
       };
     };
 
-function readCondition([kind, origin, id = '']: readonly string[], at: string | undefined): Condition {
+function readCondition([kind, origin, id = '', extra]: readonly string[], at: string | undefined): Condition {
+  if (kind !== 'rumor' && at !== undefined) throw new UsageError('--at applies only to "rumor ORIGIN ID"');
   if (kind === 'converged' && origin === undefined) return { $case: 'converged', value: {} };
-  if (kind !== 'rumor' || origin === undefined || !/^[1-9]\d{0,9}$/.test(id))
+  if (kind !== 'rumor' || origin === undefined || extra !== undefined || !/^[1-9]\d{0,9}$/.test(id))
     throw new UsageError(
       'invalid condition: expected "converged" or "rumor ORIGIN ID", for example "run-until rumor alice 1"',
     );
