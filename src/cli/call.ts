@@ -14,7 +14,7 @@ import { suggestSpelling } from '../core/protocol/spelling.js';
 import { DESCRIPTOR_SET } from '../gen/descriptors.js';
 import { DURATION_UNITS, parseQuantity } from '../text/units.js';
 import { commanderCommand, readCredentials } from './commander-command.js';
-import { type Io, readArgument, UsageError, withUsageErrors } from './io.js';
+import { flushOutput, type Io, readArgument, UsageError, withUsageErrors } from './io.js';
 import { type NodeClientFlags, nodeClientParser } from './node-client/node-client-parser.js';
 
 interface CallFlags extends NodeClientFlags {

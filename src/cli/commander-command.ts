@@ -107,6 +107,7 @@ export function adaptParser(parser: Parser, io: Io): Parser {
   return parser.hook('preAction', (_, command) => {
     checkCommandLineValues(command);
     readEnvironment(command, io);
+    checkConflicts(command);
   });
 }
 
@@ -324,6 +325,17 @@ function readEnvironment(command: Parser, { env }: Io): void {
     const isOnCommandLine = command.getOptionValueSource(option.attributeName()) === 'cli';
     if (text !== undefined && !isOnCommandLine)
       command.setOptionValueWithSource(option.attributeName(), parseValue(option, variable, text), 'env');
+  }
+}
+
+/** Throws UsageError if options conflict. Commander's own check runs before the environment variables are read. */
+function checkConflicts(command: Parser): void {
+  const sourceOf = (option: Option) => command.getOptionValueSource(option.attributeName());
+  const nameOf = (option: Option) => (sourceOf(option) === 'env' ? optionVariable(option, command) : option.long);
+  const given = command.options.filter((each) => sourceOf(each) !== 'default' && command.opts()[each.attributeName()]);
+  for (const option of given as (Option & { conflictsWith: string[] })[]) {
+    const other = given.find((each) => option.conflictsWith.includes(each.attributeName()));
+    if (other !== undefined) throw new UsageError(`${nameOf(option)} cannot be used with ${nameOf(other)}`);
   }
 }
 

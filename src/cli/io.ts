@@ -151,6 +151,11 @@ function exitOnWriteError({ code, message }: NodeJS.ErrnoException): void {
   process.exit(1);
 }
 
+/** Waits until standard output has taken all text. Without this wait, a stream fills memory if the reader is slow. */
+export function flushOutput(io: Pick<Io, 'onFlushed'>): Promise<void> {
+  return new Promise((resolve) => (io.onFlushed === undefined ? resolve() : io.onFlushed(resolve)));
+}
+
 /** Reports whether colored output is allowed. Any non-empty value of NO_COLOR disables it (https://no-color.org). */
 export function allowsColor({ env }: Pick<Io, 'env'>): boolean {
   return (env.NO_COLOR ?? '') === '';

@@ -180,3 +180,32 @@ test.each([
   const { status, stderr } = await run(argv, Buffer.of(0x61, 0xff));
   expect([status, stderr]).toEqual([2, `peerster ${argv[0]}: ${message}\n`]);
 });
+
+test('an environment variable is refused if its option conflicts with another option', async () => {
+  const io = new FakeIo({ PEERSTER_ADDRESS: server.address, PEERSTER_SEND_TO: 'n2' }, inputChunks('secret\n'));
+  expect(await main(['send', '--lines', '-'], io)).toBe(2);
+  expect(io.stderr).toBe('peerster send: --lines cannot be used with PEERSTER_SEND_TO\n');
+});
+
+test('network check reports a custom strategy that does not exist', async () => {
+  const { status, stderr } = await run(['network', 'check', '-'], Buffer.from(`${PAIR}strategy: ./absent.ts\n`));
+  expect([status, stderr]).toEqual([2, expect.stringContaining('absent.ts')]);
+});
+
+test.each([
+  [['watch', '--from-beginning', '--json']],
+  [['messages', '--json']],
+  [['call', 'WatchRumors', '{"fromBeginning": true}']],
+])('the command %j prints nothing more until standard output has taken its text', async (argv) => {
+  await run(['network', 'create', '-', '--network', 'slow'], Buffer.from(PAIR));
+  onTestFinished(async () => void (await run(['network', 'delete', 'slow'])));
+  await run(['send', '--lines', '-', '--network', 'slow'], Buffer.from('one\ntwo\n'));
+  const io = new FakeIo({ PEERSTER_ADDRESS: server.address, PEERSTER_NODE: 'n1', PEERSTER_NETWORK: 'slow' });
+  const linesAtFlush: number[] = [];
+  const onFlushed = (callback: () => void): void => {
+    if (linesAtFlush.push(io.stdout.split('\n').length - 1) === 2) io.stop.abort();
+    callback();
+  };
+  expect(await main(argv, Object.assign(io, { onFlushed }))).toBe(0);
+  expect(linesAtFlush.slice(0, 2)).toEqual([1, 2]);
+});

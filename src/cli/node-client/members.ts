@@ -16,7 +16,7 @@ import {
 import { escapeName } from '../../text/escape-name.js';
 import { formatCount } from '../../text/format.js';
 import { collectValues, commanderCommand, parseTimeLimit } from '../commander-command.js';
-import { type Io, UsageError } from '../io.js';
+import { flushOutput, type Io, UsageError } from '../io.js';
 import { formatAge, formatJsonMessage, formatTags, formatTimeOfDay, printList } from '../output/format-values.js';
 import { parseTags } from '../tags.js';
 import {
@@ -90,6 +90,7 @@ async function printChanges(node: Node, filter: MemberFilter, flags: MembersFlag
   const matches = toMemberPredicate(filter);
   let shown = new Set<string>();
   for await (const update of node.watchMembers(terminalWatchOptions('members', flags, io))) {
+    await flushOutput(io);
     if (update.kind === 'snapshot') {
       const { missedChangeCount } = update;
       const members = update.members.filter(matches);

@@ -24,6 +24,7 @@ import {
   checkNotEmpty,
   checkPathValue,
   ErrorWithHint,
+  flushOutput,
   type Io,
   openStandardInput,
   readArgument,
@@ -73,6 +74,7 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
         io.out(formatMessage(message, origins));
         emptyHint = 'no messages remain';
       } else all.push(message);
+      await flushOutput(io);
     }
     const hasTopics = all.some(({ topic }) => topic !== '');
     const rows = all.map((message) => messageCells(message, filter, hasTopics, origins));
@@ -144,7 +146,6 @@ function messageCells(
   ];
 }
 
-/** Returns the text of a message, a summary of its binary payload, or a description of a gap. */
 /** Formats a message as one line of proto3 JSON. */
 export function formatMessageJson(message: NodeMessage): string {
   return `${JSON.stringify(NodeMessage.toJSON(message))}\n`;
@@ -337,6 +338,7 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
     const origins = new OriginFormatter();
     for await (const message of messages) {
       io.out(flags.json ? formatMessageJson(message) : formatMessage(message, origins));
+      await flushOutput(io);
     }
   });
 }

@@ -21,7 +21,7 @@ import { listSegments, segmentName } from '../../node/storage/log/segment.js';
 import { openAndLockFile } from '../../node/storage/open-locked.js';
 import { formatBytes, formatCount, formatNumber } from '../../text/format.js';
 import { commanderCommand } from '../commander-command.js';
-import type { Io } from '../io.js';
+import { flushOutput, type Io } from '../io.js';
 import { formatMessageJson } from '../node-client/messages.js';
 import { formatTable } from '../output/table.js';
 import { parseRetention } from './flags.js';
@@ -308,7 +308,7 @@ async function exportLog(
   };
   const { state } = await readSnapshot(directory, reader, async () => {
     io.out(lines.splice(0).join(''));
-    if (io.onFlushed !== undefined) await new Promise<void>((resolve) => io.onFlushed?.(resolve));
+    await flushOutput(io);
   });
   io.out(lines.join(''));
   if (metadata) for (const [key, value] of state.metadata) io.out(`${JSON.stringify({ key, value })}\n`);

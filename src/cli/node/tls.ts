@@ -47,7 +47,7 @@ function clientParser(io: Io): Parser {
       'Creates a directory with the certificates that a client needs to connect to the server, or renews the client certificate in that directory.',
     )
     .argument(...DIRECTORY)
-    .addOption(new Option('--name <name>', 'name of the client').makeOptionMandatory())
+    .option('--name <name>', 'name of the client (required)', '')
     .addOption(
       new Option('--scope <scope>', 'permission level: read-only access, read and write access, or full access')
         .choices(ACCESS_SCOPES)
@@ -99,7 +99,7 @@ async function issueClientCertificate(
   io: Io,
 ): Promise<void> {
   const { name, scope } = identity;
-  if (name.trim() === '' || name.length > 64) throw new UsageError('--name must be 1 to 64 characters long');
+  if (name.trim() === '' || name.length > 64) throw new UsageError('specify a --name of 1 to 64 characters');
   if (to === undefined && /[/\\]|^\.+$/.test(name))
     throw new UsageError(`cannot use "${name}" as a directory name; specify a directory with --output-dir`);
   const copy = new CertificateDirectory(to ?? name);

@@ -24,7 +24,7 @@ import { escapeName } from '../../../text/escape-name.js';
 import { formatCount, formatNumber, formatPercent } from '../../../text/format.js';
 import { OriginFormatter, originOf } from '../../../text/origin.js';
 import { type CredentialFlags, parseDurationMs, readCredentials } from '../../commander-command.js';
-import { ErrorWithHint, type Io, UsageError } from '../../io.js';
+import { ErrorWithHint, flushOutput, type Io, UsageError } from '../../io.js';
 import { formatJsonMessage, printList } from '../../output/format-values.js';
 import { formatTable } from '../../output/table.js';
 import type { ClusterFlags } from '../options.js';
@@ -486,6 +486,7 @@ export async function watch({ networks, network, flags, io }: HandlerContext<Wat
     for await (const response of stream) {
       if (response.event?.$case === 'subscribed') io.err(`peerster network watch: watching ${flags.address}\n`);
       io.out((json ? formatJson(response) : formatText(response, origins)).join(''));
+      await flushOutput(io);
     }
   } catch (error) {
     if (!signal.aborted) throw error;

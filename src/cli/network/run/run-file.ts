@@ -28,8 +28,10 @@ import { decodeText } from '../../../testbed/scenario/decode-text.js';
 import type { ProgramAssignment } from '../../../testbed/scenario/external/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { collectScenarioNotes, strategiesOf } from '../../../testbed/scenario/strategy.js';
+import { parseStrategyReference } from '../../../testbed/scenario/strategy-reference.js';
 import { findComponents } from '../../../testbed/scenario/topology/measures.js';
 import { resolveLinks } from '../../../testbed/scenario/topology/resolve-links.js';
+import { compileModule } from '../../../testbed/strategies/compile.js';
 import { formatCount, formatNumber } from '../../../text/format.js';
 import { encodeReplay } from '../../../web/network/replay.js';
 import {
@@ -397,6 +399,11 @@ function runWithSandbox({ programs }: Scenario, { file, sources: [first] }: Netw
 /** Validates a network file and prints a summary. Notes about entries that have no effect go to standard error. */
 export async function checkNetworkFile(file: string, io: Io): Promise<void> {
   const scenario = await parseScenario(await readNetworkText(file, io), [], io, { toRun: () => ({}) });
+  // Only compile the custom strategies, because checking a file must not run code that came with it.
+  for (const strategy of strategiesOf(scenario).filter((each) => !isStrategyName(each)))
+    await compileModule(parseStrategyReference(strategy).path).catch(({ code, message }: PeersterError) => {
+      if (code !== 'UNSUPPORTED') throw new UsageError(message);
+    });
   const { nodes, engine, timeline, assertions } = scenario;
   io.out(
     `${networkFileDisplayName(file)}: ${formatNumber(nodes.length)} nodes, ${engine}; ${formatCount(timeline.length, 'timeline entry', 'timeline entries')}, ${formatCount(assertions.length, 'assertion')}\n${describeGraph(scenario)}${describeFirstLink(scenario)}`,
