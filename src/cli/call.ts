@@ -80,9 +80,13 @@ async function callMethod(method: DescMethod, json: string, flags: CallFlags, io
   try {
     for (const request of requests) stream.write(request);
     stream.end();
-    for await (const line of stream as AsyncIterable<string>) io.out(line);
+    for await (const line of stream as AsyncIterable<string>) {
+      io.out(line);
+      await flushOutput(io);
+    }
   } catch (error) {
     if (!stop.aborted) throw new Error(await describeFailure(error as ServiceError, flags), { cause: error });
+    if (!getDefinition(method).responseStream) throw new Error('interrupted before the response', { cause: error });
   } finally {
     client.close();
   }

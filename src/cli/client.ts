@@ -62,11 +62,8 @@ function reportFailure(error: ServiceError, address: string, flags: ClientFlags,
   const isFromNode = error.metadata?.get('grpc-status-details-bin').length > 0;
   if (error.code === status.UNAVAILABLE && isFromNode) return warn(error.details, flags, io);
   if (error.code === status.DEADLINE_EXCEEDED || error.code === status.UNAVAILABLE) {
-    return warn(
-      `cannot reach a node at ${address}; the request was probably not delivered${remoteAccessHint(address, 'node')}`,
-      flags,
-      io,
-    );
+    const hint = flags.tls ? '; "peerster status" reports problems with --tls' : remoteAccessHint(address, 'node');
+    return warn(`cannot reach a node at ${address}; the request was probably not delivered${hint}`, flags, io);
   }
   if (error.code === status.NOT_FOUND) return warn(`${error.details}; the command had no effect`, flags, io);
   io.err(`peerster client: ${error.details}\n`);
