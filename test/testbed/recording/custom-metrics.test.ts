@@ -62,6 +62,10 @@ test('a crashed node has no custom metric values until it restarts with its stat
   expect(measures.report()['size']?.values).toEqual([6]);
 });
 
+test('the name of a property that every object inherits is not a valid metric name', () => {
+  expect(() => createCollector().measures.record('n1', 'valueOf', 1)).toThrow('invalid name');
+});
+
 test('recording more than 32 distinct metric names throws an error', () => {
   const { measures } = createCollector();
   for (let at = 0; at < 32; at++) measures.record('n1', `x${at}`, 0);
