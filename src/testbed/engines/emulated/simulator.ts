@@ -389,8 +389,8 @@ export abstract class Simulator implements Outbox {
   schedule(index: number, ms: number, completion: NodeStep): void {
     this.queue.put(roundToMicroseconds(this.now + ms), () => {
       const node = this.nodes.at(index);
-      if (node.state !== 'up') (node.deferred ??= new DeferredInputs()).completions.push(completion);
-      else this.runStep(index, completion);
+      if (node.state === 'up' || this.leaving.has(index)) this.runStep(index, completion);
+      else (node.deferred ??= new DeferredInputs()).completions.push(completion);
       if (node.state === 'up' && this.logDisks?.hasEnded(index) === true) this.shutDown(index);
     });
   }

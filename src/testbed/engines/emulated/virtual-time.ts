@@ -46,6 +46,8 @@ const MAX_SLICE_MULTIPLE = 2;
 const MAX_SPEED = 1_000_000;
 /** Minimum sleep between slices when a speed is set, in milliseconds. */
 const MIN_SLEEP_MS = 4;
+/** Maximum sleep between slices, in milliseconds. A change of the speed takes effect only after the sleep. */
+const MAX_SLEEP_MS = 100;
 
 /**
  * The clock of an emulated network. Time advances while a call is waiting, or continuously if a speed is set. Time
@@ -223,7 +225,7 @@ export class VirtualTime implements Time {
       return;
     }
     this.isRunning = true;
-    const sleep = this.pace === undefined ? 0 : (this.now + 1 - this.target) / this.pace.speed;
+    const sleep = this.pace === undefined ? 0 : Math.min(MAX_SLEEP_MS, (this.now + 1 - this.target) / this.pace.speed);
     if (this.hasDeferredActions && this.actionCount <= ACTIONS_PER_SLICE) return this.loop.afterPromises(this.runSlice);
     this.actionCount = 0;
     if (sleep > 0 && !this.hasDeferredActions) this.loop.later(Math.max(MIN_SLEEP_MS, sleep), this.runSlice);

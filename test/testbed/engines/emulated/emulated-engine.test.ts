@@ -2,6 +2,7 @@
 
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { strategyFactoryFromFunction } from '../../../../src/core/dissemination/custom-strategy.js';
+import { clusterMode } from '../../../../src/core/protocol/node-mode.js';
 import { rumor } from '../../../../src/core/protocol/packet.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
@@ -227,6 +228,23 @@ test('virtual time advances in proportion to real time while a speed is set', as
   network.time.setSpeed(0);
   pass(100);
   expect(network.time.now).toBe(1_020);
+});
+
+test('a very low speed does not delay the commands that follow it', async () => {
+  const network = open();
+  network.time.setSpeed(1e-6);
+  await new Promise(setImmediate);
+  network.time.setSpeed(0);
+  expect(await network.time.until(() => network.time.now >= 10, 10)).toBe(true);
+});
+
+test('a member that is removed finishes its disk writes and hands over their messages', async () => {
+  const network = open({ mode: clusterMode('test'), membership: { seeds: [] }, storage: RELIABLE_DISK });
+  await network.time.until(() => false, 1_000);
+  const { origin } = network.node(0);
+  network.act(0, (node) => node.publish('not synced yet'));
+  await network.remove(0);
+  expect(await network.time.until(() => network.nextId(1, origin) === 2, 10_000)).toBe(true);
 });
 
 test('setSpeed rejects negative, infinite and NaN speeds', () => {
