@@ -222,9 +222,9 @@ export function checkNewPeer(engine: Pick<Engine, 'names' | 'state'>, node: numb
   throw new PeersterError('INVALID_ADDRESS', `cannot add ${engine.names[peer]} as a peer: ${reason}`);
 }
 
-/** Returns the error for a request to restart a killed process with its in-memory state intact. */
+/** Returns the error for a request to restart a node with in-memory state that no longer exists. */
 export function cannotKeepStateError(name: string): PeersterError {
-  const reason = 'a killed process loses its in-memory state';
+  const reason = 'a node that was killed or shut down loses its in-memory state';
   return apiError(
     'UNSUPPORTED',
     (term) =>

@@ -243,7 +243,8 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   checkCanKeepState(node: number): void {
     const { instance, scenarioNode } = this.slots[node] as NodeSlot;
-    if (instance?.recover === undefined) throw cannotKeepStateError(scenarioNode.name);
+    if (instance?.recover === undefined || instance.control?.closing.aborted === true)
+      throw cannotKeepStateError(scenarioNode.name);
   }
 
   restart(node: number, memory: RestartMemory): Promise<void> {

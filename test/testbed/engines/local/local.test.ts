@@ -80,6 +80,7 @@ describe('LocalEngine', () => {
     const network = await openLocal();
     await clientOf(network, 0).shutdown({});
     expect(await network.time.until(() => network.state(0) === 'down', 10_000)).toBe(true);
+    await expect(network.restart(0, 'kept')).rejects.toThrow('cannot restart n0 with its memory');
     await network.restart(0, 'lost');
     await network.publish(1, 'hello');
     expect(await network.time.until(() => countRumors(network, 0, 'n1') === 1, 10_000)).toBe(true);
