@@ -1,5 +1,7 @@
 // Tests the attached engine against nodes that are already running with -allow-attach.
 
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Random } from '../../src/core/protocol/random.js';
 import { AttachedEngine } from '../../src/testbed/engines/attached/attached-engine.js';
@@ -7,6 +9,7 @@ import type { EngineOptions } from '../../src/testbed/engines/options.js';
 import type { AttachedNode } from '../../src/testbed/scenario/attached-node.js';
 import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
 import { testNodeContract, testSettingsContract } from '../testbed/engines/engine-contract.js';
+import { portOf } from '../testbed/engines/socket-contract.js';
 import { countRumors, openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
 import { TestProcesses } from './test-processes.js';
 
@@ -55,6 +58,16 @@ describe('AttachedEngine', () => {
     );
     await engine.restart(mortal, 'lost');
     expect(await engine.publish(mortal, 'here again')).toBe(1);
+  });
+
+  test('a restart that fails because the gossip port is taken can be repeated', async () => {
+    const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
+    await engine.crash(0);
+    const socket = createSocket('udp4').bind(portOf(engine.gossipAddress(0) ?? ''), '127.0.0.1');
+    await once(socket, 'listening');
+    await expect(engine.restart(0, 'kept').finally(() => socket.close())).rejects.toThrow('in use');
+    await engine.restart(0, 'kept');
+    expect(await engine.publish(0, 'here again')).toBe(1);
   });
 
   test('back-to-back runs on the same nodes succeed even if messages are in flight when a run ends', async () => {

@@ -5,7 +5,7 @@
 // starts only after every node has received a probe from each of its neighbors.
 
 import { randomUUID } from 'node:crypto';
-import { hostname, userInfo } from 'node:os';
+import { hostname } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
 import { toMilliseconds } from '../../../api/messages/durations.js';
@@ -27,7 +27,7 @@ import { faultsOfLink } from '../../scenario/faults/per-link-behavior.js';
 import { DROP } from '../../scenario/links/link-rule.js';
 import { toFaultMessage } from '../fault-messages.js';
 import { toNumericSettings } from '../numeric-settings.js';
-import type { EngineOptions } from '../options.js';
+import { type EngineOptions, resolveNodeSettings } from '../options.js';
 import { RemoteInstance } from '../processes/remote-instance.js';
 import { closeOnFailure, type NodeInit, type NodeInstance } from '../sockets/node-instance.js';
 import { type LinksContext, SocketEngine, type SocketLinks } from '../sockets/socket-engine.js';
@@ -129,11 +129,12 @@ export class AttachedEngine extends SocketEngine<AttachedLinks> {
   }
 
   /** Creates the attachment without contacting the node. Throws INVALID_CREDENTIALS if the credentials are unusable. */
-  private createAttachment({ node, settings, strategy, membership }: NodeInit, entry: AttachedNode): NodeAttachment {
+  private createAttachment({ node, strategy, membership }: NodeInit, entry: AttachedNode): NodeAttachment {
     const { seed, storage } = this.options;
     const { course, cluster = '' } = toModeOptions(this.options.mode);
     const requested = {
-      settings: toNumericSettings(settings),
+      // The attachment outlasts restarts, so the node derives the settings of each instance itself.
+      settings: toNumericSettings(resolveNodeSettings(this.slotOf(node).scenarioNode, this.options.settings)),
       strategy: strategy.name,
       course,
       cluster,
@@ -178,7 +179,9 @@ function findEntry(nodeList: ReadonlyMap<string, AttachedNode>, name: string): A
  * attach a node that this run is using.
  */
 function describeHolder(): string {
-  return `${userInfo().username}@${hostname()} (process ${process.pid})`;
+  // `os.userInfo` throws for a user without an entry in the password database, which is common in containers.
+  const user = process.env['USER'] ?? process.env['USERNAME'] ?? 'unknown';
+  return `${user}@${hostname()} (process ${process.pid})`;
 }
 
 /**

@@ -497,7 +497,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   }
 
   /** Returns the slot of a node. Throws UNKNOWN_NODE if the index is out of range. */
-  private slotOf(node: number): NodeSlot {
+  protected slotOf(node: number): NodeSlot {
     const slot = this.slots[node];
     if (slot === undefined)
       throw new PeersterError('UNKNOWN_NODE', `unknown node index ${node}; the network has ${this.slots.length} nodes`);

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { isStrategyName } from '../../../../core/dissemination/built-in-strategies.js';
 import { formatAddress } from '../../../../core/protocol/address.js';
 import { type ErrorCode, PeersterError } from '../../../../core/protocol/errors.js';
+import { COURSE_MODE, PLAIN_MODE } from '../../../../core/protocol/node-mode.js';
 import { Random } from '../../../../core/protocol/random.js';
 import type { Settings } from '../../../../core/protocol/settings.js';
 import { makeTemporaryDirectory } from '../../../../node/storage/partial-files.js';
@@ -20,7 +21,7 @@ import { type DatagramTransport, UdpSocket } from '../../../../node/udp/udp-sock
 import { formatCount } from '../../../../text/format.js';
 import type { NodeState, RestartMemory } from '../../../scenario/scenario-node.js';
 import { parseStrategyReference } from '../../../scenario/strategy-reference.js';
-import { deriveNodeRandom } from '../../options.js';
+import { deriveNodeRandom, resolveInstanceSettings } from '../../options.js';
 import { type AttachedNetworkView, OutboundLinks } from './outbound-links.js';
 
 /** The configuration that a run requests from an attached node. */
@@ -92,7 +93,7 @@ export class RunAttachment {
       join: [],
       tags,
       clusterKey: undefined,
-      settings: { ...settings },
+      settings: { ...resolveInstanceSettings(settings, course === true ? COURSE_MODE : PLAIN_MODE, this.instances) },
       strategy,
       seed: deriveNodeRandom(new Random(seed).fork('nodes'), this.name, this.instances).next(),
       peers: this.links.neighbors.map(({ peer }) => formatAddress(peer)),
@@ -314,12 +315,11 @@ export class AttachableNode {
     if (state === 'paused' && attachment.state === 'down')
       throw nodeError('INVALID_STATE', node.info.name, 'is down; restart it first');
     if (attachment.state === 'down' && memory === 'lost') return this.requestRestart();
-    const before = attachment.state;
-    attachment.state = state;
     if (state === 'down') node.detachSocket();
     else if (state === 'paused') node.pause();
-    else if (before === 'paused') node.resume();
+    else if (attachment.state === 'paused') node.resume();
     else this.reopenSocket(node);
+    attachment.state = state;
     await attachment.updatePeers(node);
   }
 
