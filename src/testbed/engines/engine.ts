@@ -85,7 +85,7 @@ export interface Engine {
   checkNewNode(scenarioNode: ScenarioNode): void;
   /** Adds and starts a node without links. Returns the node's index. A node that fails to start is removed. */
   add(scenarioNode: ScenarioNode): Promise<number>;
-  /** Removes a node permanently. With membership, a node that is up leaves gracefully, whereas a crash is silent. */
+  /** Removes a node permanently. With membership, a node that is up leaves gracefully, unless it is an attached node. */
   remove(node: number): Promise<void>;
   crash(node: number): Promise<void>;
   restart(node: number, memory: RestartMemory): Promise<void>;
