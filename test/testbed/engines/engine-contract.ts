@@ -279,6 +279,16 @@ export function testNodeContract(open: OpenEngine, { keepsMemory = true } = {}):
     expect(await eventuallyReceives(engine, 2, 'n0', 1)).toBe(true);
   });
 
+  test('a message that is still waiting to be published fails when its node crashes', async () => {
+    const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
+    for (const node of [0, 1]) await engine.crash(node);
+    await engine.restart(0, 'lost');
+    const outcome = codeOf(engine.publish(0, 'waits for the messages of the earlier run', true));
+    await advance(engine, 100);
+    await engine.crash(0);
+    expect(['CLOSED', 'INVALID_STATE']).toContain(await outcome);
+  });
+
   (keepsMemory ? testRecoveryWithMemory : testRecoveryWithoutMemory)(open);
 }
 

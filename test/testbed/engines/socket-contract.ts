@@ -4,6 +4,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
+import type { Engine } from '../../../src/testbed/engines/engine.js';
 import { codeOf, eventuallyReceives, type OpenEngine, openTestEngine } from './test-engine.js';
 
 /** Registers the additional tests that every engine with real sockets must pass. */
@@ -19,6 +20,24 @@ export function testSocketContract(open: OpenEngine): void {
     await engine.resume(1);
     await engine.publish(0, 'again');
     expect(await engine.time.until(() => receivers.has(1), 10_000)).toBe(true);
+  });
+
+  test.each([
+    { stop: 'pause', id: 2, start: (engine: Engine) => engine.resume(1) },
+    { stop: 'crash', id: 1, start: (engine: Engine) => engine.restart(1, 'lost') },
+  ] as const)('observers receive the events of the rumors that a node reads first after a $stop', async (outage) => {
+    const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
+    await engine.publish(0, 'before');
+    expect(await eventuallyReceives(engine, 1, 'n0', 1)).toBe(true);
+    const ids = new Set<number>();
+    engine.observe({
+      wants: (kind) => kind === 'rumor',
+      onEvent: (_at, node, event) => node === 1 && event.kind === 'rumor' && ids.add(event.rumor.id),
+    });
+    await engine[outage.stop](1);
+    await engine.publish(0, 'during');
+    await outage.start(engine);
+    expect(await engine.time.until(() => ids.has(outage.id), 10_000)).toBe(true);
   });
 
   test('a message that is published during a restart waits for the new instance', async () => {

@@ -215,8 +215,10 @@ class AttachedInstance extends RemoteInstance {
     return this.attachment.setState('up');
   }
 
-  crash(): Promise<void> {
-    return this.attachment.setState('down');
+  async crash(): Promise<void> {
+    await this.attachment.setState('down');
+    this.publishing.abort();
+    this.publishing = new AbortController();
   }
 
   recover(): Promise<void> {

@@ -148,7 +148,7 @@ class LocalInstance implements NodeInstance {
   async publish(text: string): Promise<number> {
     await this.control.ready(this.crashed.signal);
     const publish = (): number => this.control.command((node) => summarize(node.log.at(node.publish(text))).id);
-    const id = await withBackpressure(this.control, publish);
+    const id = await withBackpressure(this.control, publish, { signal: this.crashed.signal });
     await this.control.storage?.saved();
     this.reportAccepted(); // Report the message now, so that a subsequent convergence check includes it.
     return id;

@@ -59,7 +59,11 @@ export abstract class RemoteInstance implements NodeInstance {
   private readonly vectorMirror: VectorMirror;
   /** Aborts the current event stream when the subscription changes. */
   private watching = new AbortController();
+  /** The kinds of the current event stream, or an empty string if there is no stream. */
+  private watchedKinds = '';
   private readonly ending = new AbortController();
+  /** Aborted to cancel the pending publications of a node that has crashed but still serves its API. */
+  protected publishing = new AbortController();
 
   /**
    * @param connection Connection to the node's API. The instance closes the connection when it disconnects.
@@ -99,7 +103,7 @@ export abstract class RemoteInstance implements NodeInstance {
 
   async publish(text: string): Promise<number> {
     validateMessageText(text);
-    const { signal } = this.ending;
+    const signal = AbortSignal.any([this.ending.signal, this.publishing.signal]);
     const sent = await this.connection.node.sendMessage({ text }, { signal }).catch((error: unknown) => {
       throw signal.aborted ? signal.reason : error;
     });
@@ -161,14 +165,20 @@ export abstract class RemoteInstance implements NodeInstance {
 
   /** Replaces the event subscription. Resolves when the node confirms the subscription or the attempt times out. */
   async subscribe(kinds: ReadonlySet<EventKind>): Promise<void> {
+    // Keep an equal stream, because a new one would miss the datagrams that a node reads as soon as it resumes.
+    if ([...kinds].join() === this.watchedKinds) return;
     this.watching.abort();
+    this.watchedKinds = [...kinds].join();
     if (kinds.size === 0) return;
     this.watching = new AbortController();
     const { signal } = this.watching;
     let timer: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve) => {
       timer = setTimeout(resolve, SUBSCRIBE_TIMEOUT_MS);
-      void this.watchEvents(kinds, signal, resolve, this.init.onEvent).finally(resolve);
+      void this.watchEvents(kinds, signal, resolve, this.init.onEvent).finally(() => {
+        if (!signal.aborted) this.watchedKinds = '';
+        resolve();
+      });
     });
     clearTimeout(timer);
   }

@@ -380,7 +380,12 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       const instance = slot.requireUp();
       await this.subscribed;
       await this.waitForFaults();
-      return { id: publish(instance) };
+      const explain = (error: unknown): never => {
+        // If a built-in node stops during the call, the error describes only a symptom, such as a lost connection.
+        if (instance.external === undefined) slot.checkState('up');
+        throw error;
+      };
+      return { id: publish(instance).catch(explain) };
     });
     return id;
   }
@@ -554,11 +559,11 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     await slot.resume(instance);
   }
 
-  private attach(node: number, instance: NodeInstance): Promise<void> {
+  private async attach(node: number, instance: NodeInstance): Promise<void> {
     this.nodeByAddress.set(instance.gossipAddress, node);
     if (this.chosenLinks !== undefined) this.nodeByAddress.set(this.addressOf(node, node), node);
+    await instance.subscribe(this.kindsToSubscribe()); // Otherwise, observers would miss the node's first datagrams.
     this.socketLinks.attach(node, parseAddress(instance.gossipAddress, 'peer'));
-    return instance.subscribe(this.kindsToSubscribe());
   }
 
   private createInit(node: number, slot: NodeSlot): NodeInit {
