@@ -23,14 +23,16 @@ export function splitShellWords(text: string): readonly string[] {
   // On Windows, a backslash separates directories unless it precedes a quote or a space. Browsers have no `process`.
   const isWindows = (globalThis as { process?: { platform?: string } }).process?.platform === 'win32';
   const escapePattern = isWindows ? /\\(['" ])/g : /\\(.)/gs;
+  const quotedEscapePattern = isWindows ? escapePattern : /\\(["\\$`])|\\\n/g;
   const words: string[] = [];
   let word: string | undefined;
   let at = 0;
   for (const match of text.matchAll(SHELL_TOKEN)) {
     const [all, blank, single, double, escaped, plain] = match;
     at += all.length;
-    if (blank === undefined)
-      word = (word ?? '') + (single ?? (double ?? escaped)?.replace(escapePattern, '$1') ?? plain ?? '');
+    if (escaped === '\\\n') continue; // The command continues on the next line.
+    const unescaped = double?.replace(quotedEscapePattern, '$1') ?? escaped?.replace(escapePattern, '$1');
+    if (blank === undefined) word = (word ?? '') + (single ?? unescaped ?? plain ?? '');
     else if (word !== undefined) {
       words.push(word);
       word = undefined;
@@ -124,15 +126,15 @@ export class CommandTemplate {
 
   /**
    * Substitutes the placeholders and returns the words. A word is omitted if one of its placeholders has no value. If
-   * that word consists only of the placeholder, the preceding flag is also omitted.
+   * that word consists only of the placeholder, the preceding flag is also omitted. `{simple}` is a flag of its own.
    */
   expand(values: PlaceholderValues): readonly string[] {
     const filled: string[] = [];
-    for (const word of this.words) {
+    for (const [at, word] of this.words.entries()) {
       const isEmpty = [...word.matchAll(PLACEHOLDER)].some(([, placeholder = '']) => values[placeholder] === undefined);
       if (!isEmpty)
         filled.push(word.replace(PLACEHOLDER, (_all, placeholder: string) => values[placeholder] as string));
-      else if (/^\{\w+\}$/.test(word) && /^--?[^=]+$/.test(filled.at(-1) ?? '')) filled.pop();
+      else if (/^\{(?!simple\})\w+\}$/.test(word) && /^--?[^={]+$/.test(this.words[at - 1] ?? '')) filled.pop();
     }
     return filled;
   }

@@ -14,8 +14,8 @@ import {
   type ProgramInterface,
 } from './external-program.js';
 
-/** Matches a command whose executable is given as a path instead of a bare name. */
-const RELATIVE = /^\.{0,2}[^/\s]*\//;
+/** Matches a command whose executable is a relative path, as opposed to a bare name or an absolute path. */
+const RELATIVE = /^(?!["']?(?:[a-z]:)?\/)[^/\s]+\//i;
 
 const NO_COMMAND_MESSAGE =
   'set "node" to the command that starts a node, or set only "directory" to detect the build and start commands automatically';
@@ -68,7 +68,7 @@ function reject(reason: string): never {
 /** Checks that a program has a directory if it has build commands or uses a relative path. */
 function checkDirectory({ node, client = '', build, directory }: ExternalProgram): void {
   if (directory !== undefined) return;
-  const relative = [node, client].find((command) => RELATIVE.test(command) && !command.startsWith('/'));
+  const relative = [node, client].find((command) => RELATIVE.test(command));
   if (build.length === 0 && relative === undefined) return;
   const reason =
     relative === undefined ? 'the program has build commands' : `"${relative.split(/\s/, 1)[0]}" is a relative path`;

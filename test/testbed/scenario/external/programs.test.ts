@@ -30,6 +30,11 @@ describe('CommandTemplate', () => {
     expect(template.expand({ ui: '1' })).toEqual(['client', '-UIPort', '1', '-v']);
   });
 
+  test('CommandTemplate.expand keeps a flag that does not belong to the omitted placeholder', () => {
+    const template = CommandTemplate.parse('node -noGUI {simple} {text} {name}', ['simple', 'text', 'name']);
+    expect(template.expand({ text: '-x' })).toEqual(['node', '-noGUI', '-x']);
+  });
+
   test('CommandTemplate.expand does not interpret braces or dollar signs inside substituted values', () => {
     expect(CommandTemplate.parse('a {text}', PLACEHOLDERS).expand({ text: '{ui} $&' })).toEqual(['a', '{ui} $&']);
   });
@@ -61,6 +66,8 @@ describe('splitShellWords', () => {
     [`'a b' "c \\" d" e\\ f`, ['a b', 'c " d', 'e f']],
     [`-x='a'b"c"`, ['-x=abc']],
     [`'' ""`, ['', '']],
+    [String.raw`"\d+\\ \$" \d`, [String.raw`\d+\ $`, 'd']],
+    ['a \\\n b\\\nc "d\\\ne"', ['a', 'bc', 'de']],
     ['', []],
   ])('splitShellWords splits %j as a shell would', (text, words) => {
     expect(splitShellWords(text)).toEqual(words);
@@ -89,6 +96,7 @@ function errorMessageFor(changes: Partial<ExternalProgram>): string {
 describe('checkProgram', () => {
   test.each([
     ['an absolute path', { node: `/opt/Peerster ${NODE}` }],
+    ['a quoted absolute path', { node: `"/opt/my node/Peerster" ${NODE}` }],
     ['an executable on the PATH', { node: `python3 node.py ${NODE}` }],
     ['a path relative to its directory', { node: `./Peerster ${NODE}`, directory: '/opt', build: ['go build'] }],
     ['a client and a ready pattern', { client: 'client -msg={text} -dest={dest}', readyPattern: 'Gossiper running$' }],
