@@ -60,6 +60,21 @@ describe('link rules', () => {
       ]).toEqual([30, 30, PASS]);
     }
   });
+
+  test('a packet on a long link does not hold up the packets that reach a slow node earlier', () => {
+    const names = ['far', 'near', 'slow'];
+    const fault = { kind: 'slow', delay: 0, packetsPerSecond: 1_000, queuePackets: 10 } as const;
+    const faults = new ActiveFaults(new Random(1), names, [{ on: { links: 'all' }, fault }]);
+    const links = new PerLinkBehavior([{ ends: ['far', 'slow'], delay: 500 }], names, faults);
+    expect([links.transitTime(0, 2, PAYLOAD_BYTES, 0), links.transitTime(1, 2, PAYLOAD_BYTES, 10)]).toEqual([501, 1]);
+  });
+
+  test('a link has its delay even if it spells a name in another Unicode normalization form', () => {
+    const names = ['a', 'b', '\u00e9'];
+    const faults = new ActiveFaults(new Random(1), names);
+    const links = new PerLinkBehavior([{ ends: ['e\u0301', 'b'], delay: 20 }], names, faults);
+    expect([links.transitTime(2, 1, PAYLOAD_BYTES, 0), links.transitTime(0, 1, PAYLOAD_BYTES, 0)]).toEqual([20, PASS]);
+  });
 });
 
 const deviation = (numbers: readonly number[]) => {

@@ -1,5 +1,6 @@
 // Per-link delays and bandwidth limits, as specified in a graph file or in the link list of a network file.
 
+import { findEquivalentName } from '../../../core/protocol/names.js';
 import { checkFault, type Fault, type LinkFault } from '../faults/fault.js';
 import { type DatagramCorruptor, DROP, type LinkBehavior, type LinkRule, PASS } from '../links/link-rule.js';
 import { PairTable } from '../links/pair-table.js';
@@ -14,38 +15,40 @@ const MIN_QUEUE_BYTES = 65_536;
 const QUEUE_SECONDS = 0.1;
 
 /**
- * Applies each link's own delay and bandwidth limit, independently in each direction, and then applies the active
- * faults.
+ * Applies each link's own bandwidth limit, the active faults, and then the link's own delay, independently in each
+ * direction. The delay comes last so that the queue of a slow node receives the datagrams of all links in time order.
  */
 export class PerLinkBehavior implements LinkBehavior {
-  /** For each directed link, the index of its rule plus 1, or 0 if the link has no rule. */
-  private readonly ruleIndexes = new PairTable(1);
-  private readonly rules: readonly LinkRule[];
+  /** For each directed link, its index in `links` plus 1, or 0 if the link has no properties. */
+  private readonly indexes = new PairTable(1);
+  private readonly queues: readonly (LinkRule | undefined)[];
 
   /**
    * @param names Node names, by node index.
    * @throws INVALID_SETTING if a delay or a bandwidth is out of range.
    */
   constructor(
-    links: readonly LinkWithProperties[],
+    private readonly links: readonly LinkWithProperties[],
     names: readonly string[],
     private readonly faults: LinkBehavior,
   ) {
     const numbers = new Map(names.map((name, node) => [name, node]));
+    const numberOf = (name: string) => numbers.get(name) ?? numbers.get(findEquivalentName(name, names) ?? name);
     for (const fault of links.flatMap(faultsOfLink)) checkFault(fault);
-    this.rules = links.map(ruleOf);
+    this.queues = links.map(queueOf);
     for (const [at, { ends }] of links.entries()) {
-      const [a, b] = ends.map((name) => numbers.get(name) as number) as [number, number];
-      for (const offset of [this.ruleIndexes.offsetOf(a, b), this.ruleIndexes.offsetOf(b, a)])
-        this.ruleIndexes.values[offset] = at + 1;
+      const [a, b] = ends.map(numberOf) as [number, number];
+      for (const offset of [this.indexes.offsetOf(a, b), this.indexes.offsetOf(b, a)])
+        this.indexes.values[offset] = at + 1;
     }
   }
 
   transitTime(from: number, to: number, bytes: number, now: number): number {
-    const offset = this.ruleIndexes.offsetOf(from, to);
-    const rule = this.rules[(this.ruleIndexes.values[offset] as number) - 1];
-    const own = rule === undefined ? PASS : rule(from, to, bytes, now);
-    return own === DROP ? DROP : own + this.faults.transitTime(from, to, bytes, now + own);
+    const offset = this.indexes.offsetOf(from, to);
+    const at = (this.indexes.values[offset] as number) - 1;
+    const queued = this.queues[at]?.(from, to, bytes, now) ?? PASS;
+    if (queued === DROP) return DROP;
+    return queued + (this.links[at]?.delay ?? PASS) + this.faults.transitTime(from, to, bytes, now + queued);
   }
 
   extraCopies(from: number, to: number, now: number): number {
@@ -77,10 +80,8 @@ function queueBytesFor(bytesPerSecond: number): number {
   return Math.max(MIN_QUEUE_BYTES, Math.round(bytesPerSecond * QUEUE_SECONDS));
 }
 
-function ruleOf({ delay = 0, bytesPerSecond }: LinkWithProperties): LinkRule {
-  if (bytesPerSecond === undefined) return () => delay;
-  const queue = bandwidth(bytesPerSecond, queueBytesFor(bytesPerSecond));
-  return (from, to, bytes, now) => queue(from, to, bytes, now) + delay;
+function queueOf({ bytesPerSecond }: LinkWithProperties): LinkRule | undefined {
+  return bytesPerSecond === undefined ? undefined : bandwidth(bytesPerSecond, queueBytesFor(bytesPerSecond));
 }
 
 /**
