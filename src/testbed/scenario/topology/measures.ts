@@ -123,20 +123,21 @@ function completeHopMeasures(nodes: number): HopMeasures {
 function measureHops(links: Links, maxSources: number, random: Random): HopMeasures {
   const isExact = links.nodes <= maxSources;
   let [diameter, radius, sum, pairs] = [0, Number.POSITIVE_INFINITY, 0, 0];
-  for (let round = 0, source = 0; round < Math.min(links.nodes, maxSources); round++) {
+  for (let round = 0, farthest = 0; round < Math.min(links.nodes, maxSources); round++) {
+    // A sample alternates between random nodes and the nodes farthest from them, which tends to find the diameter.
+    // The farthest nodes would inflate the mean distance, so they do not count toward it.
+    const isPeripheral = !isExact && round % 2 === 1;
+    const source = isPeripheral ? farthest : isExact ? round : random.below(links.nodes);
     const hops = distances(links, source);
-    let farthest = source;
+    farthest = source;
     for (let node = 0; node < hops.length; node++) {
-      if ((hops[node] as number) <= 0) continue;
+      if ((hops[node] as number) > (hops[farthest] as number)) farthest = node;
+      if (isPeripheral || (hops[node] as number) <= 0) continue;
       sum += hops[node] as number;
       pairs++;
-      if ((hops[node] as number) > (hops[farthest] as number)) farthest = node;
     }
     diameter = Math.max(diameter, hops[farthest] as number);
     radius = Math.min(radius, hops[farthest] as number);
-    // A sample alternates between random nodes and the nodes farthest from them, which tends to find the diameter.
-    if (isExact) source++;
-    else source = round % 2 === 0 ? farthest : random.below(links.nodes);
   }
   const measured = (value: number): Measure => ({ value, isExact });
   return {

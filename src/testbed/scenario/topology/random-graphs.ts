@@ -102,7 +102,7 @@ export function* torus(nodes: number, width: number): Incremental<Links> {
  */
 export function* gnp(nodes: number, probability: number, random: Random): Incremental<Links | undefined> {
   if (probability >= 1) return new CompleteGraph(nodes);
-  const logOfNone = ln(1 - probability);
+  const logOfNone = ln(1 - Math.max(probability, Number.EPSILON)); // A smaller probability would give ln(1) = 0.
   return yield* firstConnected(nodes, function* (builder) {
     let other = -1;
     for (let node = 1; node < nodes; ) {

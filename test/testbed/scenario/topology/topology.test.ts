@@ -149,6 +149,7 @@ describe('makeTopology', () => {
     ['erdos:p=0', 10, /produces no links; p must be greater than 0/],
     ['erdos:p=0.5,links=3', 10, /"links" and "p" are mutually exclusive/],
     ['erdos:p=0.001', 100, /cannot generate a connected erdos:p=0.001 graph with 100 nodes/],
+    ['erdos:p=0.00000000000000001', 10, /cannot generate a connected/],
     ['clusters:1', 10, /requires at least 2 clusters/],
     ['clusters:6', 10, /at least two nodes each; use at most 5 clusters/],
     ['clusters:count=5,bridges=5', 10, /can have at most 4 bridges, got 5/],
@@ -337,6 +338,12 @@ describe('measureGraph', () => {
     const ring = measuresOf('ring', 2_000, 100_000);
     expect(ring.diameter).toEqual({ value: 1_000, isExact: false });
     expect(Math.abs(ring.meanDistance.value - 500)).toBeLessThan(1);
+  });
+
+  test('the estimate of the mean distance is not biased toward peripheral nodes', () => {
+    // The mean distance in a square grid is two thirds of its width.
+    const { value, isExact } = measuresOf('grid', 900, 1_000_000).meanDistance;
+    expect([isExact, Math.round(value)]).toEqual([false, 20]);
   });
 
   test('measureGraph estimates the clustering coefficient from a sample if computing it exactly would take too many steps', () => {
