@@ -55,12 +55,13 @@ const DICTIONARY = /^([^{]+)\{('.*)?\}$/;
  * are skipped. A leading tab ends an empty field, unless every line is indented with a tab.
  *
  * @param preferred Separator for every line that contains it. Other separators in such a line are part of the fields.
+ * @param firstLine Line number of the first line of `text`.
  * @throws INVALID_REQUEST if a line has invalid quotes or is a comment in another syntax.
  */
-export function parseRows(text: string, preferred?: string): TextRow[] {
+export function parseRows(text: string, preferred?: string, firstLine = 1): TextRow[] {
   const lines = text
     .split(/\r\n|[\r\n]/)
-    .map((raw, at) => ({ line: at + 1, raw, text: raw.trim() }))
+    .map((raw, at) => ({ line: firstLine + at, raw, text: raw.trim() }))
     .filter((row) => row.text !== '' && !/^[#%]/.test(row.text));
   const isIndented = lines.every(({ raw }) => raw.startsWith('\t'));
   return lines.map(({ line, raw, text }) => {

@@ -403,3 +403,17 @@ test('parseGraph mentions 20,000 unused GraphML default values in a single note 
     notes: [expect.stringMatching(/^ignored link attributes: k0, k1, /)],
   });
 });
+
+test('a DOT file with graph attributes is not mistaken for GML', () => {
+  expect(() => read('graph G {\n  graph [splines=true];\n  a -- b;\n}')).toThrow('unsupported file format: DOT');
+});
+
+test('a GraphML node inside another node is rejected', () => {
+  const text = '<graphml><graph><node id="a"><node id="b"/></node></graph></graphml>';
+  expect(() => read(text)).toThrow('<node> must not be inside <node>');
+});
+
+test('an adjacency list with 50,000 lines is parsed before the test times out', { tags: ['slow'] }, () => {
+  const lines = Array.from({ length: 50_000 }, (_, at) => `n${at}: n${at + 1}`);
+  expect(read(lines.join('\n')).links).toHaveLength(50_000);
+});

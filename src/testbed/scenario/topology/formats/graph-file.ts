@@ -27,8 +27,8 @@ import { countLines, GraphBuilder, isLinkAttribute, LABEL_ATTRIBUTES, type Named
  */
 export function parseGraph(text: string, addNote?: AddNote): NamedGraph {
   const head = text.slice(0, FORMAT_DETECTION_LENGTH);
+  checkGraphFormat(text); // This check comes first because a DOT file can also contain `graph [`.
   if (/^\s*graph\s*\[/im.test(head)) return parseGml(text, addNote);
-  checkGraphFormat(text);
   return /^\s*</.test(head) ? parseGraphml(text, addNote) : parseEdgeList(text, addNote);
 }
 
@@ -210,8 +210,7 @@ const WITH_COLON = /^[^\s:"]+:(?:\s|$)/;
 
 function withoutColon(row: TextRow): TextRow {
   const colon = row.text.indexOf(':');
-  // The leading newlines preserve the line number in error messages.
-  const [neighbors] = parseRows('\n'.repeat(row.line - 1) + row.text.slice(colon + 1));
+  const [neighbors] = parseRows(row.text.slice(colon + 1), undefined, row.line);
   return { ...row, fields: [row.text.slice(0, colon), ...(neighbors?.fields ?? [])] };
 }
 

@@ -95,6 +95,7 @@ class GraphmlReader {
       tag.attributes['edgedefault']?.value === 'directed' || tag.attributes['directed']?.value === 'true';
     if (tag.local === 'key') this.declareKey(tag, line);
     if (tag.local === 'node' || tag.local === 'edge') {
+      if (this.item !== undefined) throw lineError(line, `<${tag.name}> must not be inside <${this.item.tag.name}>`);
       for (const name of tag.local === 'node' ? ['id'] : ['source', 'target']) attribute(tag, name, line);
       this.item = { tag, line, attributes: new Map(), dataNames: new Set() };
     }
