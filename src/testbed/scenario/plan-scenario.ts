@@ -33,13 +33,14 @@ export function* planScenario(scenario: Scenario, random: Random): Incremental<S
   const churnNames = stableNames(scenario.churn.map((churn) => (churn.kind === 'trace' ? churn.kind : churn)));
   for (const [at, churn] of scenario.churn.entries())
     churned.push(yield* planChurn(churn, names, random.fork(`churn ${churnNames[at]}`)));
+  const generated = churned.flat().map((entry) => ({ ...entry, source: 'churn' as const }));
   const { topology } = scenario;
   return {
     topology: moved === undefined || typeof topology === 'string' ? topology : [...topology, ...moved.links],
     entries: [
       ...scenario.timeline,
-      ...(moved?.entries ?? []),
-      ...(isSelfOrganizing(scenario) ? churned.flat().map(withoutNeighbors) : churned.flat()),
+      ...(moved?.entries ?? []).map((entry) => ({ ...entry, source: 'mobility' as const })),
+      ...(isSelfOrganizing(scenario) ? generated.map(withoutNeighbors) : generated),
     ],
   };
 }

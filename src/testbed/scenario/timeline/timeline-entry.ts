@@ -114,6 +114,8 @@ export interface TimelineEntry {
   /** Time of the action, in whole milliseconds of network time. */
   readonly at: number;
   readonly action: TimelineAction;
+  /** The model that generated the entry. Undefined if the user wrote the entry. */
+  readonly source?: 'churn' | 'mobility' | undefined;
 }
 
 /** Reports whether an action adds or removes specific links. */
