@@ -45,7 +45,7 @@ import {
 
 /**
  * Maximum number of nodes for which validation generates the topology. Larger graphs are generated only when the
- * network starts.
+ * network starts, unless the timeline removes links, which must exist.
  */
 const MAX_CHECKED_NODES = 20_000;
 
@@ -123,8 +123,8 @@ function* tryResolveLinks(
         message: 'the network has no links; set "topology" (for example, ring), "join" or "mobility"',
       },
     };
-  if (scenario.nodes.length > MAX_CHECKED_NODES) return {};
-  const { topology, nodes, seed } = scenario;
+  const { topology, nodes, seed, timeline } = scenario;
+  if (nodes.length > MAX_CHECKED_NODES && !timeline.some(({ action }) => action.do === 'unlink')) return {};
   try {
     return { links: yield* resolveLinksIncrementally(topology, nodes, new Random(seed ?? 1).fork('topology')) };
   } catch (error) {
@@ -483,7 +483,20 @@ function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, a
       };
   const faultNotes = yield* noteIneffectiveFaults(scenario.links, timeline, targets);
   const late = [...lateMovement(scenario), ...lateChurn(scenario), ...lateFaults(scenario)];
-  for (const note of [...late, ...faultNotes, ...ineffectiveDiskFaults(scenario)]) addNote(note);
+  for (const note of [...late, ...faultNotes, ...ineffectiveDiskFaults(scenario), ...unusedPatterns(scenario)])
+    addNote(note);
+}
+
+/** Yields notes for the names and patterns that match no node, in lists whose other items do match. */
+function* unusedPatterns(scenario: Scenario): Generator<string> {
+  const { overrides, programs, churn, mobility, nodes } = scenario;
+  const moving = mobility?.movements.filter((each) => each.kind === 'randomWaypoint') ?? [];
+  for (const [key, parts] of Object.entries({ overrides, programs, churn, mobility: moving })) {
+    if (parts.length === 0) continue;
+    const names = key === 'programs' ? namesOf(scenario) : nodes.map(({ name }) => name);
+    const unused = parts.flatMap((part) => unmatchedPatterns(part.nodes, names));
+    if (unused.length > 0) yield `ignored ${formatNames(unused)} in "${key}" because no initial node matches`;
+  }
 }
 
 function* lateFaults(scenario: Scenario): Generator<string> {

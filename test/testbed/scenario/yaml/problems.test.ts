@@ -330,3 +330,23 @@ function aliasBomb(): string {
   const list = (name: string) => `[${Array.from({ length: 1_000 }, () => name).join(', ')}]`;
   return `overrides:\n  - {nodes: &a ${list('n')}, strategy: simple}\nnodes: 3\ntopology: ring\ntimeline:\n${`  - {at: 0, crash: *a}\n`.repeat(600)}`;
 }
+
+test('invalid entries are still rejected after the error messages have reached their size limit', () => {
+  const long = `  - {at: 0, crash: &long "\u201c${'x'.repeat(190)}\u201d"}\n${'  - {at: 0, crash: *long}\n'.repeat(4_000)}`;
+  expect(problemsOf(`${SMALL}timeline:\n${long}`)[0]).toContain('typographic quotes');
+});
+
+test('a timeline can remove a link of a network with more than 20,000 nodes', () => {
+  expect(problemsOf('nodes: 20001\ntopology: ring\ntimeline: {at: 1 s, unlink: [n1, n2]}')).toEqual([]);
+});
+
+test.each([
+  'overrides: {nodes: [ann, bib], strategy: mongering}',
+  'programs: {nodes: [ann, bib], interface: stdio, node: mine}',
+  'churn: {nodes: [ann, bib], faults: crash, until: 5 s}',
+  'mobility: {range: 1, until: 1 s, move: {randomWaypoint: {nodes: [ann, bib], width: 9, height: 9, speed: 1}}}',
+])('a misspelled name next to a valid name produces a note: %s', (part) => {
+  expect(read(`nodes: [ann, bob]\ntopology: [[ann, bob]]\n${part}`).notes).toEqual([
+    `ignored bib in "${part.split(':')[0]}" because no initial node matches`,
+  ]);
+});

@@ -162,7 +162,11 @@ function numberedNodes(nodeCount: number, prefix: string): readonly ScenarioNode
 }
 
 const override = record('an override', {
-  nodes: { shape: nodeNames, description: 'Nodes that the override applies to.', required: true },
+  nodes: {
+    shape: nodeNames,
+    description: 'Initial nodes that the override applies to. Overrides do not apply to nodes that join later.',
+    required: true,
+  },
   settings: { shape: nodeSettings, description: 'Settings that override the network-wide settings for these nodes.' },
   strategy: {
     shape: strategy,

@@ -36,7 +36,7 @@ export interface YamlSchema<T> {
  */
 const MAX_VALUES = 500_000;
 
-/** Total length of the problems after which further problems are dropped. Aliases can repeat a long invalid value. */
+/** Total length of the problems after which further messages are replaced. Aliases can repeat a long invalid value. */
 const MAX_PROBLEM_CHARACTERS = 1_000_000;
 
 /** An error at a position in a file. Lines and columns start at 1. */
@@ -145,10 +145,11 @@ export class ParseContext {
   }
 
   addProblemAt(offset: number, message: string): void {
-    if (this.problemCharacters > MAX_PROBLEM_CHARACTERS) return;
+    // Record the problem in any case, because schemas detect failures by counting the problems.
+    const isOverLimit = this.problemCharacters > MAX_PROBLEM_CHARACTERS;
     this.problemCharacters += message.length;
     const { line, col: column } = this.lines.linePos(offset);
-    this.problems.push({ line, column, message });
+    this.problems.push({ line, column, message: isOverLimit ? 'invalid value; fix the other errors first' : message });
   }
 
   /** Records the YAML node from which a value was parsed, and returns the value. */
