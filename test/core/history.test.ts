@@ -318,6 +318,18 @@ describe('history in the course mode only', () => {
     expect(bob.log.slice(-10)).toEqual(texts.map((text, index) => `Ann ${101 + index} ${text}`));
   });
 
+  test('a node republishes its messages if it has published both before and after a gap in its own IDs', () => {
+    const network = new Network(COURSE);
+    const bob = network.start(b, { settings: { maxLogEntries: 3 } });
+    for (let id = 1; id <= 10; id++) bob.receive(c, rumor('Ann', id, 'old'));
+    const ann = network.start(a, { name: 'Ann', peers: [b] }).wait(200);
+    ann.publish('first');
+    while (ann.nextId('Ann') < 11) network.run(LATENCY_MS);
+    ann.publish('second');
+    network.run(2_000);
+    expect(bob.log).toEqual(['Ann 11 second', 'Ann 12 first', 'Ann 13 second']);
+  });
+
   test('a node that has lost its log assigns no ID while a configured peer offers its earlier rumors', () => {
     const ann = new Network(COURSE).start(a, { name: 'Ann', peers: [b] });
     for (let second = 0; second < 20; second++)

@@ -311,8 +311,10 @@ export class SequenceRecovery implements IdRecovery, Timer {
     const from = Math.max(this.unconfirmedFrom, own?.firstRetainedId ?? 1, (displaced.at(-1)?.id ?? 0) + 1);
     for (let id = from; own !== undefined && id <= this.unconfirmedTo; id++) {
       const rumor = own.get(id);
-      if (rumor === undefined) return false;
-      if (rumor.kind === 'rumor') displaced.push(rumor);
+      const hole = own.holes?.find(id);
+      if (hole !== undefined) id = hole.to - 1;
+      else if (rumor === undefined) return false;
+      else if (rumor.kind === 'rumor') displaced.push(rumor);
     }
     return true;
   }
