@@ -46,6 +46,12 @@ describe('displaying names', () => {
   });
 });
 
+// With a pattern that takes quadratic time, this test times out.
+test('a long run of spaces is escaped only at the end of a text', () => {
+  const text = `a${' '.repeat(500_000)}a`;
+  expect(escapeInvisibleCharacters(`${text}  `) === `${text}\\u0020\\u0020`).toBe(true);
+});
+
 test('free text may mix alphabets, and only its invisible characters are escaped', () => {
   expect(escapeInvisibleCharacters('cannot open "данные с диска" of ali\u200bce')).toBe(
     'cannot open "данные с диска" of ali\\u200bce',
