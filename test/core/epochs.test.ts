@@ -225,6 +225,7 @@ describe('the order of epochs', () => {
     ['a short epoch', rumor(joinOrigin('Ann', 'abc'), 1, 'x')],
     ['an epoch without a name', rumor(joinOrigin('', epoch(1)), 1, 'x')],
     ['itself as the previous epoch', message(1, 1, after(1, 1))],
+    ['a previous epoch but no epoch', rumor('n'.repeat(255), 1, 'x', undefined, message(2, 1, after(1, 1)).cluster)],
     ['a previous epoch without messages', message(2, 1, after(1, 0))],
     ['a long request ID', message(1, 1, { requestId: 'r'.repeat(LIMITS.requestIdLength + 1) })],
   ])('a node drops and counts a rumor with %s', (_, invalid) => {

@@ -8,7 +8,7 @@ import {
   isPlainText,
   isValidAttribute,
 } from './content.js';
-import { epochOf, isEpoch } from './epoch.js';
+import { epochOf, hasEpoch, isEpoch } from './epoch.js';
 import { invalidRequest, limitError, PeersterError } from './errors.js';
 import type { DropReason } from './events.js';
 import { LIMITS } from './limits.js';
@@ -163,7 +163,7 @@ function hasValidClusterFields({ origin, content, cluster }: Rumor): boolean {
   if (requestId.length > LIMITS.requestIdLength) return false;
   if (previous === undefined) return true;
   const { epoch, lastId } = previous;
-  const isEarlierEpoch = isEpoch(epoch) && epoch !== epochOf(origin);
+  const isEarlierEpoch = hasEpoch(origin) && isEpoch(epoch) && epoch !== epochOf(origin);
   return isEarlierEpoch && content !== undefined && lastId >= 1 && lastId <= LIMITS.maxRumorId;
 }
 
