@@ -123,7 +123,7 @@ export class CatchUp implements CatchUpProgress {
     if (peers.count === 0 || this.reported.size < peers.count) return false;
     for (const peer of peers.all) if (!this.reported.has(peer)) return false;
     const overlay = this.starting.membership?.overlay;
-    if (overlay === undefined || peers.count >= settings.minNeighbors) return true;
+    if (overlay === undefined || peers.count >= Math.min(settings.minNeighbors, settings.maxNeighbors)) return true;
     return peers.count >= overlay.listLinkCandidates().length && overlay.knowsAllMembers;
   }
 

@@ -81,7 +81,8 @@ export class Join implements Timer {
     const { peers, settings } = this.parts;
     const overlay = this.node.membership?.overlay;
     if (overlay === undefined) return true;
-    return overlay.hasJoined && peers.count >= Math.min(settings.minNeighbors, overlay.listLinkCandidates().length);
+    const wantedLinks = Math.min(settings.minNeighbors, settings.maxNeighbors, overlay.listLinkCandidates().length);
+    return overlay.hasJoined && peers.count >= wantedLinks;
   }
 
   private get elapsed(): number {

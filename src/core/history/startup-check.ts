@@ -109,7 +109,7 @@ export class StartupCheck implements Timer {
       return expectsLinks && isEarly ? { kind: 'neighbors' } : undefined;
     }
     // The first neighbor may have just started too, and have no history.
-    const wantedLinks = Math.min(settings.minNeighbors, overlay.listLinkCandidates().length);
+    const wantedLinks = Math.min(settings.minNeighbors, settings.maxNeighbors, overlay.listLinkCandidates().length);
     const isConnected =
       overlay.selection.hasReachedAllSeeds && overlay.knowsAllMembers && this.sources.size >= wantedLinks;
     const pending = [...this.sources.values()].filter(({ isListed, targets }) => !isListed || targets.size > 0);

@@ -97,6 +97,15 @@ test('WatchRumors sends the marker of an added member after the history', { tags
   expect(await count).toBe(HISTORY.length);
 });
 
+test('the marker does not wait for more neighbors than maxNeighbors allows', { tags: ['slow'] }, async () => {
+  const { networks, node, advance } = await start({ nodes: 8, join: ['n1'], settings: { maxNeighbors: 3 } });
+  await advance(20_000);
+  await networks.addNodes({ nodes: [{ name: 'n9' }] });
+  const { count } = await watch(node('n9'));
+  await advance(9_000);
+  expect(await count).toBe(0);
+});
+
 test('WatchRumors sends the marker on a real socket', async () => {
   const { node } = await startTestNetwork('line', 2, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL });
   await node('n1').batchSendMessages({ texts: HISTORY.slice(0, 3) });
