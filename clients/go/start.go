@@ -5,6 +5,7 @@ package peerster
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -82,7 +83,10 @@ func makePrivateDirectory() (privateDirectory, error) {
 		return "", err
 	}
 	path, err := os.MkdirTemp(parent, "peerster-")
-	return privateDirectory(path), err
+	if err != nil {
+		return "", fmt.Errorf("cannot use the temporary directory %s: %w", parent, err)
+	}
+	return privateDirectory(path), nil
 }
 
 // flag returns a command-line flag whose value is the path of an entry in the directory.

@@ -1,7 +1,7 @@
 // `peerster course start`: a drop-in replacement for the reference program of the EPFL course (CS-438, 2021 and later).
 // The course's integration tests start that program alongside the students' nodes.
 
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { InvalidArgumentError, Option, Command as Parser } from 'commander';
@@ -12,7 +12,7 @@ import { Course2021Node, type Course2021NodeOptions } from '../coursework/refere
 import { createHttpProxy, parseGoDuration } from '../coursework/reference-node/http-proxy.js';
 import type { LimitMonitor } from '../node/limit-monitor.js';
 import { formatLogLine } from '../node/logging/log-line.js';
-import { replaceFile } from '../node/storage/partial-files.js';
+import { inTemporaryDirectory, replaceFile } from '../node/storage/partial-files.js';
 import { parseAddress } from '../node/udp/addresses/address.js';
 import { whenAborted } from '../node/when-aborted.js';
 import { roundToMilliseconds } from '../testbed/scenario/yaml/shape/units.js';
@@ -159,13 +159,14 @@ async function start(flags: StartFlags, io: Io, limits: LimitMonitor): Promise<v
     });
     const proxy = formatAddress({ host, port: bound });
     const page = flags.uiport === undefined ? undefined : await serveWebUi(node, flags.uiport, limits);
-    for (const [at, address] of [proxy, node.address].entries()) replaceFile(files[at] as string, address, 0o644);
+    for (const [at, address] of [proxy, node.address].entries())
+      inTemporaryDirectory(() => replaceFile(files[at] as string, address, 0o644));
     io.out(
       `Node ${node.address} started. Control API: http://${proxy}${page === undefined ? '' : `, web UI: ${page}`}\n`,
     );
     await stopped;
   } finally {
-    for (const file of files) rmSync(file, { force: true });
+    for (const file of files.filter(existsSync)) rmSync(file, { force: true });
     http.close();
     http.closeAllConnections(); // Go's HTTP client keeps idle connections open.
     await node.close();

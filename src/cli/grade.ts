@@ -6,8 +6,7 @@
 
 import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, realpathSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { Option } from 'commander';
 import { suggestSpelling } from '../core/protocol/spelling.js';
@@ -43,6 +42,7 @@ import {
 import { type InstructorOverlay, readOverlay } from '../coursework/grader/overlay.js';
 import { hashGradingInputs, ResultStore } from '../coursework/grader/result-store.js';
 import { ensureDirectory } from '../node/storage/ensure-directory.js';
+import { makeTemporaryDirectory, requireExecutableTemporaryDirectory } from '../node/storage/partial-files.js';
 import { alignLeft, truncate } from '../testbed/report/terminal/width.js';
 import { decodeText } from '../testbed/scenario/decode-text.js';
 import { parseClientTemplate } from '../testbed/scenario/external/commands.js';
@@ -181,10 +181,11 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
     io.err(
       `warning: a client command is missing the placeholders ${missingPlaceholders.join(', ')}; checks that need them are skipped without penalty\n`,
     );
+  requireExecutableTemporaryDirectory();
   const isSandboxed = shouldSandbox(flags, io);
   const program = findBuiltProgram();
   const supervisor = SupervisorClient.open(program);
-  const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'peerster-grade-')));
+  const scratch = realpathSync(makeTemporaryDirectory('grade'));
   supervisor.removeAtExit(scratch);
   const signal = io.stopSignal();
   setMaxListeners(0, signal); // Each running submission adds a listener, and Node.js warns about more than ten.

@@ -172,7 +172,7 @@ describe('peerster log', () => {
       expect(execFileSync(checker, ['--check', 'SHA256SUMS'], { cwd: backup, encoding: 'utf8' })).toBe(
         'log/00000001.segment: OK\nlog/00000001.index: OK\ntls/ca.pem: OK\ntls/ca-key.pem: OK\nFORMAT_VERSION: OK\n',
       );
-      expect((await run('backup', data, backup)).status).toMatch(/already exists; specify a new directory/);
+      expect((await run('backup', data, backup)).status).toMatch(/already exists; specify a new or empty directory/);
     });
 
     test('log compact refuses to rewrite a backup, which could then no longer be restored', async () => {
@@ -237,6 +237,10 @@ describe('peerster log', () => {
       corruptLog();
       expect((await run('backup', data, `${backup}-2`)).status).toMatch(/is damaged at byte.*no backup was created/);
       expect((await run('restore', `${backup}-2`, data)).status).toMatch(/is not a complete backup/);
+      // An existing directory may be a mount point, so only its new contents are removed.
+      mkdirSync(join(`${backup}-2`, 'lost+found'), { recursive: true });
+      expect((await run('backup', data, `${backup}-2`)).status).toMatch(/no backup was created/);
+      expect(readdirSync(`${backup}-2`)).toEqual(['lost+found']);
     });
   });
 

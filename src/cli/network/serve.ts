@@ -1,7 +1,6 @@
 // `peerster network serve`: runs a network server, through which clients create and control networks.
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { MetricsAddress } from '../../api/metrics/metrics-server.js';
 import { checkBindHost, parseOrigins } from '../../api/server/bind.js';
@@ -9,6 +8,7 @@ import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { commonJsonLogFields, formatJsonLine } from '../../node/logging/json-line.js';
 import { formatLogLine } from '../../node/logging/log-line.js';
 import type { LogLevel } from '../../node/logging/log-options.js';
+import { makeTemporaryDirectory } from '../../node/storage/partial-files.js';
 import { whenAborted } from '../../node/when-aborted.js';
 import type { ProgramPolicy } from '../../testbed/external/api/program-messages.js';
 import { hasCredentialPath } from '../../testbed/scenario/attached-node.js';
@@ -130,7 +130,7 @@ function grantsOwnerPrivileges({
 
 /** Returns a path in a new directory that only this user can read. The server creates the file, and reports its path. */
 function reserveTokenFile(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'peerster-token-'));
+  const directory = makeTemporaryDirectory('token');
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
   return join(directory, 'token');
 }

@@ -1,6 +1,6 @@
 // The file sharing commands: `peerster files`, `share`, `unshare`, `download` and `search`.
 import { createReadStream, createWriteStream } from 'node:fs';
-import { access, chmod, constants, realpath, rename, rm, stat } from 'node:fs/promises';
+import { access, chmod, constants, realpath, rm, stat } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -15,7 +15,8 @@ import {
   SearchEndReason,
   SearchMatch,
 } from '../../gen/peerster/v1/node.js';
-import { makePartialFilePath, removeAbandonedFiles } from '../../node/storage/partial-files.js';
+import { hasAccess } from '../../node/storage/ensure-directory.js';
+import { makePartialFilePath, moveIntoPlace, removeAbandonedFiles } from '../../node/storage/partial-files.js';
 import { escapeName } from '../../text/escape-name.js';
 import { formatBytes } from '../../text/format.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
@@ -243,13 +244,15 @@ async function writeWhenComplete(path: string, bytes: AsyncIterable<Uint8Array>)
   // A rename would otherwise replace a read-only file, or a symbolic link instead of its target.
   if (existing !== undefined) await access(path, constants.W_OK);
   const target = existing === undefined ? path : await realpath(path);
+  // A writable file can be in a read-only directory, for example if the file is mounted into a container.
+  if (!hasAccess(dirname(target), constants.W_OK)) return pipeline(Readable.from(bytes), createWriteStream(path));
   removeAbandonedFiles(dirname(target));
   const partial = makePartialFilePath(dirname(target));
   try {
     const options = { flags: 'wx', mode: (existing?.mode ?? 0o666) & 0o777, flush: existing !== undefined };
     await pipeline(Readable.from(bytes), createWriteStream(partial, options));
     if (existing !== undefined) await chmod(partial, existing.mode & 0o777);
-    await rename(partial, target);
+    await moveIntoPlace(partial, target);
   } finally {
     await rm(partial, { force: true });
   }

@@ -4,7 +4,7 @@
 // and `restore` lock the directory and fail if a node is using it.
 
 import { randomInt } from 'node:crypto';
-import { closeSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { closeSync, existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command as Parser } from 'commander';
 import { toMessage } from '../../api/messages/log-messages.js';
@@ -79,8 +79,8 @@ const COMPACT: Subcommand = {
 const BACKUP: Subcommand = {
   name: 'backup',
   description:
-    'Copies the log and keys of a node to a new directory. To verify the backup, run "sha256sum --check SHA256SUMS" in that directory. Safe to use while the node is running.',
-  directories: [DATA_DIRECTORY, ['<backup>', 'backup directory to create']],
+    'Copies the log and keys of a node to a new or empty directory. To verify the backup, run "sha256sum --check SHA256SUMS" in that directory. Safe to use while the node is running.',
+  directories: [DATA_DIRECTORY, ['<backup>', 'backup directory, which must be new or empty']],
   options: [['--skip-damaged', 'keep the backup even if the log is damaged']],
   examples: ['peerster log backup data backups/monday', 'peerster log check backups/monday'],
   run: backUp,
@@ -252,14 +252,8 @@ function getLogSize(dataDirectory: string): number {
 /** Copies the log and keys to a new backup directory and verifies the copy. */
 async function backUp(directory: string, flags: DamageFlags, io: Io, backup: string): Promise<void> {
   requireLog(directory);
-  if (existsSync(backup)) throw new Error(`${backup} already exists; specify a new directory`);
-  writeBackup(directory, backup);
-  try {
-    await verifyLog(backup, flags, io, 'no backup was created; use --skip-damaged to back up a damaged log');
-  } catch (error) {
-    rmSync(backup, { recursive: true }); // Do not leave a backup of a damaged log behind.
-    throw error;
-  }
+  const advice = 'no backup was created; use --skip-damaged to back up a damaged log';
+  await writeBackup(directory, backup, () => verifyLog(backup, flags, io, advice));
 }
 
 /** Restores a backup to a data directory. An existing log is overwritten only if `replace` is set. */

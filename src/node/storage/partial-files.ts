@@ -5,6 +5,9 @@
 // files that a killed process left behind.
 import { createHash, randomUUID } from 'node:crypto';
 import {
+  constants,
+  createReadStream,
+  createWriteStream,
   existsSync,
   linkSync,
   mkdtempSync,
@@ -15,10 +18,13 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
+import { rename, rm } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
-import { ensureDurableDirectory, syncDirectoryIfSupported } from './ensure-directory.js';
+import { PeersterError } from '../../core/protocol/errors.js';
+import { ensureDurableDirectory, hasAccess, syncDirectoryIfSupported } from './ensure-directory.js';
 
 let hostId: string | undefined;
 /**
@@ -64,18 +70,42 @@ function isAbandoned(directory: string, name: string): boolean {
 const TEMPORARY_NAME = /^peerster-[a-z]+-([0-9a-f]{8})_(\d+)_/;
 let hasRemovedOrphans = false;
 
+/** Calls `use` with the system's temporary directory. Converts any error to DISK_FAILED, and names that directory. */
+export function inTemporaryDirectory<T>(use: (directory: string) => T): T {
+  try {
+    return use(tmpdir());
+  } catch (error) {
+    const problem = `cannot use the temporary directory ${tmpdir()}: ${(error as Error).message}`;
+    throw new PeersterError('DISK_FAILED', `${problem}; set TMPDIR to another directory`);
+  }
+}
+
 /**
  * Creates a directory in the system's temporary directory. The first call also removes such directories that killed
- * processes left behind.
+ * processes left behind. Throws DISK_FAILED.
  */
 export function makeTemporaryDirectory(kind: string): string {
-  if (!hasRemovedOrphans) removeOrphans(tmpdir());
-  hasRemovedOrphans = true;
-  return mkdtempSync(join(tmpdir(), `peerster-${kind}-${identifyHost()}_${process.pid}_`));
+  return inTemporaryDirectory((parent) => {
+    if (!hasRemovedOrphans) removeOrphans(parent);
+    hasRemovedOrphans = true;
+    return mkdtempSync(join(parent, `peerster-${kind}-${identifyHost()}_${process.pid}_`));
+  });
+}
+
+/** Throws DISK_FAILED unless programs can run from the system's temporary directory. */
+export function requireExecutableTemporaryDirectory(): void {
+  inTemporaryDirectory((directory) => {
+    const probe = makePartialFilePath(directory);
+    writeFileSync(probe, '', { mode: 0o700, flag: 'wx' });
+    const canExecute = hasAccess(probe, constants.X_OK);
+    rmSync(probe);
+    if (!canExecute) throw new Error('programs cannot run there because it is mounted with noexec');
+  });
 }
 
 function removeOrphans(directory: string): void {
-  for (const name of readdirSync(directory)) {
+  // Some systems allow users to create temporary files but not to list them.
+  for (const name of hasAccess(directory, constants.R_OK) ? readdirSync(directory) : []) {
     const [, host, pid] = TEMPORARY_NAME.exec(name) ?? [];
     if (host !== identifyHost() || isAlive(Number(pid))) continue;
     try {
@@ -151,6 +181,25 @@ export function createFile(path: string, contents: Contents): boolean {
 /** Atomically replaces the contents of a file. File system errors propagate to the caller. */
 export function replaceFile(path: string, contents: Contents, mode = PRIVATE_MODE): void {
   withPartial(path, contents, mode, (partial) => renameSync(partial, path));
+}
+
+/**
+ * Moves a complete partial file to `path`. The move is atomic, unless `path` itself is a mount point, such as a single
+ * file that is mounted into a container. Such a file cannot be replaced, so it is overwritten.
+ */
+export async function moveIntoPlace(partial: string, path: string): Promise<void> {
+  const code = await rename(partial, path).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'EXDEV' || error.code === 'EBUSY') return error.code;
+    throw error;
+  });
+  if (code === undefined) return;
+  const copy = code === 'EBUSY' ? path : makePartialFilePath(dirname(path));
+  try {
+    await pipeline(createReadStream(partial), createWriteStream(copy, { flush: true }));
+    if (copy !== path) await moveIntoPlace(copy, path);
+  } finally {
+    for (const each of [partial, copy]) if (each !== path) await rm(each, { force: true });
+  }
 }
 
 type Contents = string | Uint8Array;

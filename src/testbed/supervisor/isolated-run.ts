@@ -2,11 +2,10 @@
 // diagnoses why the sandbox is unavailable on a machine.
 import { type SpawnSyncReturns, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { mkdtemp } from 'node:fs/promises';
-import { constants, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { rmSync } from 'node:fs';
+import { constants } from 'node:os';
 import { readProcFile } from '../../node/proc-file.js';
+import { makeTemporaryDirectory } from '../../node/storage/partial-files.js';
 import { findBuiltProgram } from './built-program.js';
 import { SupervisorClient } from './process-handle.js';
 import { chownCommand, commandInSandbox, environmentInSandbox, findBubblewrap, isRealRootUser } from './sandbox.js';
@@ -72,7 +71,7 @@ export async function runIsolated(
   { env, input, signal }: IsolatedRunOptions,
 ): Promise<number> {
   const supervisor = SupervisorClient.open(findBuiltProgram());
-  const directory = await mkdtemp(join(tmpdir(), 'peerster-isolated-'));
+  const directory = makeTemporaryDirectory('isolated');
   supervisor.removeAtExit(directory); // The supervisor removes the directory even if this process is killed.
   const [command = '', ...args] = isolatedCommand(argv);
   const stdio = [input === undefined ? 'inherit' : 'pipe', 'inherit', 'inherit', 'ipc'] as const;
@@ -100,7 +99,7 @@ function adviseInstallation(): string {
  */
 export function sandboxUnavailableReason(): string | undefined {
   if (process.platform !== 'linux') return `the sandbox requires Linux, but this system is ${process.platform}`;
-  const directory = mkdtempSync(join(tmpdir(), 'peerster-sandbox-'));
+  const directory = makeTemporaryDirectory('sandbox');
   try {
     if (isRealRootUser()) run(chownCommand(directory));
     const sandbox = { network: 'shared', home: directory, readable: [] } as const;

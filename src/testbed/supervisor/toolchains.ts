@@ -110,7 +110,12 @@ export function listHomeDirectories(): readonly string[] {
     const [, , uid, , , home = ''] = line.split(':');
     return uid === '0' || Number(uid) >= FIRST_LOGIN_UID ? home : [];
   });
-  return [...new Set([homedir(), ...listed].filter(existsSync).map((home) => realpathSync(home)))];
+  try {
+    listed.unshift(homedir());
+  } catch {
+    // HOME is not set, and the user has no passwd entry.
+  }
+  return [...new Set(listed.filter(existsSync).map((home) => realpathSync(home)))];
 }
 
 /** Returns whether a path is a home directory, one of its ancestors or its `.local` directory. */

@@ -27,6 +27,14 @@ async function callServer(address: string, token = ''): Promise<number> {
   return response.status;
 }
 
+test('startNode fails with NOT_STARTED and names the temporary directory if that directory is missing', async () => {
+  vi.stubEnv('TMPDIR', join(directory, 'missing'));
+  await expect(startNode().finally(() => vi.unstubAllEnvs())).rejects.toMatchObject({
+    reason: 'NOT_STARTED',
+    message: expect.stringContaining(`temporary directory ${join(directory, 'missing')}`),
+  });
+});
+
 test('startNode defaults to the tree strategy and resolves paths in flags against the working directory', async () => {
   const flags = ['--set=coin=0.3', '--shared=test/clients/live'];
   await expect(startNode({ flags })).rejects.toThrow(

@@ -57,7 +57,7 @@ describe('durable names', () => {
 
   test('a restore syncs its files and all directories that it creates', { tags: ['slow'] }, async () => {
     const backup = join(newDirectory(), 'backup');
-    writeBackup(await makeDataDirectory(), backup);
+    await writeBackup(await makeDataDirectory(), backup);
     const restore = async (path: string) => expect(await main(['log', 'restore', backup, path], new FakeIo())).toBe(0);
     expect(await listUnsynced(restore)).toEqual([]);
   });
@@ -86,7 +86,7 @@ describe('durable names', () => {
       if (fstatSync(fd).isDirectory()) throw Object.assign(new Error('EINVAL'), { code: 'EINVAL' });
     });
     expect(() => openLogDirectory(newDirectory())).toThrow('EINVAL');
-    expect(() => writeBackup(directory, join(newDirectory(), 'backup'))).toThrow('EINVAL');
+    await expect(writeBackup(directory, join(newDirectory(), 'backup'))).rejects.toThrow('EINVAL');
   });
 
   test('createFile reports a failed sync, unless the file system cannot sync directories', () => {

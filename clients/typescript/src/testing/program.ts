@@ -242,9 +242,13 @@ function notStartedError(details: string, cause?: unknown): PeersterError {
 
 /** Creates a temporary directory. If it still exists when this process exits, it is removed then. */
 export function makeDirectory(): string {
-  const directory = mkdtempSync(resolve(tmpdir(), 'peerster-'));
-  directories.add(directory);
-  return directory;
+  try {
+    const directory = mkdtempSync(resolve(tmpdir(), 'peerster-'));
+    directories.add(directory);
+    return directory;
+  } catch (error) {
+    throw notStartedError(`cannot use the temporary directory ${tmpdir()}: ${(error as Error).message}`, error);
+  }
 }
 
 function removeDirectory(directory: string): void {

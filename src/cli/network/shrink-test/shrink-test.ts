@@ -2,9 +2,9 @@
 // output. The search itself is in fault-search.ts.
 
 import { mkdtempSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { escapeUnprintable } from '../../../node/logging/line-formatter.js';
+import { inTemporaryDirectory } from '../../../node/storage/partial-files.js';
 import { MAX_TIMER_DELAY_MS } from '../../../node/udp/system-clock.js';
 import { FAULTS_VARIABLE } from '../../../testbed/server/fault-selection.js';
 import { formatCount } from '../../../text/format.js';
@@ -77,7 +77,7 @@ function saveReports({ reports, faults }: FailedRun): { timelines: string[]; fil
   const shown = withFaults.length > 0 ? withFaults : latest.slice(-1);
   if (shown[0] === undefined)
     return { timelines: [], files: ['trace    none, because the test did not close its network'] };
-  const directory = mkdtempSync(join(tmpdir(), 'peerster-trace-'));
+  const directory = inTemporaryDirectory((parent) => mkdtempSync(join(parent, 'peerster-trace-')));
   const files = shown.flatMap(({ network, report }) => {
     const path = join(directory, `shrunk-seed-${network.replace('/', '-')}`);
     writeFileSync(`${path}.txt`, report.trace);

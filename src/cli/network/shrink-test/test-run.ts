@@ -2,10 +2,10 @@
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { closeSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
+import { makeTemporaryDirectory } from '../../../node/storage/partial-files.js';
 import { SHRINK_LOG_VARIABLE, type ShrinkRecord } from '../../../testbed/server/shrink-support.js';
 import { killGroup } from '../../../testbed/supervisor/supervised-process.js';
 import type { Io } from '../../io.js';
@@ -33,7 +33,7 @@ export interface TestRun {
 /** Runs a command in a shell. If `signal` is aborted first, kills the command's processes and returns undefined. */
 export async function runTest(command: string, env: Io['env'], signal: AbortSignal): Promise<TestRun | undefined> {
   if (signal.aborted) return undefined;
-  const directory = mkdtempSync(join(tmpdir(), 'peerster-test-run-'));
+  const directory = makeTemporaryDirectory('test');
   const [logPath, outputPath] = [join(directory, 'log'), join(directory, 'output')];
   try {
     writeFileSync(logPath, '');

@@ -4,8 +4,8 @@
 // Blocks are freed when a file is deleted or replaced, when an upload fails, and at startup. A block is kept while a
 // listed file, a download, an upload or a reader uses it.
 
-import { existsSync, openSync, rmSync } from 'node:fs';
-import { readdir, realpath, rename } from 'node:fs/promises';
+import { constants, existsSync, openSync, rmSync, statSync } from 'node:fs';
+import { readdir, realpath } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import type { LocalFile } from '../../../core/files/catalog.js';
@@ -14,8 +14,8 @@ import type { FileSharing, SharedFile } from '../../../core/files/files.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { findEquivalentName } from '../../../core/protocol/names.js';
 import type { FileControl } from '../../control/node-control.js';
-import { ensureDirectory } from '../ensure-directory.js';
-import { makePartialFilePath, removeAbandonedFiles, toLocalFileName } from '../partial-files.js';
+import { ensureDirectory, hasAccess } from '../ensure-directory.js';
+import { makePartialFilePath, moveIntoPlace, removeAbandonedFiles, toLocalFileName } from '../partial-files.js';
 import { BlockStore } from './block-store.js';
 import { FileList, type StoredFiles } from './file-list.js';
 import { OpenFile } from './open-file.js';
@@ -264,11 +264,12 @@ export class FileStore implements FileHost, FileControl {
 const CHUNKS_PER_WRITE = 64;
 
 /**
- * Writes the output file of a download. Chunks are written to a temporary file next to the downloads directory as they
- * arrive. The finished file is then renamed into the directory, so users never see a partial file there.
+ * Writes the output file of a download. Chunks are written to a temporary file as they arrive, and the finished file is
+ * then moved into the downloads directory. The course's scripts list that directory, so the temporary file is in its
+ * parent, unless the parent is read-only or on another file system.
  */
 export class DownloadWriter {
-  private readonly path: string;
+  private path = '';
   private file: OpenFile | undefined;
   private size = 0;
   private isDiscarded = false;
@@ -279,9 +280,7 @@ export class DownloadWriter {
   constructor(
     private readonly store: BlockStore,
     private readonly directory: string,
-  ) {
-    this.path = makePartialFilePath(dirname(directory));
-  }
+  ) {}
 
   /** Queues a copy of stored chunks to byte offset `at` of the output file. Errors are reported by `finish`. */
   write(at: number, keys: readonly string[]): void {
@@ -302,7 +301,8 @@ export class DownloadWriter {
       // Without the sync, a power failure could leave neither the old nor the new content.
       if (existsSync(join(this.directory, localName))) await this.file?.sync();
       await this.close();
-      await renameInto(this.path, this.directory, localName);
+      ensureDirectory(this.directory); // Another program may have removed the directory.
+      await moveIntoPlace(this.path, join(this.directory, localName));
       return this.size;
     } catch (error) {
       this.discard();
@@ -318,7 +318,8 @@ export class DownloadWriter {
     } catch {
       // The file was never created, or its directory is inaccessible. A later run removes a file that remains.
     }
-    void this.copied.catch(() => {}).then(() => this.close());
+    const close = () => this.close().catch(() => {}); // A network file system can report a failed write this late.
+    void this.copied.then(close, close);
   }
 
   private async close(): Promise<void> {
@@ -341,20 +342,12 @@ export class DownloadWriter {
   private open(): OpenFile {
     if (this.file !== undefined) return this.file;
     ensureDirectory(this.directory);
-    removeAbandonedFiles(dirname(this.directory));
+    const parent = dirname(this.directory);
+    const canUseParent = hasAccess(parent, constants.W_OK) && statSync(parent).dev === statSync(this.directory).dev;
+    for (const each of [parent, this.directory]) removeAbandonedFiles(each);
+    this.path = makePartialFilePath(canUseParent ? parent : this.directory);
     this.file = new OpenFile(openSync(this.path, 'wx'));
     return this.file;
-  }
-}
-
-/** Moves a file into a directory, recreating the directory if another program has removed it. */
-async function renameInto(file: string, directory: string, name: string): Promise<void> {
-  try {
-    await rename(file, join(directory, name));
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-    ensureDirectory(directory);
-    await rename(file, join(directory, name));
   }
 }
 

@@ -5,13 +5,13 @@
 // journal and disappears with its process.
 import { closeSync, constants, fstatSync, ftruncateSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import { HASH_BYTES, toHex } from '../../../core/hashing/hash.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { ensureDurableDirectory, permissionAdvice } from '../ensure-directory.js';
 import { openAndLockFile } from '../open-locked.js';
+import { inTemporaryDirectory } from '../partial-files.js';
 import { OpenFile, syncDirectory, writeFullySync, writeReplacement } from './open-file.js';
 import { sha256 } from './sha256.js';
 
@@ -124,14 +124,12 @@ function hasHash(entries: Uint32Array, at: number, wanted: Uint32Array): boolean
  * behind even after a crash. Throws DISK_FAILED.
  */
 export function openTemporaryVolume(): Volume {
-  try {
-    const directory = mkdtempSync(join(tmpdir(), 'peerster-'));
+  return inTemporaryDirectory((parent) => {
+    const directory = mkdtempSync(join(parent, 'peerster-'));
     const fd = openSync(join(directory, 'blocks'), 'wx+', 0o600);
     removeDirectory(directory);
     return { fd, blocks: new BlockIndex(), slots: 0, journal: undefined };
-  } catch (error) {
-    throw new PeersterError('DISK_FAILED', `cannot create a temporary chunk store: ${(error as Error).message}`);
-  }
+  });
 }
 
 /**

@@ -20,7 +20,7 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { VERSION_FILE } from '../data-version.js';
 import { isDiskFullError } from '../disk-full.js';
-import { ensureDurableDirectory, syncDirectorySync } from '../ensure-directory.js';
+import { ensureDurableDirectory, isDirectory, syncDirectorySync } from '../ensure-directory.js';
 import { createFile, replaceFile } from '../partial-files.js';
 import { DirectoryDisk, logDirectory, openLogDirectory, replaceLog } from './directory-disk.js';
 
@@ -30,12 +30,17 @@ const CHECKSUM_FILE = 'SHA256SUMS';
 const BACKUP_FILE_PATTERN = /^(FORMAT_VERSION|log\/\d{8,}\.(segment|index|repair)|tls\/\w[\w.-]*)$/;
 
 /**
- * Copies a data directory to the new directory `backup`. If the copy fails, removes the partial backup and throws the
- * error.
+ * Copies a data directory to `backup`, which must be missing or empty, and then awaits `verify`. If either step fails,
+ * removes the partial backup and throws the error.
  */
-export function writeBackup(dataDirectory: string, backup: string): void {
+export async function writeBackup(dataDirectory: string, backup: string, verify = async () => {}): Promise<void> {
+  const isNew = !existsSync(backup);
+  // The root of a new ext4 volume contains lost+found.
+  const listEntries = () => readdirSync(backup).filter((name) => name !== 'lost+found');
+  if (!isNew && (!isDirectory(backup) || listEntries().length > 0))
+    throw new Error(`${backup} already exists; specify a new or empty directory`);
   ensureDurableDirectory(dirname(backup));
-  mkdirSync(backup, { mode: 0o700 });
+  if (isNew) mkdirSync(backup, { mode: 0o700 });
   try {
     const copied: string[] = [];
     for (const name of listBackupFiles(dataDirectory)) {
@@ -53,10 +58,12 @@ export function writeBackup(dataDirectory: string, backup: string): void {
       join(backup, CHECKSUM_FILE),
       copied.reverse().map((name) => `${checksumOf(join(backup, name))}  ${name}\n`),
     );
-    const paths = [...copied.map((name) => join(backup, name)), backup];
-    for (const directory of new Set(paths.map(dirname))) syncDirectorySync(directory);
+    const paths = [...copied.map((name) => join(backup, name)), ...(isNew ? [backup] : [])];
+    for (const directory of new Set([...paths.map(dirname), backup])) syncDirectorySync(directory);
+    await verify();
   } catch (error) {
-    rmSync(backup, { recursive: true });
+    for (const path of isNew ? [backup] : listEntries().map((name) => join(backup, name)))
+      rmSync(path, { recursive: true });
     throw error;
   }
 }

@@ -5,11 +5,12 @@
 // share a precompiled standard library, which is read-only so that one build cannot affect another.
 import { execFileSync } from 'node:child_process';
 import { closeSync, constants, fstatSync, openSync, readdirSync, readSync } from 'node:fs';
-import { chmod, cp, lstat, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { homedir, tmpdir } from 'node:os';
+import { chmod, cp, lstat, rm, writeFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
+import { makeTemporaryDirectory } from '../../../node/storage/partial-files.js';
 import { type ExternalProgram, needsRecipe, type ProgramLimits } from '../../scenario/external/external-program.js';
 import { programFailedError, type SupervisorClient } from '../../supervisor/process-handle.js';
 import { prepareSandbox, SANDBOX_PATHS, type Sandbox, sandboxOf } from '../../supervisor/sandbox.js';
@@ -434,7 +435,7 @@ async function warmGoCache(supervisor: SupervisorClient): Promise<string | undef
   const name = version.lines.map(({ text }) => text.replaceAll(/[^\w.]+/g, '-')).join('-');
   const cache = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'peerster', name);
   ensureDirectory(cache);
-  const directory = await mkdtemp(join(tmpdir(), 'peerster-go-'));
+  const directory = makeTemporaryDirectory('go');
   supervisor.removeAtExit(directory);
   const imports = PRECOMPILED_PACKAGES.map((each) => `import _ "${each}"\n`).join('');
   await writeFile(join(directory, 'main.go'), `package main\n\n${imports}\nfunc main() {}\n`);

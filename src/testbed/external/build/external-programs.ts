@@ -9,10 +9,10 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, stat } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { invalidRequest, type PeersterError } from '../../../core/protocol/errors.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
+import { makeTemporaryDirectory, requireExecutableTemporaryDirectory } from '../../../node/storage/partial-files.js';
 import {
   courseOfProgram,
   type ExternalProgram,
@@ -32,7 +32,7 @@ import { applyRecipe, copyDirectory, runBuild, writeFiles } from './build-progra
  */
 export class ExternalPrograms {
   readonly freePorts = new PortAllocator();
-  private root: Promise<string> | undefined;
+  private root: string | undefined;
   /** Cached results of `withRecipe`, keyed by the original program. */
   private readonly prepared = new Map<ExternalProgram, ExternalProgram>();
   /** The output directory of each build, keyed by the build options. */
@@ -60,7 +60,7 @@ export class ExternalPrograms {
   async directoryOf(node: number | string, program: ExternalProgram): Promise<string> {
     const built = await this.build(program);
     if (built !== undefined && program.isInPlace) return built;
-    const directory = join(await this.rootDirectory(), `node-${node}`, PROGRAM_DIRECTORY_NAME);
+    const directory = join(this.rootDirectory(), `node-${node}`, PROGRAM_DIRECTORY_NAME);
     if (existsSync(directory)) return directory;
     if (built === undefined) {
       ensureDirectory(directory); // Another network may be creating the same directory concurrently.
@@ -77,7 +77,7 @@ export class ExternalPrograms {
    */
   async createDirectory(program?: ExternalProgram): Promise<string> {
     return program === undefined
-      ? mkdtemp(join(await this.rootDirectory(), 'new-'))
+      ? mkdtemp(join(this.rootDirectory(), 'new-'))
       : this.directoryOf(`copy-${this.created++}`, program);
   }
 
@@ -160,7 +160,7 @@ export class ExternalPrograms {
   async close(): Promise<void> {
     this.signal?.removeEventListener('abort', this.stop);
     await this.supervisor.close();
-    if (this.root !== undefined) await removeDirectory(await this.root);
+    if (this.root !== undefined) await removeDirectory(this.root);
   }
 
   private async buildUncached(program: ExternalProgram, number: number): Promise<string | undefined> {
@@ -174,8 +174,9 @@ export class ExternalPrograms {
       );
     const buildDirectory = isInPlace
       ? directory
-      : join(await this.rootDirectory(), `build-${number}`, PROGRAM_DIRECTORY_NAME);
+      : join(this.rootDirectory(), `build-${number}`, PROGRAM_DIRECTORY_NAME);
     if (!isInPlace) {
+      if (!isInterpreted(program)) requireExecutableTemporaryDirectory();
       await copyDirectory(directory, buildDirectory);
       for (const name of courseOfProgram(program).programs?.directories ?? [])
         await mkdir(join(buildDirectory, name)).catch(() => {}); // Ignore the error if the directory already exists.
@@ -184,13 +185,16 @@ export class ExternalPrograms {
     return buildDirectory;
   }
 
-  private rootDirectory(): Promise<string> {
-    this.root ??= mkdtemp(join(tmpdir(), 'peerster-network-')).then((directory) => {
-      this.supervisor.removeAtExit(directory);
-      return directory;
-    });
+  private rootDirectory(): string {
+    if (this.root === undefined) this.supervisor.removeAtExit((this.root = makeTemporaryDirectory('network')));
     return this.root;
   }
+}
+
+/** Returns whether a program only runs scripts with an installed interpreter, which also works on a noexec mount. */
+function isInterpreted({ fetch = [], build, node, client = node }: ExternalProgram): boolean {
+  const isScript = (command: string) => /^(\/\S*\/)?(node|python[\d.]*) /.test(command);
+  return fetch.length === 0 && [...build, node, client].every(isScript);
 }
 
 /**

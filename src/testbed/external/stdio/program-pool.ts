@@ -3,10 +3,9 @@
 // Stdio programs run one step at a time while virtual time is paused. The pool can pin them to the same CPU as the
 // emulator, because waking a process on another CPU takes longer than a typical step.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readProcFile } from '../../../node/proc-file.js';
+import { makeTemporaryDirectory } from '../../../node/storage/partial-files.js';
 import type { ProgramProcess, ProgramStarter } from '../../engines/external/stdio-protocol.js';
 import { parseStdioCommand } from '../../scenario/external/commands.js';
 import type { ExternalProgram } from '../../scenario/external/external-program.js';
@@ -24,8 +23,8 @@ const ENVIRONMENT = ['PYTHONHASHSEED=0'];
 
 /** Builds each stdio program once, starts its processes, and retains reusable processes for later nodes. */
 export class ProgramPool implements ProgramStarter {
+  private readonly pipesDirectory = makeTemporaryDirectory('stdio');
   private readonly programs = new ExternalPrograms();
-  private readonly pipesDirectory = mkdtempSync(join(tmpdir(), 'peerster-stdio-'));
   private readonly watchdog = new StepWatchdog(this.pipesDirectory);
   private readonly directories = new Map<ExternalProgram, string>();
   /** Running processes that are not assigned to a node, by program. */

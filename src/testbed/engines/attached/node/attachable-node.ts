@@ -175,12 +175,7 @@ function makeDirectory(node: string): string {
   try {
     return makeTemporaryDirectory('run');
   } catch (error) {
-    const { message } = error as Error;
-    throw nodeError(
-      'INVALID_STATE',
-      node,
-      `cannot create a temporary directory for the run's log (check TMPDIR): ${message}`,
-    );
+    throw nodeError('INVALID_STATE', node, (error as Error).message);
   }
 }
 

@@ -3,11 +3,11 @@
 // An invalid manifest is the submission's failure only if the language's own build tool would reject it too. Otherwise,
 // the error asks the user to specify the commands.
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { PeersterError } from '../../../../core/protocol/errors.js';
+import { makeTemporaryDirectory } from '../../../../node/storage/partial-files.js';
 import { STRING_OR_COMMENT_PATTERN } from './course-programs.js';
 import { noRecipeError } from './recipe.js';
 import { directoryOf, joinPath, type SourceTree } from './source-tree.js';
@@ -36,7 +36,7 @@ interface GoModJson {
  * @throws PROGRAM_FAILED if the file is invalid, or UNSUPPORTED if `go` cannot be run.
  */
 export function readGoMod(tree: SourceTree, path: string): GoMod {
-  const cwd = mkdtempSync(join(tmpdir(), 'peerster-go-mod-'));
+  const cwd = makeTemporaryDirectory('gomod');
   try {
     // If the copy were named go.mod, `go` would check its version and might download a toolchain.
     writeFileSync(join(cwd, 'copy.mod'), tree.read(path));
