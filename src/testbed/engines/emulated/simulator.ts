@@ -179,7 +179,7 @@ export abstract class Simulator implements Outbox {
 
   /**
    * Processes events until `condition` is true or `timeoutMs` virtual milliseconds have passed. The condition is
-   * checked after all events of each point in time.
+   * checked after all events of each point in time. With an infinite timeout, time stops at the last event.
    *
    * @param maxEvents Maximum `work` to do. At this limit, the method sets `isInterrupted` and returns
    *   false.
@@ -192,8 +192,9 @@ export abstract class Simulator implements Outbox {
       this.processDueEvents(lastEvent);
       if (this.isInterrupted) return false;
       if (condition()) return true;
-      if (this.now >= end) return false;
-      this.now = Math.min(this.queue.next, end);
+      const next = Math.min(this.queue.next, end);
+      if (this.now >= end || next === Number.POSITIVE_INFINITY) return false;
+      this.now = next;
     }
   }
 

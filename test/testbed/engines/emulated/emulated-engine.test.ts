@@ -203,6 +203,16 @@ test('a wait without a timeout stays pending while the emulated network is idle 
   expect(await waiting).toBe(true);
 });
 
+test('a wait without a timeout stays pending if the last event passes before its condition is true', async () => {
+  const network = open();
+  await network.publish(0, 'first');
+  const waiting = network.time.until(() => network.nextId(2, network.node(0).origin) > 2, Number.POSITIVE_INFINITY);
+  while (!network.isIdle) await new Promise(setImmediate);
+  expect(network.now).toBeLessThan(Number.POSITIVE_INFINITY);
+  await network.publish(0, 'second');
+  expect(await waiting).toBe(true);
+});
+
 test('virtual time advances in proportion to real time while a speed is set', async () => {
   let real = 0;
   const iterations: (() => void)[] = [];
