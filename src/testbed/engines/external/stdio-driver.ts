@@ -114,7 +114,8 @@ export class StdioNodeDriver implements SimulatedCore {
   }
 
   removePeer(peer: Peer): void {
-    this.neighbors.splice(this.neighbors.indexOf(peer), 1);
+    // The list does not have a neighbor that added this node with AddPeer, but the program may have discovered it.
+    if (this.neighbors.includes(peer)) this.neighbors.splice(this.neighbors.indexOf(peer), 1);
     this.runStep({ event: 'peer', now: this.now, remove: this.host.addresses.format(peer.port) });
   }
 

@@ -1,6 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import type { Peer } from '../../../../src/core/protocol/context.js';
 import { TrafficInferredState } from '../../../../src/testbed/engines/external/inferred-state.js';
-import { NamedTimers } from '../../../../src/testbed/engines/external/stdio-driver.js';
+import { NodeAddresses } from '../../../../src/testbed/engines/external/node-addresses.js';
+import { NamedTimers, StdioNodeDriver } from '../../../../src/testbed/engines/external/stdio-driver.js';
 import { StdioNodeInstance } from '../../../../src/testbed/engines/external/stdio-manager.js';
 import { parseAction, StdioProcess } from '../../../../src/testbed/external/stdio/stdio-process.js';
 import { StepLog } from '../../../../src/testbed/external/stdio/step-log.js';
@@ -183,4 +185,12 @@ test("a stdio node's response timeout includes time during which the node's own 
 
 test("a stdio node's response timeout counts all elapsed time if the system provides no CPU statistics", () => {
   expect(lateAfter()).toBe(11);
+});
+
+test('a stdio node keeps its other peers if it loses a neighbor that it was never notified of', () => {
+  const [known, unknown] = [1, 2].map((port) => ({ host: 'virtual', port })) as [Peer, Peer];
+  const program = { begin: () => true, respond: () => ({ lines: [], actions: [] }), end: () => {} };
+  const driver = new StdioNodeDriver(program, { addresses: new NodeAddresses() } as never, {} as never, [known]);
+  driver.removePeer(unknown);
+  expect(driver.neighbors).toEqual([known]);
 });
