@@ -32,6 +32,13 @@ describe('downloads', () => {
     },
   );
 
+  test('deleting a downloaded file frees its contents', () => {
+    const { harness, bob, metahash } = startDownload(seededBytes(100));
+    transferAll(harness, bob);
+    harness.files.delete(metahash);
+    expect(harness.disk.results.size).toBe(0);
+  });
+
   test('a download completes if all chunks of the file are identical', () => {
     const { harness, bob, download } = startDownload(new Uint8Array(300 * CHUNK_BYTES));
     transferAll(harness, bob);

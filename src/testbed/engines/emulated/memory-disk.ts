@@ -56,7 +56,7 @@ export class MemoryDisk implements FileHost {
 
   recordFiles(name: string, files: readonly LocalFile[]): void {
     const previous = this.files.get(name) ?? [];
-    if (files.length === 0) this.files.delete(name);
+    if (files.length === 0) for (const each of [this.files, this.results]) each.delete(name);
     else this.files.set(name, files);
     if (previous.some((old) => files.every(({ metahash }) => metahash !== old.metahash)))
       this.defer((sharing) => this.collectGarbage(sharing));
