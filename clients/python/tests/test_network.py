@@ -216,6 +216,22 @@ def test_run_until_raises_unless_the_event_occurs(create_network: StartNetwork) 
         network.run_until("node", timeout=2)
 
 
+def test_calls_that_start_nodes_leave_their_time_limits_to_the_server(server: str) -> None:
+    deadlines = set()
+
+    class Recorder(grpc.UnaryUnaryClientInterceptor):
+        def intercept_unary_unary(self, continuation: Any, client_call_details: Any, request: Any) -> Any:
+            if client_call_details.method.endswith(("CreateNetwork", "AddNodes", "RestartNodes")):
+                deadlines.add(client_call_details.timeout)
+            return continuation(client_call_details, request)
+
+    with Network.open(server, nodes=1, channel=grpc.intercept_channel(grpc.insecure_channel(server), Recorder())) as n:
+        n.add_node().restart()
+        n.restart("n1")
+        n.delete()
+    assert deadlines == {None}
+
+
 def test_ineffective_partition_warns_at_the_line_of_the_caller(create_network: StartNetwork) -> None:
     network = create_network([("a", "b"), ("c", "d")])
     with pytest.warns(UserWarning) as caught:

@@ -53,8 +53,8 @@ if TYPE_CHECKING:
 
     from peerster.aio._grpc import UnaryUnaryMultiCallable
 
-_CREATE_TIMEOUT_SECONDS = 120.0
-"""Longer than the usual call timeout because starting many processes on a busy machine is slow."""
+_START_TIMEOUT_SECONDS = None
+"""Calls that start nodes have no deadline, because the server enforces the limits of each build and each start."""
 
 
 class Network:
@@ -351,7 +351,8 @@ class Network:
         node = to.build(
             pb.NewNode, name=name, neighbors=to.names(neighbors), settings=settings or {}, strategy=strategy or ""
         )
-        response = await self._call(self.rpc.AddNodes, pb.AddNodesRequest(network=self.name, nodes=[node]))
+        request = pb.AddNodesRequest(network=self.name, nodes=[node])
+        response = await self._call(self.rpc.AddNodes, request, _START_TIMEOUT_SECONDS)
         self._update_cache(response.nodes)
         return self[response.nodes[0].name]
 
@@ -391,7 +392,8 @@ class Network:
         Raises:
             PeersterError: UNSUPPORTED if the engine cannot keep a node's memory.
         """
-        response = await self._call(self.rpc.RestartNodes, to.restart(self.name, to.nodes(*nodes), keep_memory))
+        request = to.restart(self.name, to.nodes(*nodes), keep_memory)
+        response = await self._call(self.rpc.RestartNodes, request, _START_TIMEOUT_SECONDS)
         self._update_cache(response.nodes)
         self._node_template._resume_watches()
         return [node.name for node in response.nodes]
@@ -756,7 +758,7 @@ class Network:
 
     async def _create(self, request: pb.CreateNetworkRequest) -> Network:
         try:
-            response = await self._call(self.rpc.CreateNetwork, request, _CREATE_TIMEOUT_SECONDS)
+            response = await self._call(self.rpc.CreateNetwork, request, _START_TIMEOUT_SECONDS)
             await self._bind(response.network.name, response.network.seed)
             _warn_about(response.notes)
         except BaseException:

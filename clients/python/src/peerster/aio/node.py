@@ -799,7 +799,7 @@ class Node:
         """
         if self._network_name is not None:
             request = to.restart(self._network_name, to.nodes(self), keep_memory)
-            for node in (await self._call(self._network_rpc.RestartNodes, request)).nodes:
+            for node in (await self._call(self._network_rpc.RestartNodes, request, timeout=None)).nodes:
                 self._gossip_address = node.gossip_address
         else:
             await self._restart_process(keep_memory)

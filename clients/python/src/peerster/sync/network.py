@@ -54,8 +54,8 @@ if TYPE_CHECKING:
 
     from peerster.sync._grpc import UnaryUnaryMultiCallable
 
-_CREATE_TIMEOUT_SECONDS = 120.0
-"""Longer than the usual call timeout because starting many processes on a busy machine is slow."""
+_START_TIMEOUT_SECONDS = None
+"""Calls that start nodes have no deadline, because the server enforces the limits of each build and each start."""
 
 
 class Network:
@@ -352,7 +352,8 @@ class Network:
         node = to.build(
             pb.NewNode, name=name, neighbors=to.names(neighbors), settings=settings or {}, strategy=strategy or ""
         )
-        response = self._call(self.rpc.AddNodes, pb.AddNodesRequest(network=self.name, nodes=[node]))
+        request = pb.AddNodesRequest(network=self.name, nodes=[node])
+        response = self._call(self.rpc.AddNodes, request, _START_TIMEOUT_SECONDS)
         self._update_cache(response.nodes)
         return self[response.nodes[0].name]
 
@@ -392,7 +393,8 @@ class Network:
         Raises:
             PeersterError: UNSUPPORTED if the engine cannot keep a node's memory.
         """
-        response = self._call(self.rpc.RestartNodes, to.restart(self.name, to.nodes(*nodes), keep_memory))
+        request = to.restart(self.name, to.nodes(*nodes), keep_memory)
+        response = self._call(self.rpc.RestartNodes, request, _START_TIMEOUT_SECONDS)
         self._update_cache(response.nodes)
         self._node_template._resume_watches()
         return [node.name for node in response.nodes]
@@ -757,7 +759,7 @@ class Network:
 
     def _create(self, request: pb.CreateNetworkRequest) -> Network:
         try:
-            response = self._call(self.rpc.CreateNetwork, request, _CREATE_TIMEOUT_SECONDS)
+            response = self._call(self.rpc.CreateNetwork, request, _START_TIMEOUT_SECONDS)
             self._bind(response.network.name, response.network.seed)
             _warn_about(response.notes)
         except BaseException:
