@@ -112,10 +112,14 @@ def test_argument_that_the_client_refuses_is_raised_unless_a_handler_passes_it(c
     assert peerster.grade(scenario, nodes=2).outcome is Outcome.FAIL
 
 
-@pytest.mark.parametrize("returned", [None, "one failure"])
+@pytest.mark.parametrize("returned", [None, "one failure", [["nested"]]])
 def test_scenario_that_returns_no_collection_is_rejected(returned: Any) -> None:
     with pytest.raises(TypeError, match="must yield a string for each failure"):
         peerster.grade(lambda _: returned, nodes=2)
+
+
+def test_failure_that_exceeds_the_size_of_a_request_is_shortened() -> None:
+    assert peerster.grade(lambda _: ["x" * 5_000_000], nodes=1).outcome is Outcome.FAIL
 
 
 def test_program_that_does_not_start_fails(tmp_path: Path) -> None:

@@ -23,9 +23,9 @@ Scenario = Callable[[Network], Iterable[str]]
 """A function that exercises a network and produces a description of each failure that it finds."""
 
 _DEFAULT_TIMEOUT_SECONDS = 60.0
-"""Default timeout of reads from watches and event streams, as in the pytest fixtures."""
+"""Default timeout of foreground reads from watches, as in the pytest fixtures."""
 _MAX_ERROR_LENGTH = 10_000
-"""Maximum number of characters of an exception in a result. A submission could otherwise exceed the request size."""
+"""Maximum number of characters of a failure in a result. A submission could otherwise exceed the request size."""
 _INTERRUPTIONS = (
     KeyboardInterrupt,
     GeneratorExit,
@@ -65,9 +65,7 @@ def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunResult:
     try:
         with Network.start(**options) as network:
             network._default_timeout = _DEFAULT_TIMEOUT_SECONDS
-            failures = _collect_failures(scenario, network)
-            # Protobuf rejects lone surrogates.
-            return network.result(*(each.encode(errors="backslashreplace").decode() for each in failures))
+            return network.result(*map(_to_reason, _collect_failures(scenario, network)))
     except PeersterError as error:
         if error.reason != "PROGRAM_FAILED":
             raise
@@ -100,7 +98,7 @@ def check_delivery(network: Network, texts: Iterable[str]) -> list[str]:
     failures = [status.failure for status in network.node_statuses() if status.failure]
     for node in _running_nodes(network):
         messages = node.messages(kind=MessageKind.RUMOR)
-        actual = Counter(message.text for message in messages if message.gap is None)
+        actual = Counter(message.text for message in messages if message.kind is MessageKind.RUMOR)
         for problem, rumors in ("is missing rumors", expected - actual), ("has extra rumors", actual - expected):
             if rumors:
                 failures.append(f"{node.name} {problem}: {', '.join(sorted(rumors.elements()))}")
@@ -109,6 +107,12 @@ def check_delivery(network: Network, texts: Iterable[str]) -> list[str]:
 
 def _running_nodes(network: Network) -> list[Node]:
     return [network[status.name] for status in network.node_statuses() if status.state is NodeState.UP]
+
+
+def _to_reason(failure: object) -> str:
+    if not isinstance(failure, str):
+        raise TypeError(f"the scenario produced {failure!r}: it must yield a string for each failure that it finds")
+    return failure[:_MAX_ERROR_LENGTH].encode(errors="backslashreplace").decode()  # Protobuf rejects lone surrogates.
 
 
 def _collect_failures(scenario: Scenario, network: Network) -> list[str]:
@@ -122,7 +126,7 @@ def _collect_failures(scenario: Scenario, network: Network) -> list[str]:
     except PeersterError as error:
         if not error.is_node_failure:
             raise
-        failures.append(error.message[:_MAX_ERROR_LENGTH])
+        failures.append(error.message)
     except _INTERRUPTIONS:
         raise
     except BaseException as error:
@@ -130,7 +134,7 @@ def _collect_failures(scenario: Scenario, network: Network) -> list[str]:
         if isinstance(error, TypeError | ValueError) and frame.f_globals.get("__name__", "").startswith("peerster."):
             raise  # The client has refused an argument, as the server does with INVALID_REQUEST.
         text = "".join(traceback.format_exception_only(error)).strip()
-        failures.append(f"the scenario failed at {frame.f_code.co_filename}:{line}: {text[:_MAX_ERROR_LENGTH]}")
+        failures.append(f"the scenario failed at {frame.f_code.co_filename}:{line}: {text}")
     else:  # This is a mistake in the grader, so it must not fail the submission.
         raise TypeError(f"the scenario returned {produced!r}: it must yield a string for each failure that it finds")
     return failures
