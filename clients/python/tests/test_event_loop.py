@@ -172,6 +172,11 @@ def test_a_failed_handler_reports_the_node_and_the_time(create_network: StartNet
         assert isinstance(raised.value.__cause__, ZeroDivisionError)
 
 
+def test_a_handler_can_send_with_an_infinite_timeout(create_network: StartNetwork) -> None:
+    with create_network(nodes=1) as network, EventLoop(network) as loop:
+        assert loop.start(lambda app: app.node.send("hello", timeout=float("inf")))["n1"].id == 1
+
+
 def test_a_timeout_explains_the_missing_rumors(create_network: StartNetwork) -> None:
     with create_network(nodes=2, seed=42) as network, EventLoop(network) as loop:
         network.partition(["n1"])

@@ -232,7 +232,7 @@ class _Invocation:
             node=dict(metadata).get("peerster-node", ""),
             watch=dict(metadata).get(WATCH_METADATA_KEY),
             request=request.SerializeToString(),
-            timeout=None if timeout is None else to.duration(timeout),
+            timeout=None if timeout is None else to.timeout(timeout),
             handler=self.description,
         )
         return TunneledCall(partial(self._ask, call), GetMessageClass(method.output_type).FromString)
@@ -370,6 +370,7 @@ class EventLoop:
             PeersterError: HANDLER_FAILED if ``factory`` raises an exception; UNKNOWN_NODE; INVALID_STATE if a node
                 already has an application; code UNAVAILABLE if a standalone node is unreachable.
         """
+        _describe("start function", factory, None)  # An invalid factory must not occupy the nodes.
         is_in_handler = self._invocation is not None and current_handler.get() is self._invocation
         if self._is_running and not is_in_handler:
             raise invalid_state("the event loop is already running: call start from a handler, or between runs")
@@ -782,7 +783,7 @@ def _describe(role: str, function: Any, app: Application | None) -> str:
     function = getattr(function, "func", function)  # Unwraps functools.partial.
     name = getattr(function, "__qualname__", type(function).__name__).rpartition("<locals>.")[2]
     if name == "<lambda>":
-        name = f"on line {function.__code__.co_firstlineno}"
+        name = f"on line {inspect.unwrap(function).__code__.co_firstlineno}"
     return f"the {role} {name} of {'the event loop' if app is None else app.name}"
 
 
