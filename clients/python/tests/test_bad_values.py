@@ -19,7 +19,7 @@ from peerster import ExternalProgram, PeersterError, ProgramLimits, RumorQuery, 
 from peerster.testing import StartNetwork
 
 SURROGATE = "a\ud800"
-BAD_DURATIONS: list[Any] = [-1, -math.inf, math.nan, timedelta(seconds=-1), "1"]
+BAD_DURATIONS: list[Any] = [-1, -math.inf, math.nan, timedelta(seconds=-1), "1", True]
 HUGE_DURATIONS: list[Any] = [math.inf, 1e300, 10**400, timedelta.max]
 BAD_STRINGS: list[Any] = [SURROGATE, 5, b"\xff"]
 BAD_INTEGERS: list[Any] = [-1, 1.5, math.nan, 2**70, "1"]

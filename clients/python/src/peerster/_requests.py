@@ -92,7 +92,7 @@ def timeout_seconds(timeout: Seconds) -> float:
 
 def _non_negative_seconds(option: str, time: Seconds) -> float:
     result = time.total_seconds() if isinstance(time, timedelta) else time
-    if not isinstance(result, SupportsFloat):
+    if isinstance(result, bool) or not isinstance(result, SupportsFloat):
         raise TypeError(f"invalid {option} {time!r}: must be a number of seconds or a timedelta")
     if not result >= 0:  # Also true for NaN.
         raise ValueError(f"invalid {option} {time!r}: must be a non-negative number of seconds")
