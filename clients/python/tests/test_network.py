@@ -232,6 +232,14 @@ def test_calls_that_start_nodes_leave_their_time_limits_to_the_server(server: st
     assert deadlines == {None}
 
 
+def test_closed_event_stream_yields_no_buffered_event(create_network: StartNetwork) -> None:
+    network = create_network(nodes=5)
+    with network.events("node") as events:
+        network.kill("*")
+        next(events)
+    assert list(events) == []
+
+
 def test_ineffective_partition_warns_at_the_line_of_the_caller(create_network: StartNetwork) -> None:
     network = create_network([("a", "b"), ("c", "d")])
     with pytest.warns(UserWarning) as caught:

@@ -278,7 +278,7 @@ class ItemStream(AsyncIterator[Out], Generic[Out]):
         self._buffer: deque[Out] = deque()
 
     async def __anext__(self) -> Out:
-        while not self._buffer:
+        while not self._buffer or self._responses._closed:
             with defer_interrupts():
                 await self._accept(await anext(self._responses))
         return take_first(self._buffer)

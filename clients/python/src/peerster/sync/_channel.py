@@ -279,7 +279,7 @@ class ItemStream(Iterator[Out], Generic[Out]):
         self._buffer: deque[Out] = deque()
 
     def __next__(self) -> Out:
-        while not self._buffer:
+        while not self._buffer or self._responses._closed:
             with defer_interrupts():
                 self._accept(next(self._responses))
         return take_first(self._buffer)
