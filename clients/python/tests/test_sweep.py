@@ -9,6 +9,7 @@ import pytest
 
 import peerster
 from peerster import PeersterError
+from peerster._data_frame import read_runs
 
 # Importing pandas takes seconds, so only one worker does it.
 pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("sweep"), pytest.mark.filterwarnings("error")]
@@ -35,6 +36,13 @@ def test_sweep_returns_one_row_per_run(file: Path, capsys: pytest.CaptureFixture
     medians = frame.groupby(["strategy", "links.delay_ms"], observed=True)["time_to_100_ms"].median()
     assert medians["tree", 40] > medians["tree", 10]
     assert "12" in capsys.readouterr().err
+
+
+def test_each_value_of_a_long_sweep_is_one_category(tmp_path: Path) -> None:
+    rows = "".join(f"{delay},{',1' * 30}\n" * 20_000 for delay in ("0", "20-50 ms", "NA"))
+    (tmp_path / "runs.csv").write_text("delay,failures" + "".join(f",m{each}" for each in range(30)) + "\n" + rows)
+    (tmp_path / "provenance.json").write_text("{}")
+    assert list(read_runs(tmp_path)["delay"].cat.categories) == ["0", "20-50 ms", "NA"]
 
 
 def test_sweep_error_excludes_progress_output(file: Path) -> None:

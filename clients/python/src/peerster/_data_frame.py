@@ -26,7 +26,9 @@ def read_runs(directory: Path) -> DataFrame:
     """
     import pandas
 
-    frame = pandas.read_csv(directory / "runs.csv", dtype={"failures": str}).fillna({"failures": ""})
+    # By default, pandas infers the types of each chunk of a long file separately, and reads a name such as "NA" as NaN.
+    options = {"low_memory": False, "keep_default_na": False, "na_values": [""]}
+    frame = pandas.read_csv(directory / "runs.csv", dtype={"failures": str}, **options).fillna({"failures": ""})
     columns = list(frame.columns)
     measures = columns[columns.index("failures") + 1 :]
     names = [
