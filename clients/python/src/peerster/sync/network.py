@@ -160,6 +160,7 @@ class Network:
         Keyword Args:
             nodes: Number of nodes with a named topology or ``join``, named n1, n2 and so on. Defaults to 5.
             file: Path of a network file, which excludes ``topology``, ``nodes``, ``settings``, ``delay`` and ``loss``.
+                A file with programs or a custom strategy is refused. Run such a file with ``peerster network run``.
             files: Additional files that the network file references, relative to the network file.
             engine: Engine that runs the nodes. Defaults to emulated, unless ``file`` or ``external`` implies another.
             seed: Seed for all randomness. Defaults to the network file's seed or a random seed.
