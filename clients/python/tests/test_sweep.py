@@ -50,6 +50,10 @@ def test_sweep_error_excludes_progress_output(file: Path) -> None:
         peerster.sweep(file, {"nodes": [5, 6, -1]})
     assert str(refused.value).startswith("SWEEP_FAILED: peerster network: ")
     assert str(refused.value).isprintable()
+    file.write_text(f"unknown: 1{NETWORK}", encoding="utf-8")
+    with pytest.raises(PeersterError) as refused:
+        peerster.sweep(file, {})
+    assert refused.value.message.startswith(f"{file}:1:1: ")
 
 
 def test_missing_pandas_error_names_the_install_command(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:

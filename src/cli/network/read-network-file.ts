@@ -85,7 +85,7 @@ export async function loadScenario(
 export async function parseScenario(
   { file, text, sources }: NetworkFileText,
   overrides: readonly FileOverride[],
-  io: Io,
+  io: Pick<Io, 'err'>,
   replacements: ScenarioReplacements = {},
 ): Promise<Scenario> {
   const [label, directory] = [networkFileDisplayName(file), dirname(file)];
@@ -130,7 +130,7 @@ function reportProblems(
   { message, file, problems }: YamlFileError,
   text: string,
   overrides: readonly FileOverride[],
-  io: Io,
+  io: Pick<Io, 'err'>,
 ): UsageError {
   const lines = text.split('\n').length;
   const overrideProblems = problems.flatMap(({ line, message: problem }) => {

@@ -393,13 +393,19 @@ async function readScenarios(
   const combinations = combinationsOf(parameters);
   const scenarios: Scenario[] = [];
   const progress = new ProgressLine(io);
+  const errors = {
+    err(text: string): void {
+      progress.clear();
+      io.err(text);
+    },
+  };
   try {
     for (const values of combinations) {
       if (progress.isDue())
         progress.show(
           `validated ${formatNumber(scenarios.length)} of ${formatNumber(combinations.length)} combinations`,
         );
-      const scenario = await parseScenario(source, toFileOverrides(parameters, values), io, {
+      const scenario = await parseScenario(source, toFileOverrides(parameters, values), errors, {
         toRun: ({ engine }) => ({ engine: flags.engine ?? engine }),
       });
       await checkSweepScenario(scenario, flags);
