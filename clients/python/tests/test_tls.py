@@ -164,6 +164,12 @@ def test_invalid_certificate_file_fails_before_connecting(servers: Servers, tmp_
     assert refused.value.reason == "INVALID_CREDENTIALS"
 
 
+def test_invalid_authority_fails_without_a_client_certificate(tmp_path: Path) -> None:
+    (tmp_path / "ca.pem").write_text("hello")
+    with pytest.raises(PeersterError, match="INVALID_CREDENTIALS"):
+        Node("127.0.0.1:1", tls=tmp_path, token="secret")
+
+
 @pytest.mark.slow
 def test_tls_watch_resumes_after_disconnects_and_fails_on_an_untrusted_server(servers: Servers) -> None:
     node, directory = servers.alice, servers.directory

@@ -79,13 +79,13 @@ def read_token(file: str) -> str:
 def _read_directory(directory: Path, has_token: bool) -> grpc.ChannelCredentials:
     authority, key, certificate = (directory / name for name in ("ca.pem", "client-key.pem", "client.pem"))
     root = _read(authority, _COPY_HINT)
-    if has_token and not key.exists() and not certificate.exists():  # The token authenticates the client.
-        return grpc.ssl_channel_credentials(root)
-    client_identity = _read(key, _COPY_HINT), _read(certificate, _COPY_HINT)
+    uses_only_token = has_token and not key.exists() and not certificate.exists()
+    client_identity = () if uses_only_token else (_read(key, _COPY_HINT), _read(certificate, _COPY_HINT))
     try:  # Validate the files here, because gRPC reports problems only on standard error.
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.load_verify_locations(authority)
-        context.load_cert_chain(certificate, key)
+        if client_identity:
+            context.load_cert_chain(certificate, key)
     except ssl.SSLError as error:
         raise _invalid(f"the certificates in {directory} cannot be used: {error}; {_COPY_HINT} again") from error
     return grpc.ssl_channel_credentials(root, *client_identity)
