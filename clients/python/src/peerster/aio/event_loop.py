@@ -250,6 +250,7 @@ class EventLoop:
 
     In a network, a call that waits, such as ``send`` with ``min_replicas`` or with storage, suspends only the handler's
     own application. Other handlers run in the meantime, so do not hold a lock that they need across a call.
+    In the synchronous client, a suspended handler is bound to its thread, so use one thread for all runs of a loop.
 
     Ctrl-C, or the cancellation of the task with asyncio, ends a run between two handlers, and the next run continues
     with the next event. A handler that is still running one second later is aborted.

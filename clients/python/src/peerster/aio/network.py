@@ -161,7 +161,8 @@ class Network:
             file: Path of a network file, which excludes ``topology``, ``nodes``, ``settings``, ``delay`` and ``loss``.
                 A file with programs or a custom strategy is refused. Run such a file with ``peerster network run``.
             files: Additional files that the network file references, relative to the network file.
-            engine: Engine that runs the nodes. Defaults to emulated, unless ``file`` or ``external`` implies another.
+            engine: Engine that runs the nodes. Defaults to emulated, unless ``file``, ``external`` or ``attach``
+                implies another.
             seed: Seed for all randomness. Defaults to the network file's seed or a random seed.
             settings: Protocol settings by name, in the units listed in docs/reference/settings.md.
             strategy: Dissemination strategy: ``"tree"``, ``"mongering"``, ``"simple"`` or the ``Path`` of a custom
@@ -342,7 +343,7 @@ class Network:
 
         Args:
             name: Name of the node. Defaults to ``n`` followed by the node's number.
-            neighbors: Nodes to link the new node to.
+            neighbors: Nodes to link the new node to. Ranges and patterns are not supported.
             settings: Protocol settings that override the network's settings.
             strategy: Dissemination strategy. Defaults to the network's strategy.
 

@@ -729,7 +729,7 @@ class Node:
         Args:
             metahash: Identifier of the file.
             name: Base name under which to save the file.
-            sources: Nodes from which to download. Defaults to the nodes that earlier searches found.
+            sources: Nodes from which to download, without ranges. Defaults to the nodes that earlier searches found.
 
         Returns:
             An iterator over progress updates. Call its ``result`` method to wait for the file.
