@@ -4,7 +4,7 @@
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, assert, beforeAll, describe, expect, test, vi } from 'vitest';
 import { connect } from '../../clients/typescript/src/connect.js';
 import { seeds } from '../support/seeds.js';
 import { makeTestDirectory, newDirectory } from '../support/test-directory.js';
@@ -61,7 +61,7 @@ const CHECKS: Readonly<Record<string, (data: string) => Promise<void>>> = {
 test('every command whose help calls it safe on a running node has a check', () => {
   const pages = readdirSync('docs/reference/cli').map((name) => readFileSync(join('docs/reference/cli', name), 'utf8'));
   const entries = pages.join('').matchAll(/^- \[`peerster ([\w -]+)`\].*safe to use while the node is running/gim);
-  expect(Array.from(entries, ([, name]) => name).sort()).toEqual(Object.keys(CHECKS).sort());
+  expect(new Set(Array.from(entries, ([, name]) => name))).toEqual(new Set(Object.keys(CHECKS)));
 });
 
 // Small segments are replaced more often, and large segments take longer to read.
@@ -85,8 +85,8 @@ describe.each([
     return async () => {
       isLoading = false;
       await loading;
-      await connection.close();
-      expect(await Promise.all([node.stop(), peer.stop()]), node.stderr).toEqual([0, 0]);
+      connection.close();
+      assert.deepEqual(await Promise.all([node.stop(), peer.stop()]), [0, 0], node.stderr);
     };
   });
 

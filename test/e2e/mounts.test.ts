@@ -15,7 +15,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Command as Parser } from 'commander';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, assert, describe, expect, test } from 'vitest';
 import { ConnectionOption } from '../../src/cli/commander-command.js';
 import { LOADERS } from '../../src/cli/main.js';
 import { splitShellWords } from '../../src/testbed/scenario/external/commands.js';
@@ -196,7 +196,7 @@ class Container {
 
   /** Runs a line of a script. Returns undefined if it succeeds, and otherwise the output of the command. */
   async run(line: string): Promise<string | undefined> {
-    if (line === 'stop') return void (await this.stop());
+    if (line === 'stop') return this.stop().then(() => undefined);
     const program = this.start(line);
     if (line.startsWith('course start')) {
       const hasStarted = await program
@@ -220,7 +220,7 @@ class Container {
   async stop(): Promise<void> {
     for (const [program, { pid }] of this.servers.splice(0).reverse()) {
       process.kill(pid); // Bubblewrap does not forward signals.
-      expect(await program.exited, program.stderr).toBe(0);
+      assert.equal(await program.exited, 0, program.stderr);
     }
   }
 
@@ -300,8 +300,8 @@ describe.concurrent('in a container', requires('sandbox', 'unshare'), () => {
     expect(outputs.filter((path) => statSync(join(container.root, path)).size === 0)).toEqual([]);
     const names = readdirSync(container.root, { recursive: true, encoding: 'utf8' });
     expect(names.filter((name) => /(^|\/)\.peerster-|^temporary\/peerster/.test(name))).toEqual([]);
-    if (outputs.includes('grades/grades.csv'))
-      expect(readFileSync(join(container.root, 'grades/grades.csv'), 'utf8')).toMatch(/^ann,7\b/m);
+    for (const path of outputs.filter((each) => each.endsWith('grades.csv')))
+      expect(readFileSync(join(container.root, path), 'utf8')).toMatch(/^ann,7\b/m);
   });
 
   describe.for(['missing', 'read-only', 'noexec'] as const)('with a %s temporary directory', (kind) => {
@@ -311,7 +311,7 @@ describe.concurrent('in a container', requires('sandbox', 'unshare'), () => {
         const container = new Container(lines, kind);
         const failure = await runScript(container, lines);
         expect(failure ?? '').not.toMatch(/\bFAIL\b/);
-        if (failure !== undefined) expect(failure).toMatch(new RegExp(`${container.temporary}.*set TMPDIR`));
+        expect(failure ?? '').toMatch(new RegExp(`^$|${container.temporary}.*set TMPDIR`));
         // Without this check, a submission could lose its points while the command succeeds.
         expect(existsSync(join(container.root, 'grades/grades.csv'))).toBe(false);
       });

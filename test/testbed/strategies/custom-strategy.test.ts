@@ -69,7 +69,9 @@ describe('custom strategies', () => {
 
   test('the list of sources contains a compiled import instead of the files that its source map names', async () => {
     write('built.js.map', JSON.stringify({ version: 3, sources: ['missing.ts'], names: [], mappings: 'AAAA' }));
-    const built = write('built.js', `export default () => ({});\n//# ${'source'}MappingURL=built.js.map`);
+    // The directive is assembled so that Vitest does not apply it to this file.
+    const directive = ['//# source', 'MappingURL=built.js.map'].join('');
+    const built = write('built.js', `export default () => ({});\n${directive}`);
     const path = write('wrapper.ts', "export { default } from './built.js';");
     expect(await listSources(path)).toEqual([built, path]);
   });

@@ -118,8 +118,12 @@ test('the supervisor reports that it has run out of file descriptors, and keeps 
   });
   onTestFinished(() => void child.kill());
   for (let id = 0; id < 32; id++) child.send({ kind: 'start', id, launch: { argv: ['sleep', '60'] } });
-  for await (const [message] of on(child, 'message'))
-    if (message.kind === 'ended') return expect(message.reason).toBe('spawn sleep EMFILE');
+  let reason: string | undefined;
+  for await (const [message] of on(child, 'message')) {
+    reason = message.reason;
+    if (message.kind === 'ended') break;
+  }
+  expect(reason).toBe('spawn sleep EMFILE');
 });
 
 test('the output filter drops lines about rumors and repeated copies of the same PEERS line', () => {
