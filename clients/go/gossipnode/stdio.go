@@ -20,7 +20,7 @@ type event struct {
 	Peers                                                      []string
 	Simple                                                     bool
 	Data                                                       []byte
-	Settings                                                   struct{ AntiEntropy, RouteRumors int64 }
+	Settings                                                   struct{ AntiEntropy, RouteRumorInterval float64 }
 }
 
 // action is one output line.
@@ -81,7 +81,7 @@ func runInVirtualTime(start func(*Host) Node, input io.Reader, output io.Writer)
 		} else if err != nil {
 			return fmt.Errorf("invalid JSON on standard input: %w", err)
 		}
-		runner.time = milliseconds(next.Now)
+		runner.time = milliseconds(float64(next.Now))
 		if next.Event == "start" {
 			host = hostFromStartEvent(next, runner)
 			node = start(host)
@@ -99,7 +99,7 @@ func runInVirtualTime(start func(*Host) Node, input io.Reader, output io.Writer)
 func hostFromStartEvent(start event, runner runner) *Host {
 	host := newHost(start.Name, start.Address, start.Peers, runner)
 	host.Random = rand.New(rand.NewSource(start.Seed))
-	return host.withIntervals(milliseconds(start.Settings.AntiEntropy), milliseconds(start.Settings.RouteRumors), start.Simple)
+	return host.withIntervals(milliseconds(start.Settings.AntiEntropy), milliseconds(start.Settings.RouteRumorInterval), start.Simple)
 }
 
 // handleEvent dispatches any event other than "start". Unknown events are ignored.
@@ -124,4 +124,6 @@ func (r *stdioRunner) handleEvent(next event, host *Host, node Node) {
 	}
 }
 
-func milliseconds(count int64) time.Duration { return time.Duration(count) * time.Millisecond }
+func milliseconds(count float64) time.Duration {
+	return time.Duration(count * float64(time.Millisecond))
+}

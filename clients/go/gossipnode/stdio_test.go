@@ -4,7 +4,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 )
 
 // echo is a node that returns each rumor to the sender, with the origin replaced by the node's name.
@@ -14,7 +13,7 @@ type echo struct {
 }
 
 func newEcho(host *Host) Node {
-	return &echo{host, host.After(1500*time.Millisecond, func() { host.Println("never") })}
+	return &echo{host, host.After(host.AntiEntropy+host.RouteRumors, func() { host.Println("never") })}
 }
 
 func (e *echo) OnMessage(message Message, sender string) {
@@ -27,7 +26,8 @@ func (e *echo) OnMessage(message Message, sender string) {
 func (e *echo) OnSend(text, _ string) error { return errors.New("not " + text) }
 
 const events = `
-{"event":"start","now":0,"name":"n1","address":"10.0.0.1:5000","peers":["10.0.0.2:5000"],"seed":7}
+{"event":"start","now":0,"name":"n1","address":"10.0.0.1:5000","peers":["10.0.0.2:5000"],"seed":7,
+ "settings":{"antiEntropy":499.5,"routeRumorInterval":1000.5}}
 {"event":"datagram","now":12,"from":"10.0.0.2:5000","data":"EgwKAUEQARoFSGVsbG8="}
 {"event":"send","now":20,"text":"now"}
 {"event":"unknown","now":30}
