@@ -149,6 +149,13 @@ def test_exception_in_a_handler_stops_the_node_with_a_traceback(tmp_path: Path) 
     assert "'Bad' object has no attribute 'oops'" in run.stderr
 
 
+def test_exit_in_a_handler_stops_the_program_although_its_input_is_open() -> None:
+    source = "from gossipnode import *\nclass Quitter(Node):\n    def on_start(self): raise SystemExit\nrun(Quitter)"
+    with subprocess.Popen([sys.executable, "-c", source, "--stdio"], stdin=subprocess.PIPE, text=True) as process:
+        print(json.dumps(START), file=process.stdin, flush=True)
+        assert process.wait(30) == 0
+
+
 @pytest.fixture
 def ports() -> list[int]:
     sockets = [socket.socket(socket.AF_INET, socket.SOCK_DGRAM) for _ in range(2)]

@@ -101,6 +101,8 @@ def run_in_virtual_time(node_type: type[Node]) -> None:
     while start := events.read():
         incarnation = partial(run_incarnation, node_type, start, events)
         events.unread = call_in_child(incarnation) if CAN_FORK else incarnation()
+        if not events.unread:
+            return  # The input has ended, or the node has exited with status 0.
 
 
 def call_in_child(function: Callable[[], bytes]) -> bytes:
@@ -117,6 +119,8 @@ def call_in_child(function: Callable[[], bytes]) -> bytes:
     with open(reader, "rb") as pipe:
         returned = pipe.read()
     status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+    if status < 0:
+        os.kill(os.getpid(), -status)  # The child was killed by this signal.
     if status != 0:
         sys.exit(status)
     return returned
