@@ -58,7 +58,7 @@ export class MongeringCheck extends BaseTrafficCheck implements TrafficCheck {
     const isNew =
       history.find(packet.origin, packet.id)?.first === seen && packet.id === history.announcedNextId(packet.origin);
     if (!isQuiet || !isNew || packet.kind === 'routeRumor' || nodeNameOf(packet.origin) === name) return;
-    if (this.hasOtherNeighbors(to, from, at)) record.pending ??= { seen, key };
+    if (this.canForward(to, from, at)) record.pending ??= { seen, key };
   }
 
   sent({ packet, from, to, at }: ObservedPacket): void {
@@ -87,9 +87,10 @@ export class MongeringCheck extends BaseTrafficCheck implements TrafficCheck {
     this.state.violations.add('G3', node, now, what, record.withheld);
   }
 
-  /** Whether the node has a neighbor other than `from` that has been up for at least one acknowledgment timeout. */
-  private hasOtherNeighbors(node: number, from: number, now: number): boolean {
-    const { neighbors, settings } = this.state.node(node);
+  /** Whether the node is up and has a neighbor other than `from` that has been up for an acknowledgment timeout. */
+  private canForward(node: number, from: number, now: number): boolean {
+    const { neighbors, settings, upSince } = this.state.node(node);
+    if (upSince === undefined) return false; // On real sockets, packets also arrive at a paused node.
     return [...neighbors].some((other) => other !== from && this.state.node(other).upFor(now) >= settings.ackTimeout);
   }
 }

@@ -34,17 +34,21 @@ export class StatusLoopCheck extends BaseTrafficCheck implements TrafficCheck {
    * the count, because queued packets then arrive in a burst.
    */
   readonly records = new CheckStateTable<StatusSeries>();
+  /** Number of rumors that each node has yet to acknowledge to each neighbor. A paused or slow node does so in a burst. */
+  private readonly owed = new CheckStateTable<number>();
 
   sent(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
     if (packet.kind !== 'status' || packet.scope.kind !== 'all') return;
+    const owed = this.owed.find(from, to) ?? 0;
+    if (owed > 0) this.owed.set(owed - 1, from, to);
     const vector = packet.want;
     const series = this.records.find(from, to);
     if (series === undefined || !areEqual(series.vector, vector) || at - series.startedAt > REPEAT_WINDOW_MS)
       return void this.records.set({ startedAt: at, vector, count: 1, evidence: [seen] }, from, to);
     this.state.violations.countPassed('G14');
     series.evidence = [...series.evidence.slice(-3), seen];
-    if (++series.count !== REPEAT_THRESHOLD) return;
+    if (owed > 0 || ++series.count !== REPEAT_THRESHOLD) return;
     const what = `sent the same Status to ${this.state.node(to).name} ${REPEAT_THRESHOLD} times within ${Math.round(at - series.startedAt)} ms`;
     this.state.violations.add('G14', from, at, what, series.evidence);
   }
@@ -54,7 +58,9 @@ export class StatusLoopCheck extends BaseTrafficCheck implements TrafficCheck {
    * acknowledgment may legitimately be the same as its previous Status.
    */
   arrived({ packet, from, to }: ObservedPacket): void {
-    if (isRumor(packet)) this.records.delete(to, from);
+    if (!isRumor(packet)) return;
+    this.records.delete(to, from);
+    this.owed.set((this.owed.find(to, from) ?? 0) + 1, to, from);
   }
 }
 

@@ -189,6 +189,26 @@ test('TrafficChecker reports a node that keeps replying to Status packets from a
   expect(harness.violated).toEqual(['G14']);
 });
 
+test('TrafficChecker does not expect a paused node to forward the rumors that reach its socket (G3)', () => {
+  const harness = new CheckerHarness(['G3']);
+  harness.checker.onNodeChange(0, NODE, 'paused');
+  harness.receives(rumor('n2', 1, 'text'), SOURCE, 1);
+  harness.checker.tick(2_000);
+  expect(harness.violated).toEqual([]);
+});
+
+test('TrafficChecker does not mistake a burst of acknowledgments after a pause for a Status loop (G14)', () => {
+  const harness = new CheckerHarness();
+  const sendBurst = () => Array.from({ length: 150 }, () => harness.sends(status([]), SOURCE, 3));
+  harness.checker.onNodeChange(0, NODE, 'paused');
+  for (let id = 2; id < 152; id++) harness.receives(rumor('n2', id, 'text'), SOURCE, 1);
+  harness.checker.onNodeChange(2, NODE, 'resumed');
+  sendBurst();
+  expect(harness.violated).toEqual([]);
+  sendBurst();
+  expect(harness.violated).toEqual(['G14']);
+});
+
 test('TrafficChecker expects Status packets (A1) from the far end of an added link only after a packet has arrived there', () => {
   const isBlamed = (hasArrived: boolean): boolean => {
     const harness = new CheckerHarness();
