@@ -247,6 +247,16 @@ writeFileSync('dist/main.mjs', readFileSync('src/main.mts', 'utf8').replace(/: R
     expect([status, existsSync(mark)]).toEqual([0, false]);
   });
 
+  test.concurrent(
+    'the sandbox does not fetch npm packages with Git, which can run code',
+    requires('sandbox'),
+    async () => {
+      const manifest = JSON.stringify({ dependencies: { lib: 'git+file:///Peerster/lib.git' } });
+      const { steps } = await run(write('gil', { 'package.json': manifest, 'main.js': 'argv.gossipAddr' }), ONE_NODE);
+      expect(steps).toMatch(/command (\S+\/)?false /);
+    },
+  );
+
   test.concurrent('a Rust submission is built and started', requires('cargo'), async () => {
     const source = `use std::{env, net::UdpSocket, thread};
 fn main() {

@@ -5,7 +5,7 @@
 // share a precompiled standard library, which is read-only so that one build cannot affect another.
 import { execFileSync } from 'node:child_process';
 import { closeSync, constants, fstatSync, openSync, readdirSync, readSync } from 'node:fs';
-import { chmod, cp, lstat, rm, writeFile } from 'node:fs/promises';
+import { chmod, cp, lstat, realpath, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
@@ -30,10 +30,11 @@ export function applyRecipe(
   program: ExternalProgram,
   node?: string,
 ): { readonly program: ExternalProgram; readonly steps: readonly string[] } {
-  const { directory, client, isInPlace } = program;
+  const { directory, client, isInPlace, isSandboxed } = program;
   if (directory === undefined || !needsRecipe(program)) return { program, steps: [] };
   try {
-    const options = { node, client, isInPlace, allowMissingPackages: node === undefined };
+    const keepsToolSettings = isInPlace && !isSandboxed;
+    const options = { node, client, isInPlace, keepsToolSettings, allowMissingPackages: node === undefined };
     const { directory: subdirectory, steps, ...commands } = findRecipe(readSourceTree(directory), options);
     return {
       program: { ...program, ...commands, client: client ?? commands.client, directory: join(directory, subdirectory) },
@@ -143,7 +144,8 @@ export async function copyDirectory(from: string, to: string): Promise<void> {
 
 async function copyAll(from: string, to: string): Promise<void> {
   let bytes = 0;
-  await cp(from, to, {
+  // If `from` is a symbolic link, `cp` would copy only the link.
+  await cp(await realpath(from), to, {
     recursive: true,
     verbatimSymlinks: true,
     mode: constants.COPYFILE_FICLONE,
@@ -324,8 +326,8 @@ function buildEnvironment(home: string) {
 }
 
 /**
- * Returns the environment for commands that fetch dependencies. Go's version control support is disabled, because a
- * malicious server could use it to run code.
+ * Returns the environment for commands that fetch dependencies. The version control support of Go and npm is
+ * disabled, because a malicious repository could use it to run code.
  */
 function fetchEnvironment(home: string): Readonly<Record<string, string>> {
   const inherited = Object.entries(process.env).filter(
@@ -336,6 +338,7 @@ function fetchEnvironment(home: string): Readonly<Record<string, string>> {
     ...(Object.fromEntries(inherited) as Record<string, string>),
     ...readGoSettings(),
     GOVCS: '*:off',
+    npm_config_git: 'false',
   };
 }
 
@@ -433,7 +436,7 @@ async function warmGoCache(supervisor: SupervisorClient): Promise<string | undef
   const version = await supervisor.launch({ argv: ['go', 'version'] }).exited;
   if (version.status !== 0) return undefined;
   const name = version.lines.map(({ text }) => text.replaceAll(/[^\w.]+/g, '-')).join('-');
-  const cache = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'peerster', name);
+  const cache = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'peerster', name);
   ensureDirectory(cache);
   const directory = makeTemporaryDirectory('go');
   supervisor.removeAtExit(directory);

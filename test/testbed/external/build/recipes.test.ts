@@ -583,6 +583,8 @@ describe('findRecipe for Python', () => {
   test.each([
     '-e .',
     './lib',
+    'lib.tar.gz',
+    'lib==1.ZIP; python_version > "3"',
     'x @ https://example.org/x.tar.gz',
     'git+https://example.org/x',
     '--no-binary :all:',
@@ -812,6 +814,11 @@ describe('findRecipe for Java', () => {
     expect(build[0]).toBe('javac -encoding UTF-8 -d .peerster/classes @.peerster/sources.txt');
     expect(node).toBe(`java -cp .peerster/classes org.ann.Main ${NODE_FLAGS}`);
   });
+
+  test.each(['project/src/org/ann/Main.java', 'project/src/Main.java'])(
+    'findRecipe finds the project directory of %s',
+    (path) => expect(recipeFor({ [path]: NODE }).directory).toBe('project'),
+  );
 
   test('findRecipe finds node flags that are defined outside the Java main class', () => {
     const main = 'class Main { public static void main(String[] a) { Options.read(a); } }';

@@ -371,11 +371,11 @@ interface Binary extends Source {
   readonly name: string;
 }
 
-/** Configuration files that could make cargo or rustup run submitted code while fetching dependencies. */
-const TOOL_SETTINGS = '.cargo rust-toolchain rust-toolchain.toml';
+/** Fetches crates after deleting the settings that could make cargo or rustup run submitted code. Use only in a copy. */
+const VENDOR_CRATES = `rm -rf .cargo rust-toolchain rust-toolchain.toml && mkdir .cargo && cargo vendor ${OUTPUT_DIRECTORY}/crates > .cargo/config.toml`;
 
 /** Returns the recipe for a Rust node, or undefined if there is none. */
-function findRustRecipe(tree: SourceTree): Recipe | undefined {
+function findRustRecipe(tree: SourceTree, { keepsToolSettings }: RecipeOptions): Recipe | undefined {
   const manifests = tree.paths
     .filter((path) => nameOf(path) === 'Cargo.toml')
     .toSorted((a, b) => pathDepth(a) - pathDepth(b));
@@ -397,9 +397,7 @@ function findRustRecipe(tree: SourceTree): Recipe | undefined {
       `found a Rust node (${node.name}), ${client === undefined ? 'but no client' : `and its client (${client.name})`}`,
       ...(hasDependencies ? ['fetched the crates listed in Cargo.toml'] : []),
     ],
-    fetch: hasDependencies
-      ? [`rm -rf ${TOOL_SETTINGS} && mkdir .cargo && cargo vendor ${OUTPUT_DIRECTORY}/crates > .cargo/config.toml`]
-      : [],
+    fetch: hasDependencies ? [keepsToolSettings ? 'cargo fetch' : VENDOR_CRATES] : [],
     fetchTrial: ['cargo init --quiet --vcs none --name trial && cargo add --quiet cfg-if && cargo fetch --quiet'],
     build: [
       `cargo build --release --offline --target-dir ${OUTPUT_DIRECTORY}/target ${programs.map(({ name }) => `--bin ${name}`).join(' ')}`,
@@ -487,8 +485,8 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
 function projectDirectory(tree: SourceTree, { path, text }: Source): string {
   const project = findDirectoryWith(['pom.xml', 'build.gradle', 'build.gradle.kts'], tree, path);
   if (project !== undefined) return project;
-  const inside = packageOf(text).replaceAll('.', '/');
-  const start = inside === '' ? directoryOf(path) : directoryOf(path).slice(0, -inside.length - 1);
+  const [home, suffix] = [directoryOf(path), `/${packageOf(text).replaceAll('.', '/')}`];
+  const start = `/${home}`.endsWith(suffix) ? home.slice(0, -suffix.length) : home;
   return nameOf(start) === 'src' ? directoryOf(start) : start;
 }
 

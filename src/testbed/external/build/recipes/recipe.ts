@@ -47,6 +47,8 @@ export interface RecipeOptions {
   readonly client?: string | undefined;
   /** Whether nodes run in the submission's own directory instead of in copies. */
   readonly isInPlace?: boolean;
+  /** Whether to keep files such as .npmrc, because the commands run in the user's own directory without a sandbox. */
+  readonly keepsToolSettings?: boolean;
   /**
    * Whether to skip packages that cannot be installed safely, instead of failing. Set this only if a resulting failure
    * cannot lower the student's grade.

@@ -28,9 +28,10 @@ import {
 
 /**
  * Matches a pip requirement that names a package in an index, with optional extras, version specifiers and markers.
- * Does not match pip options, URLs or local paths.
+ * Does not match pip options, URLs, local paths, or names that pip treats as archive files.
  */
-const REQUIREMENT = /^[A-Za-z0-9][\w.-]*\s*(?:\[[\w\s,.-]*\])?\s*(?:\(?[<>=!~][^;@/]*)?(?:;[^@]*)?$/;
+const REQUIREMENT =
+  /^(?![^;]*\.(?:zip|whl|tar|tgz|t[blx]z)\b)[a-z0-9][\w.-]*\s*(?:\[[\w\s,.-]*\])?\s*(?:\(?[<>=!~][^;@/]*)?(?:;[^@]*)?$/i;
 
 const MAIN_GUARD = /__name__\s*==/;
 
@@ -219,7 +220,7 @@ const NON_ENTRY_FILE = /\.(?:d\.ts|min\.js)$/;
  * @throws PROGRAM_FAILED if the entry point is ambiguous, package.json is invalid, or there is no way to compile
  *   TypeScript.
  */
-export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
+export function findJavaScriptRecipe(tree: SourceTree, options: RecipeOptions): Recipe | undefined {
   const sources = readMatchingSources(
     tree,
     (path) => SOURCE_FILE.test(path) && !NON_ENTRY_FILE.test(path) && !isTestFile(path),
@@ -248,7 +249,7 @@ export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
             `installed the packages listed in package.json without running their install scripts: ${packages.join(', ')}`,
           ]),
     ],
-    fetch: packages.length === 0 ? [] : [fetchCommand(tree, directory)],
+    fetch: packages.length === 0 ? [] : [fetchCommand(tree, directory, options)],
     fetchTrial: ['npm view semver version'],
     build: buildCommands(manifest, isTyped),
     ...nodeCommand(`node ${formatShellWord(built(node))}`, [node, ...sources], '--'),
@@ -268,13 +269,14 @@ function readManifest(tree: SourceTree, directory: string): Manifest {
 }
 
 /**
- * Returns the command that installs npm packages. It first deletes .npmrc, which could make npm run submitted programs.
+ * Returns the command that installs npm packages. In a copy of the directory, it first deletes .npmrc, which could make
+ * npm run submitted programs.
  */
-function fetchCommand(tree: SourceTree, directory: string): string {
+function fetchCommand(tree: SourceTree, directory: string, { keepsToolSettings }: RecipeOptions): string {
   const isLocked = ['package-lock.json', 'npm-shrinkwrap.json'].some((name) =>
     tree.paths.includes(joinPath(directory, name)),
   );
-  return `rm -f .npmrc && npm ${isLocked ? 'ci' : 'install'} --ignore-scripts --no-audit --no-fund`;
+  return `${keepsToolSettings ? '' : 'rm -f .npmrc && '}npm ${isLocked ? 'ci' : 'install'} --ignore-scripts --no-audit --no-fund`;
 }
 
 function buildCommands({ scripts = {}, devDependencies, dependencies }: Manifest, isTyped: boolean): string[] {
