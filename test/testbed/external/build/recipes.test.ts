@@ -778,10 +778,10 @@ describe('findRecipe for Rust', () => {
     expect([fetch.length, node]).toEqual([fetches, `.peerster/peerster ${twoDashes(NODE_FLAGS)}`]);
   });
 
-  test('findRecipe deletes the submitted cargo configuration before fetching crates', () => {
+  test('findRecipe fetches crates without the cargo configuration of any submitted directory', () => {
     const { fetch } = recipeFor({ ...FILES, 'Cargo.toml': `${FILES['Cargo.toml']}prost = "0.13"\n` });
     expect(fetch).toEqual([
-      'rm -rf .cargo rust-toolchain rust-toolchain.toml && mkdir .cargo && cargo vendor .peerster/crates > .cargo/config.toml',
+      'rm -rf .cargo rust-toolchain rust-toolchain.toml && mkdir .cargo && (cd / && cargo vendor --manifest-path "$OLDPWD/Cargo.toml" "$OLDPWD/.peerster/crates") > .cargo/config.toml',
     ]);
   });
 });

@@ -371,8 +371,11 @@ interface Binary extends Source {
   readonly name: string;
 }
 
-/** Fetches crates after deleting the settings that could make cargo or rustup run submitted code. Use only in a copy. */
-const VENDOR_CRATES = `rm -rf .cargo rust-toolchain rust-toolchain.toml && mkdir .cargo && cargo vendor ${OUTPUT_DIRECTORY}/crates > .cargo/config.toml`;
+/**
+ * Fetches crates. Settings in the working directory and its ancestors could make cargo or rustup run submitted code, so
+ * cargo runs in the root directory. The command deletes the project's own settings, so use it only in a copy.
+ */
+const VENDOR_CRATES = `rm -rf .cargo rust-toolchain rust-toolchain.toml && mkdir .cargo && (cd / && cargo vendor --manifest-path "$OLDPWD/Cargo.toml" "$OLDPWD/${OUTPUT_DIRECTORY}/crates") > .cargo/config.toml`;
 
 /** Returns the recipe for a Rust node, or undefined if there is none. */
 function findRustRecipe(tree: SourceTree, { keepsToolSettings }: RecipeOptions): Recipe | undefined {
