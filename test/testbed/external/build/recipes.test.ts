@@ -282,6 +282,11 @@ describe('findRecipe for Go', requires('go'), () => {
     expect(recipeFor(files, { isInPlace: true })).toMatchObject({ files: {}, build: ['go build -o Peerster ./node'] });
   });
 
+  test('findRecipe replaces the binary of an earlier build in place instead of adding another', () => {
+    const files = { 'main.go': goFile('main', ['flag'], GO_NODE), Peerster: '', Peerster_: '' };
+    expect(recipeFor(files, { isInPlace: true }).build).toEqual(['go build -o Peerster_ .']);
+  });
+
   test('findRecipe builds a Go node and client in separate directories, with or without separate modules', () => {
     const files = { 'node/main.go': goFile('main', ['flag'], GO_NODE), ...CLIENT };
     expect(recipeFor(files).build).toEqual([
@@ -720,6 +725,13 @@ describe('findRecipe for JavaScript and TypeScript', () => {
       fetch: ['rm -f .npmrc && npm ci --ignore-scripts --no-audit --no-fund'],
       build: ['node_modules/.bin/tsc'],
       node: `node dist/main.js ${twoDashes(NODE_FLAGS)}`,
+    });
+    // The output of an earlier build is not a second node or client.
+    const client = 'add("--UIPort"); add("--msg")';
+    const built = { ...files, 'dist/main.js': SOURCE, 'src/client.ts': client, 'dist/client.js': client };
+    expect(recipeFor(built)).toMatchObject({
+      build: ['node_modules/.bin/tsc'],
+      client: `node dist/client.js ${twoDashes(CLIENT_FLAGS)}`,
     });
   });
 });

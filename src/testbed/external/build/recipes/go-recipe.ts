@@ -105,9 +105,12 @@ export function createStartScript(home: string, program = ''): string {
   return `#!/bin/sh\ncd ${formatShellWord(home)} || exit\n${links}\nexec ${program}"$@"\n`;
 }
 
-/** Appends underscores to `path` until it does not collide with a submitted file, for example a prebuilt binary. */
+/**
+ * Appends underscores to `path` until it does not collide with a submitted file, for example a prebuilt binary. A file
+ * whose name ends with an underscore is the output of an earlier build, and is replaced.
+ */
 function freePath(tree: SourceTree, root: string, path: string): string {
-  const isTaken = tree.paths.some((each) => isInside(each, joinPath(root, path)));
+  const isTaken = tree.paths.some((each) => isInside(each, joinPath(root, path)) && !each.endsWith('_'));
   return isTaken ? freePath(tree, root, `${path}_`) : path;
 }
 

@@ -221,10 +221,12 @@ const NON_ENTRY_FILE = /\.(?:d\.ts|min\.js)$/;
  *   TypeScript.
  */
 export function findJavaScriptRecipe(tree: SourceTree, options: RecipeOptions): Recipe | undefined {
-  const sources = readMatchingSources(
+  const files = readMatchingSources(
     tree,
     (path) => SOURCE_FILE.test(path) && !NON_ENTRY_FILE.test(path) && !isTestFile(path),
   );
+  const outputs = findCompiledFiles(tree, files);
+  const sources = files.filter(({ path }) => !outputs.has(path));
   const node = chooseNode(
     sources.filter(({ text }) => definesNodeFlags(text)),
     'file that defines -gossipAddr',
@@ -256,6 +258,17 @@ export function findJavaScriptRecipe(tree: SourceTree, options: RecipeOptions): 
     client:
       client === undefined ? undefined : `node ${formatShellWord(built(client))} ${clientFlags(client.text, '--')}`,
   };
+}
+
+/** Returns the paths to which an earlier build may have compiled the node and the client. */
+function findCompiledFiles(tree: SourceTree, files: readonly Source[]): ReadonlySet<string> {
+  const programs = files.filter(({ text }) => definesNodeFlags(text) || definesClientFlags(text));
+  const outputs = programs.flatMap(({ path }) => {
+    const directory = findDirectoryWith(['package.json'], tree, path) ?? directoryOf(path);
+    const output = joinPath(directory, compiledPath(tree, directory, pathRelativeTo(directory, path)));
+    return output === path ? [] : [output];
+  });
+  return new Set(outputs);
 }
 
 function readManifest(tree: SourceTree, directory: string): Manifest {
