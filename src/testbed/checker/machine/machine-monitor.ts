@@ -53,6 +53,8 @@ export class MachineMonitor {
   private readonly initialTicks = readCpuTicks();
   private readonly initialPressure = readCpuPressure();
   private engine: Engine | undefined;
+  /** Node indexes by gossip port, at the time of the latest socket sample. */
+  private nodesByPort = new Map<number | undefined, number>();
   private eventLoop: EventLoopLag | undefined;
   private sampleCount = 0;
   private stalledMs = 0;
@@ -73,13 +75,13 @@ export class MachineMonitor {
    */
   start(engine?: Engine, onSample: (isStalled: boolean) => void = () => {}): void {
     this.engine = engine;
-    this.sockets.sample();
+    this.sampleSockets();
     this.eventLoop = new EventLoopLag(SAMPLE_INTERVAL_MS, (late) => {
       addSample(this.timerLags, late);
       if (late > MIN_STALL_MS) this.stalledMs += late;
       if (this.sampleCount % SAMPLES_PER_BENCHMARK === 0) addSample(this.slowdowns, measureSlowdown());
       this.cpuMonitor.readNext(performance.now());
-      if (this.sampleCount++ % SAMPLES_PER_SOCKET_CHECK === 0) this.sockets.sample(true);
+      if (this.sampleCount++ % SAMPLES_PER_SOCKET_CHECK === 0) this.sampleSockets(true);
       onSample(late > OVERLOAD_THRESHOLDS.late * this.deadline);
     });
   }
@@ -90,7 +92,7 @@ export class MachineMonitor {
    * @param isFlooded Whether the nodes themselves overflowed the socket buffers by flooding the network.
    */
   report(isFlooded: boolean): MachineReport {
-    this.sockets.sample();
+    this.sampleSockets();
     const names = this.engine?.names ?? [];
     const nodes = Object.fromEntries([...this.sockets.nodes].map(([node, drops]) => [names[node] as string, drops]));
     const unread = this.sockets.unread.filter((node) => this.engine?.state(node) === 'up');
@@ -135,12 +137,14 @@ export class MachineMonitor {
     this.eventLoop?.stop();
   }
 
-  private ownerOf(port: number): SocketOwner | undefined {
+  private sampleSockets(isPeriodic = false): void {
     const { engine } = this;
-    if (engine === undefined) return undefined;
-    if (engine.nodeOf({ host: '127.0.0.1', port }) !== undefined) return 'proxy';
-    const node = engine.names.findIndex((_, each) => portOf(engine.gossipAddress(each)) === port);
-    return node < 0 ? undefined : node;
+    this.nodesByPort = new Map(engine?.names.map((_, node) => [portOf(engine.gossipAddress(node)), node]));
+    this.sockets.sample(isPeriodic);
+  }
+
+  private ownerOf(port: number): SocketOwner | undefined {
+    return this.engine?.nodeOf({ host: '127.0.0.1', port }) === undefined ? this.nodesByPort.get(port) : 'proxy';
   }
 }
 

@@ -1,5 +1,7 @@
 import { spawn } from 'node:child_process';
-import { describe, expect, test } from 'vitest';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Packet, rumor, status } from '../../../../src/core/protocol/packet.js';
 import {
   CpuMonitor,
@@ -169,6 +171,17 @@ test('MachineMonitor detects a blocked event loop at the next sample and reports
   expect(cores).toBeGreaterThan(0);
   expect(timerLag.max).toBeGreaterThanOrEqual(99);
   expect(slowdown.p90).toBeGreaterThanOrEqual(1);
+});
+
+test('MachineMonitor looks up the address of each node only once per sample, however many sockets exist', async () => {
+  const sockets = [createSocket('udp4').bind(0), createSocket('udp4').bind(0)];
+  onTestFinished(() => sockets.forEach((socket) => socket.close()));
+  await Promise.all(sockets.map((socket) => once(socket, 'listening')));
+  const gossipAddress = vi.fn(() => '127.0.0.1:1');
+  const monitor = new MachineMonitor(100);
+  monitor.start({ names: ['n1'], nodeOf: () => undefined, gossipAddress } as unknown as Engine);
+  monitor.stop();
+  expect(gossipAddress).toHaveBeenCalledOnce();
 });
 
 /** The fractions of the time that a process spends running and waiting for a CPU. */
