@@ -2,7 +2,7 @@
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { createChannel, createClient } from 'nice-grpc';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -234,6 +234,14 @@ describe('a line of three external nodes with routes', () => {
       /use AddLinks to link it to another node/,
     );
   });
+
+  test('an external node no longer lists or reads a file that has been replaced', async () => {
+    const old = await node('n2').shareFile(uploadRequests('notes', Buffer.from('old')));
+    const { file } = await node('n2').shareFile(uploadRequests('notes', Buffer.from('new')));
+    expect((await node('n2').listFiles({})).files).toEqual([file]);
+    const responses = node('n2').readFile({ metahash: old.file?.metahash ?? '' });
+    expect(await callError(responses[Symbol.asyncIterator]().next())).toMatchObject({ reason: 'UNKNOWN_FILE' });
+  });
 });
 
 describe('external program lifecycle and failures', () => {
@@ -286,6 +294,19 @@ describe('external program lifecycle and failures', () => {
       ).rejects.toThrow(/^cannot build .*: exit status 2/);
     },
   );
+
+  test('a program whose directory is a symbolic link is built in a copy', async () => {
+    write('real/source.txt', 'x');
+    symlinkSync(join(directory, 'real'), join(directory, 'link'));
+    const build = ['echo done > built.txt'];
+    const program = shellProgram('cat built.txt; exec sleep 1000', {
+      directory: join(directory, 'link'),
+      build,
+      readyPattern: 'done',
+    });
+    await (await openTestEngine(open(program), { nodes: 1, topology: 'line' })).close();
+    expect(readdirSync(join(directory, 'real'))).toEqual(['source.txt']);
+  });
 
   test('a node restarts on different ports if another program has taken a port', async () => {
     const other = createSocket('udp4').bind(0);

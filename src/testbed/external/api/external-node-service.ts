@@ -6,6 +6,7 @@ import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { isDeepStrictEqual } from 'node:util';
 import type { CallContext } from 'nice-grpc';
 import { toTimestamp } from '../../../../clients/typescript/src/durations.js';
 import { getScope } from '../../../api/access/scope.js';
@@ -30,6 +31,7 @@ import { MIN_EVIDENCE_AGE_MS } from '../../../core/peers/reachability.js';
 import { createContent, textOf } from '../../../core/protocol/content.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { COURSE_MODE } from '../../../core/protocol/node-mode.js';
+import { Search } from '../../../core/search/searches.js';
 import * as api from '../../../gen/peerster/v1/node.js';
 import { Waiter } from '../../../node/control/change-notifier.js';
 import type { NodeView, ReadonlyNodeControl } from '../../../node/control/node-control.js';
@@ -232,13 +234,13 @@ const NOT_A_FILE = ['UNKNOWN_FILE', 'INVALID_FILE'];
 
 /** The files of an external node, which the EPFL course (CS-438) places in `_SharedFiles` and `_Downloads`. */
 class ExternalNodeFiles {
-  /** Files that were shared or downloaded through this API, by metahash. */
-  private readonly filesByMetahash = new Map<string, { readonly file: api.NodeFile; readonly path: string }>();
+  /** Files that were shared or downloaded through this API, by path. */
+  private readonly filesByPath = new Map<string, api.NodeFile>();
 
   constructor(readonly node: ExternalNode) {}
 
   get list(): api.NodeFile[] {
-    return [...this.filesByMetahash.values()].map(({ file }) => file);
+    return [...this.filesByPath.values()];
   }
 
   /**
@@ -264,15 +266,15 @@ class ExternalNodeFiles {
 
   /** Streams the contents of a file. Throws UNKNOWN_FILE unless it was shared or downloaded through this API. */
   async *read(metahash: string): AsyncGenerator<api.ReadFileResponse> {
-    const known = this.filesByMetahash.get(metahash.toLowerCase());
-    if (known === undefined)
+    const [path] = [...this.filesByPath].find(([, file]) => file.metahash === metahash.toLowerCase()) ?? [];
+    if (path === undefined)
       throw new PeersterError('UNKNOWN_FILE', 'no file with this metahash was shared or downloaded through this API');
-    for await (const data of createReadStream(known.path, { highWaterMark: READ_CHUNK_BYTES }))
+    for await (const data of createReadStream(path, { highWaterMark: READ_CHUNK_BYTES }))
       yield { data: data as Buffer };
   }
 
-  /** Computes the metahash of a file and registers the file. Returns undefined if the file is missing or empty. */
-  async indexFile(path: string, name: string): Promise<api.NodeFile | undefined> {
+  /** Describes a file, and registers it unless its metahash is not `wanted`. Returns undefined if it is missing or empty. */
+  async indexFile(path: string, name: string, wanted?: string): Promise<api.NodeFile | undefined> {
     const indexer = new HashTreeBuilder(sha256, () => {});
     let isEmpty = true;
     try {
@@ -281,7 +283,7 @@ class ExternalNodeFiles {
     } catch (error) {
       if (!(error instanceof PeersterError) || !NOT_A_FILE.includes(error.code)) throw error;
     }
-    if (isEmpty) return undefined;
+    if (isEmpty) return void this.filesByPath.delete(path);
     const { metahash, size, chunkCount } = indexer.finish();
     const file = {
       name,
@@ -290,7 +292,8 @@ class ExternalNodeFiles {
       chunkCount: BigInt(chunkCount),
       storedChunkCount: BigInt(chunkCount),
     };
-    this.filesByMetahash.set(file.metahash, { file, path });
+    if ((wanted ?? file.metahash) === file.metahash) this.filesByPath.set(path, file);
+    else if (this.filesByPath.get(path)?.metahash !== file.metahash) this.filesByPath.delete(path);
     return file;
   }
 
@@ -329,7 +332,7 @@ class OutputLineQueue {
   }
 }
 
-/** Interval between checks for the downloaded file, in milliseconds. */
+/** Interval between checks for the downloaded file and for the node's exit, in milliseconds. */
 const POLL_INTERVAL_MS = 250;
 /** Time without progress after which a download fails, in milliseconds. */
 const DOWNLOAD_IDLE_TIMEOUT_MS = 30_000;
@@ -351,13 +354,14 @@ const download: NodeHandler<'downloadFile', ExternalNodeFiles> = async function*
     yield { event: { $case: 'started', value: { name } } };
     while (!signal.aborted) {
       node.ending.throwIfAborted();
-      const file = await files.indexFile(join(node.directory, '_Downloads', name), name);
+      const file = await files.indexFile(join(node.directory, '_Downloads', name), name, metahash);
       if (file?.metahash === metahash) return yield { event: { $case: 'file', value: file } };
       if (last?.kind === 'reconstructed') throw corruptFileError(name, file?.metahash);
       if (performance.now() - progressAt > DOWNLOAD_IDLE_TIMEOUT_MS)
         throw unresponsiveSourceError(node, name, request.sources[0]);
       const printed = (await lines.take(POLL_INTERVAL_MS)).filter((line) => isDownloadLine(line, name)).at(-1);
-      if (printed === undefined) continue;
+      // Many nodes print the same line again whenever they repeat an unanswered request.
+      if (printed === undefined || isDeepStrictEqual(printed, last)) continue;
       [last, progressAt] = [printed, performance.now()];
       if (last.kind === 'downloading') yield progressTo(last.chunk);
     }
@@ -437,23 +441,25 @@ const search: NodeHandler<'searchFiles', ExternalNode> = async function* (
     );
   if (keywords.length === 0) throw invalidRequest('a search requires at least one keyword');
   const lines = new OutputLineQueue(node);
-  let [fullMatchCount, idleDeadline] = [0, performance.now() + SEARCH_IDLE_TIMEOUT_MS];
+  const results = new Search(0, keywords, undefined);
   const end = (reason: api.SearchEndReason): api.SearchFilesResponse => ({
-    event: { $case: 'ended', value: { reason, fullMatchCount } },
+    event: { $case: 'ended', value: { reason, fullMatchCount: results.fullMatchCount } },
   });
   try {
     await node.callClient({ keywords: keywords.join(','), budget: budget === 0n ? undefined : String(budget) });
     yield { event: { $case: 'started', value: { searchId: 0 } } };
+    let idleDeadline = performance.now() + SEARCH_IDLE_TIMEOUT_MS;
     while (!signal.aborted && performance.now() < idleDeadline) {
-      node.ending.throwIfAborted();
-      for (const line of await lines.take(idleDeadline - performance.now())) {
+      for (const line of await lines.take(POLL_INTERVAL_MS)) {
         if (line.kind === 'search-finished') return yield end(api.SearchEndReason.SEARCH_END_REASON_FOUND);
         if (line.kind !== 'found') continue;
         const chunkCount = node.record.chunkCount(line.metahash);
-        if (line.chunks.length === chunkCount) fullMatchCount++;
+        // A node may print a match again in each round. A file of unknown size is never a full match.
+        if (!results.add({ ...line, chunkCount: chunkCount || Infinity })) continue;
         idleDeadline = performance.now() + SEARCH_IDLE_TIMEOUT_MS;
         yield { event: { $case: 'found', value: toSearchMatch({ ...line, chunkCount }) } };
       }
+      node.ending.throwIfAborted();
     }
     if (!signal.aborted) yield end(api.SearchEndReason.SEARCH_END_REASON_EXHAUSTED);
   } finally {
