@@ -78,6 +78,12 @@ test.concurrent.each([
     ],
   ],
   [
+    'are not flooded with searches if they answer at once',
+    'never-searches',
+    'nodes: 2\ntopology: line\nworkload: { once: 0, from: n1, files: true }\nassert: noneLost\ntimeout: 5 s',
+    [expect.stringContaining('which does not list the file')],
+  ],
+  [
     'fail the run if they return a malformed response',
     'lists-null',
     ONE_MESSAGE,
@@ -95,6 +101,11 @@ test.concurrent.each([
   ],
 ])('nodes that use the 2021 protocol %s', async (_, fault, network, failures) => {
   expect(await runNetwork(fault, network)).toEqual(failures);
+});
+
+test.concurrent('a panic during the start of a 2021-protocol node is reported with its message', async () => {
+  const outcome = await runNetwork('panics-at-start', ONE_MESSAGE).catch((error: unknown) => error);
+  expect(String(outcome)).toContain('the handler crashed: to be impl');
 });
 
 test('the testbed rejects a network that mixes 2021-protocol nodes with regular Peerster nodes', async () => {

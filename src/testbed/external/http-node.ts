@@ -181,7 +181,8 @@ export class HttpInstance extends SupervisedInstance {
       isSlow: true,
       validate: (response) => !response.includes(name) && 'does not list the file',
     };
-    while ((await this.send(search)).isInvalid) this.ending.throwIfAborted();
+    // A faulty node may respond at once. `send` throws when the node has stopped.
+    while ((await this.send(search)).isInvalid) await setTimeout(MIN_POLL_INTERVAL_MS);
     const metahash = await this.call({
       path: `/datasharing/naming?name=${name}`,
       isSlow: true,

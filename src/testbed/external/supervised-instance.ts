@@ -65,6 +65,7 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
     wait: (signal: AbortSignal) => Promise<unknown>,
     describeMissing: () => string,
   ): Promise<this> {
+    this.process = process; // An error from `wait` includes the output of the process.
     const waitController = new AbortController();
     const isReady = wait(waitController.signal).then(() => undefined);
     isReady.catch(() => {}); // Prevent an unhandled rejection. The race below throws the first error.
@@ -84,7 +85,6 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
     } finally {
       waitController.abort();
     }
-    this.process = process;
     void process.exited.then((exit) => {
       const error = nodeExitedError(this.name, exit);
       if (exit.isExpected !== true) this.failure = error.message;
