@@ -6,6 +6,7 @@
 import type * as fileSystem from 'node:fs';
 import type * as threads from 'node:worker_threads';
 import { InlineWorker } from '../../../node/inline-worker.js';
+import { MAX_TIMER_DELAY_MS } from '../../../node/udp/system-clock.js';
 
 /** Interrupts the main thread's blocking wait if a program does not finish its step in time. */
 export class StepWatchdog {
@@ -30,7 +31,7 @@ export class StepWatchdog {
    */
   begin(process: number, limit: number): void {
     const { shared } = this;
-    shared[WATCHDOG_ARRAY_INDEXES.limit] = limit;
+    shared[WATCHDOG_ARRAY_INDEXES.limit] = Math.min(limit, MAX_TIMER_DELAY_MS); // The array has 32-bit elements.
     shared[WATCHDOG_ARRAY_INDEXES.process] = process;
     if ((shared[WATCHDOG_ARRAY_INDEXES.step] as number) % 2 === 0) Atomics.add(shared, WATCHDOG_ARRAY_INDEXES.step, 1);
   }

@@ -6,7 +6,11 @@ import { NamedTimers, StdioNodeDriver } from '../../../../src/testbed/engines/ex
 import { StdioNodeInstance } from '../../../../src/testbed/engines/external/stdio-manager.js';
 import { parseAction, StdioProcess } from '../../../../src/testbed/external/stdio/stdio-process.js';
 import { StepLog } from '../../../../src/testbed/external/stdio/step-log.js';
-import { WATCHDOG_ARRAY_INDEXES, WatchdogWorker } from '../../../../src/testbed/external/stdio/step-watchdog.js';
+import {
+  StepWatchdog,
+  WATCHDOG_ARRAY_INDEXES,
+  WatchdogWorker,
+} from '../../../../src/testbed/external/stdio/step-watchdog.js';
 import { DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/external/external-program.js';
 
 const EVENT = { event: 'timer', now: 1_000, timer: 'coin' } as const;
@@ -72,6 +76,13 @@ test('a message that a stdio program rejects is not recorded as published', asyn
   );
   await expect(instance.publish('hello')).rejects.toThrow('n1 rejected the message: I am full');
   expect(published).toEqual([]);
+});
+
+test('StepWatchdog caps a limit that does not fit in 32 bits', async () => {
+  const watchdog = new StepWatchdog('');
+  watchdog.begin(0, 2 ** 31);
+  expect(watchdog['shared'][WATCHDOG_ARRAY_INDEXES.limit]).toBe(2 ** 31 - 1);
+  await watchdog.close();
 });
 
 describe('parseAction', () => {
