@@ -68,6 +68,7 @@ def test_fields_are_decoded_in_protocol_order() -> None:
         ("12060a0010011a00", "an empty name"),
         ("120d0a0141108080808080011a0178", "an id of 36 bits"),
         ("12060a0141120178", "wrong wire type"),
+        ("420d0a014112014222051d00000000", "a chunk map of fixed width"),
     ],
 )
 def test_invalid_packet_is_dropped(datagram: str, problem: str) -> None:
@@ -198,12 +199,12 @@ def send_until_reply(peer: socket.socket, datagram: bytes, port: int) -> bytes:
 
 
 def test_client_prints_why_a_command_failed(node: subprocess.Popen[str], program: Path, ports: list[int]) -> None:
-    client = [sys.executable, str(program), f"-UIPort={ports[0]}", "-msg=now"]
+    client = [sys.executable, str(program), f"-UIPort={ports[0]}", os.fsdecode(b"-msg=now\xff")]
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as peer:
         peer.settimeout(0.1)
         send_until_reply(peer, encode_packet(RumorMessage("A", 1, "")), ports[1])
     refused = subprocess.run(client, capture_output=True, text=True, timeout=60)
-    assert (refused.returncode, refused.stderr) == (1, "not now\n")
+    assert (refused.returncode, refused.stderr) == (1, "not now?\n")
     node.kill()
     node.wait()
     alone = subprocess.run(client, capture_output=True, text=True, timeout=60)
@@ -219,6 +220,21 @@ def test_connection_reset_on_windows_does_not_stop_a_node() -> None:
     host._receive_datagram(node)
     host._receive_command(node)
     assert node.mock_calls == []
+
+
+def test_timers_that_are_always_due_do_not_starve_the_sockets() -> None:
+    host, node = SocketHost("127.0.0.1:0", 0), Mock()
+
+    def repeat(count: int = 0) -> None:
+        assert count < 10_000
+        host.set_timer(0, lambda: repeat(count + 1), "repeat")
+
+    node.on_start.side_effect = repeat
+    node.receive.side_effect = [None, SystemExit]
+    with host._gossip, host._ui, pytest.raises(SystemExit):
+        host.send(b"1", host.address)
+        host.send(b"2", host.address)
+        host.serve(node)
 
 
 def test_client_reports_a_connection_reset_on_windows_as_a_missing_node() -> None:

@@ -79,7 +79,8 @@ def decode(message_type: type[Message], content: bytes) -> Message:
 def set_field(message: Any, name: str, kind: Any, value: Any) -> None:
     """Decodes a raw value into a field of a message. Appends the value if the field is repeated."""
     if kind == list[int]:
-        getattr(message, name).extend([value] if isinstance(value, int) else read_packed_varints(value))
+        numbers = [value] if isinstance(value, int) else read_packed_varints(decode_value(bytes, value))
+        getattr(message, name).extend(numbers)
     elif get_origin(kind) is list:
         getattr(message, name).append(decode_value(get_args(kind)[0], value))
     else:

@@ -53,7 +53,8 @@ class SocketHost(Host):
             while True:
                 for key, _ in selector.select(self._time_until_next_timer()):
                     key.data(node)
-                while self._deadlines and self._deadlines[0][0] <= self.now:
+                now = self.now  # Timers that become due in this loop must not keep the sockets from being read.
+                while self._deadlines and self._deadlines[0][0] <= now:
                     self.fire(heapq.heappop(self._deadlines)[1])
 
     def _time_until_next_timer(self) -> float | None:
@@ -79,7 +80,7 @@ class SocketHost(Host):
             reason = "malformed client command"
         except RefusedError as error:
             reason = str(error)
-        self._ui.sendto(reason.encode(), client)
+        self._ui.sendto(reason.encode(errors="replace"), client)
 
 
 def open_socket(address: str, flag: str) -> socket.socket:
