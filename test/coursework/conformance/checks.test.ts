@@ -4,12 +4,14 @@ import { describe, expect, test } from 'vitest';
 import {
   dataReply,
   privateMessage,
+  routeRumor,
   searchReply,
   searchResult,
   status,
   want,
 } from '../../../src/core/protocol/packet.js';
 import { UNALIGNED_FILE } from '../../../src/coursework/conformance/fixtures.js';
+import { getNextId } from '../../../src/coursework/conformance/harness/harness.js';
 import type { ClientCall } from '../../../src/testbed/scenario/external/commands.js';
 import { encode } from '../../../src/wire/codec.js';
 import { ScriptedHarness } from './scripted-harness.js';
@@ -36,6 +38,21 @@ describe.each([
     expect(await harness.findViolation(requirement)).toBeUndefined();
     expect(harness.transcript.filter(({ kind }) => kind === 'received')).toHaveLength(count);
   });
+});
+
+test.each(['before', 'during'])('a node that sends a route rumor %s the check meets G11', async (time) => {
+  const harness: ScriptedHarness = new ScriptedHarness((packet, from) => {
+    const isBehind = packet.kind === 'status' && getNextId(packet, harness.name) === 1;
+    harness.emit(isBehind ? routeRumor(harness.name, 1) : status([want(harness.name, 2)]), from);
+  });
+  if (time === 'before') harness.emit(routeRumor(harness.name, 1), 1);
+  expect(await harness.findViolation('G11')).toBeUndefined();
+});
+
+test('a route rumor does not count as a second copy of an unacknowledged rumor (G7)', async () => {
+  const harness: ScriptedHarness = new ScriptedHarness((packet) => packet.kind === 'rumor' && harness.emit(packet, 1));
+  harness.emit(routeRumor(harness.name, 1), 2);
+  expect(await harness.findViolation('G7')).toBe('G7');
 });
 
 test('a node that answers every DataRequest with wrong data violates F2', async () => {

@@ -2,7 +2,7 @@
 // responses to rumors and Status packets (sections G, I and P of docs/reference/protocol.md).
 
 import { textOf } from '../../../core/protocol/content.js';
-import { isRumor, type Rumor, routeRumor, rumor, status, want } from '../../../core/protocol/packet.js';
+import { isRumor, type Rumor, routeRumor, rumor, type Status, status, want } from '../../../core/protocol/packet.js';
 import { LONG_TEXT, SHORTEST_ACK_TIMEOUT_MS } from '../fixtures.js';
 import { type Check, getNextId, type Harness, type ScriptedPeer, SyncedPeers } from '../harness/harness.js';
 import { createFailedPrerequisiteError, InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
@@ -202,6 +202,15 @@ const acknowledgmentCheck: Check = {
 
 const ANN_RUMORS = [1, 2, 3].map((id) => rumor('Ann', id, `text ${id}`));
 
+/** Requests Ann's rumors with a Status, and acknowledges the node's own rumors, which the node may send first. */
+function requestRumors(requester: ScriptedPeer, vector: Status['want']): void {
+  requester.onPacket = (packet) =>
+    isRumor(packet) &&
+    packet.origin !== 'Ann' &&
+    requester.send(status([...vector, want(packet.origin, packet.id + 1)]));
+  requester.send(status(vector));
+}
+
 /**
  * Checks that the node sends missing rumors. Each case uses a fresh peer, so that no rumor is in flight to that peer.
  */
@@ -221,12 +230,7 @@ const missingRumorsCheck: Check = {
     ] as const;
     for (const [i, [requirement, vector, first]] of cases.entries()) {
       const requester = harness.peer(3 + i);
-      // The node may send its own rumors first, one per Status. Acknowledge them so that the node gets to Ann's rumors.
-      requester.onPacket = (packet) =>
-        isRumor(packet) &&
-        packet.origin !== 'Ann' &&
-        requester.send(status([...vector, want(packet.origin, packet.id + 1)]));
-      requester.send(status(vector));
+      requestRumors(requester, vector);
       const expected = [`rumor ${first} from Ann to be sent first`, ANN_RUMORS[first - 1] as Rumor] as const;
       const findAnnRumor = () => requester.rumors().find(({ origin }) => origin === 'Ann');
       const received = await harness.expect(requirement, expected, findAnnRumor);
@@ -268,10 +272,12 @@ const statusResponseCheck: Check = {
   },
   async run(harness) {
     const peers = [0, 0, 1, 2, 0, 1, 2].map((number) => harness.peer(number));
+    // The Status must cover the node's route rumors, or else a correct node sends those rumors instead of its Status.
+    const syncedPeers = new SyncedPeers(harness, status([want('Ann', 2)]));
     await tolerateSlowStart(harness, async () => {
       for (const [peer, deadline] of createSeries(harness, peers)) {
         const mark = peer.received.length;
-        peer.send(status([want('Ann', 2)]));
+        peer.send(syncedPeers.vector());
         await harness.expect(
           'G11',
           ['an empty Status in response', status([])],
@@ -319,12 +325,13 @@ const IN_SYNC_STATUS_COUNT = 8;
 const inSyncCheck: Check = {
   requirements: { G14: 'A node must not reply to a Status from a peer that is in sync with it.' },
   async run(harness) {
-    await new SyncedPeers(harness).preloadRumors(...ANN_RUMORS);
+    const syncedPeers = new SyncedPeers(harness);
+    await syncedPeers.preloadRumors(...ANN_RUMORS);
     const other = harness.peer(3);
     const mark = other.received.length;
     const startedAt = harness.now;
     for (let i = 0; i < IN_SYNC_STATUS_COUNT; i++) {
-      other.send(status([want('Ann', 4)]));
+      other.send(syncedPeers.vector());
       await harness.wait(STATUS_GAP_MS / 3);
     }
     await harness.wait(STATUS_GAP_MS);
@@ -452,8 +459,8 @@ const idCollisionCheck: Check = {
     await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'the first text'));
     a.send(rumor('Ann', 1, 'another text'));
     await harness.sendAndAwaitAck(a, rumor('Ann', 2, 'the next rumor'));
-    requester.send(status([want('Ann', 1)]));
-    const first = () => requester.rumors().find(({ id }) => id === 1);
+    requestRumors(requester, [want('Ann', 1)]);
+    const first = () => requester.rumors().find(({ origin, id }) => origin === 'Ann' && id === 1);
     const original = rumor('Ann', 1, 'the first text');
     const received = await harness.expect('I6', ['rumor 1 sent to a peer that is missing it', original], first);
     if (textOf(received) !== 'the first text')

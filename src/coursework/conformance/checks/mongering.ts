@@ -240,9 +240,9 @@ const UNACKED_RUMOR_COUNT = 12;
 const ackTimeoutCheck: Check = {
   requirements: { G7: 'A node must flip the coin when the acknowledgment of a rumor times out.' },
   async run(harness) {
-    const [a, ...silent] = [0, 1, 2].map((number) => harness.peer(number));
-    for (let id = 1; id <= UNACKED_RUMOR_COUNT; id++) a?.send(rumor('Ann', id, `text ${id}`));
-    const sent = () => [a, ...silent].flatMap((peer) => [...new Set(peer?.rumors().map(({ id }) => id))]);
+    for (let id = 1; id <= UNACKED_RUMOR_COUNT; id++) harness.peer(0).send(rumor('Ann', id, `text ${id}`));
+    const listRumors = (peer: ScriptedPeer) => [...new Set(peer.rumors().map(({ origin, id }) => `${origin} ${id}`))];
+    const sent = () => getConfiguredPeers(harness).flatMap(listRumors);
     const wasForwarded = () => new Set(sent()).size < sent().length;
     // A node may send rumors one at a time, each after the previous rumor times out. Keep waiting while it makes
     // progress.

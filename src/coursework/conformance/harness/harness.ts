@@ -556,8 +556,8 @@ export class SyncedPeers {
   readonly deliveries: { readonly peer: ScriptedPeer; readonly rumor: Rumor }[] = [];
 
   /**
-   * @param initialVector Initial version vector. If omitted, the peers acknowledge all rumors that they have received
-   *   so far.
+   * @param initialVector Initial version vector, to which the node's own rumors so far are added. If omitted, the peers
+   *   acknowledge all rumors that they have received so far.
    */
   constructor(
     private readonly harness: Harness,
@@ -565,7 +565,9 @@ export class SyncedPeers {
   ) {
     for (const { identifier, nextId } of initialVector?.want ?? []) this.nextIds.set(identifier, nextId);
     for (const peer of this.harness.peers) {
-      for (const rumor of initialVector === undefined ? peer.rumors() : []) this.acknowledge(rumor, peer);
+      for (const rumor of peer.rumors())
+        if (initialVector === undefined) this.acknowledge(rumor, peer);
+        else if (rumor.origin === harness.name) this.recordNextId(rumor);
       peer.onPacket = (packet) => isRumor(packet) && this.acknowledge(packet, peer);
     }
   }
