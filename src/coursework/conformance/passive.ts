@@ -29,7 +29,7 @@ const LINE_FORMATS = [
     String.raw` .* from @ ID \d+ contents( .*)?`,
     ' Ann from @ ID 1 contents hello',
   ),
-  defineLineFormat('O7', 'STATUS from', String.raw` @( peer .* nextID \d+)*`, ' @ peer Ann nextID 2 peer Bob nextID 1'),
+  defineLineFormat('O7', 'STATUS from', String.raw` @( peer .* nextID \d+)?`, ' @ peer Ann nextID 2 peer Bob nextID 1'),
   defineLineFormat('O8', 'PEERS', '( @(,@)*)?', ' @,127.0.0.1:5001'),
   defineLineFormat('O9', 'MONGERING', ' with @'),
   defineLineFormat('O10', 'FLIPPED COIN', ' sending rumor to @'),

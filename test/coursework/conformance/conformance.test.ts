@@ -184,6 +184,11 @@ describe('findLineViolation', () => {
     expect(findLineViolation(line)?.[0]).toBe(requirement);
   });
 
+  test('findLineViolation rejects a long STATUS line that runs into other output without exponential backtracking', () => {
+    const line = `STATUS from 127.0.0.1:5000${' peer A nextID 2'.repeat(32)}MONGERING with 127.0.0.1:5001`;
+    expect(findLineViolation(line)?.[0]).toBe('O7');
+  });
+
   test.each([
     'CLIENT MESSAGE',
     'SIMPLE MESSAGE ?',
