@@ -13,6 +13,7 @@ import {
 import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/external/external-program.js';
 import { GO_MUTANTS, ONLY_ON_SOCKETS } from '../fixtures/mutants.js';
 import { PROGRAM } from '../support/build.js';
+import { shellProgram } from '../support/external-program.js';
 import { requires } from '../support/requires.js';
 import { buildGoNode } from './tools.js';
 
@@ -92,6 +93,26 @@ test.concurrent('the checker skips a requirement if the client command lacks a p
     },
     { requirement: 'C4', state: 'passed' },
   ]);
+});
+
+test.concurrent('the checker stops early and shows the output of a node that never listens', async ({ expect }) => {
+  const program = shellProgram('echo wrong port; sleep 60', { limits: { ...DEFAULT_PROGRAM.limits, start: 500 } });
+  const { failures } = await runConformance(createHarnessOptions(program, PROFILE), {
+    jobs: 6,
+    attempts: 3,
+    toleratesLag: false,
+  });
+  expect(failures).toEqual([expect.stringMatching(/^the node: not listening .* last output:\n {2}wrong port/)]);
+});
+
+test.concurrent('evidence keeps the packets and only the latest lines of a node that prints a lot', async ({
+  expect,
+}) => {
+  const node = `sh -c 'seq 5000; exec "$@" -simple' sh ${process.execPath} ${PROGRAM} node`;
+  const options = { only: new Set<Requirement>(['G5']), attempts: 1, toleratesLag: false, soon: 200 };
+  const { entries = [] } = (await checkNode(node, '', options)).requirements[0]?.evidence ?? {};
+  expect(entries.filter(({ kind }) => kind === 'line')).toHaveLength(500);
+  expect(entries.map(({ kind }) => kind)).toContain('sent');
 });
 
 describe.concurrent('conformance checks of the Go node on sockets', requires('go'), () => {

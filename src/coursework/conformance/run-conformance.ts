@@ -350,7 +350,7 @@ export interface CheckAttempt {
   readonly undecodableDatagram: Uint8Array | undefined;
   /** Failures of the node or its client after startup. See `Harness.failures`. */
   readonly failures: readonly string[];
-  /** Error message, including the last output lines, if the node exited during startup. */
+  /** Error message, including the last output lines, if the node failed to start. */
   readonly startFailure?: string | undefined;
 }
 
@@ -685,6 +685,9 @@ export interface EvidenceEntry extends Pick<TranscriptEntry, 'at' | 'kind'>, Par
   readonly text?: string;
 }
 
+/** Number of the latest transcript entries of each kind that evidence includes. A node can print millions of lines. */
+const MAX_EVIDENCE_ENTRIES = 500;
+
 /**
  * Creates the evidence for a violation from a transcript.
  *
@@ -696,7 +699,9 @@ function createEvidence(
   bytes: Uint8Array | undefined,
   actual = '',
 ): CheckEvidence {
-  const described = entries.map((entry) => {
+  const counts = { sent: 0, received: 0, line: 0, client: 0 };
+  const latest = entries.toReversed().filter(({ kind }) => ++counts[kind] <= MAX_EVIDENCE_ENTRIES);
+  const described = latest.toReversed().map((entry) => {
     const at = Math.round(entry.at);
     return 'bytes' in entry ? { at, kind: entry.kind, peer: entry.peer, ...describe(entry.bytes) } : { ...entry, at };
   });

@@ -155,8 +155,8 @@ export abstract class Harness {
   /** The requirement that the node violates if it exits. A check sets it when it sends that requirement's input. */
   violatedByCrash: Requirement | undefined;
   /**
-   * Error messages that are recorded if the node exits or the client fails to publish a message. Each message includes
-   * the program's last output lines.
+   * Error messages that are recorded if the node exits or does not start, or if the client fails to publish a message.
+   * Each message includes the program's last output lines.
    */
   readonly failures: string[] = [];
   hasStarted = false;

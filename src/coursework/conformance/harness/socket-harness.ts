@@ -8,7 +8,7 @@ import { arePortsFree, ExternalPrograms, launchOptionsFor } from '../../../testb
 import { isPortOpen } from '../../../testbed/external/open-ports.js';
 import type { ClientCall } from '../../../testbed/scenario/external/commands.js';
 import type { ExternalProgram } from '../../../testbed/scenario/external/external-program.js';
-import { nodeExitedError, type ProcessHandle } from '../../../testbed/supervisor/process-handle.js';
+import { nodeExitedError, type ProcessHandle, programFailedError } from '../../../testbed/supervisor/process-handle.js';
 import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
 import { SHARED_FILES } from '../fixtures.js';
 import { InconclusiveError } from '../requirement.js';
@@ -164,7 +164,7 @@ class SocketHarness extends Harness {
       );
       this.wake();
     });
-    await this.waitUntilStarted();
+    await this.waitUntilStarted(process);
   }
 
   protected send(bytes: Uint8Array, from: number): void {
@@ -208,7 +208,7 @@ class SocketHarness extends Harness {
     return node.append(...flags).forNode({ ...nodeConfig, routeRumorInterval: (rtimer ?? 0) * 1_000, antiEntropy });
   }
 
-  private async waitUntilStarted(): Promise<void> {
+  private async waitUntilStarted(process: ProcessHandle): Promise<void> {
     const { ports } = this.resources;
     const { start } = this.factory.program.limits;
     while (this.exitReason === undefined) {
@@ -217,10 +217,11 @@ class SocketHarness extends Harness {
       // inconclusive.
       const isReady = isUp && (!this.options.node.has('ui') || (await isPortOpen(ports[1], 'any')));
       if (isReady || (isUp && this.now > start)) return;
-      if (this.now > start)
-        throw new InconclusiveError(
-          `timed out after ${start} ms waiting for the node to listen on its gossip address ${this.address}`,
-        );
+      if (this.now > start) {
+        const reason = `not listening on its gossip address ${this.address} after ${start / 1_000} s`;
+        this.failures.push(programFailedError('the node', { reason, lines: await process.output() }).message);
+        throw new InconclusiveError(`the node was ${reason}`);
+      }
       await this.waitForEvent(POLL_INTERVAL_MS);
     }
   }
