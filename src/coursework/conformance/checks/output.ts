@@ -164,7 +164,7 @@ const nodeFlagsCheck: Check = {
 
 const clientFlagsCheck: Check = {
   requirements: {
-    C4: 'A client must accept -msg, both alone and with -dest.',
+    C4: 'A client must accept -msg.',
     C5: 'A client must reject invalid flag combinations and malformed hashes with exit status 1.',
   },
   needsSockets: true,
