@@ -304,7 +304,9 @@ function hasProgramFailure({ result }: NetworkRun): boolean {
 function findCause({ outcome, note, check }: RequirementGrade, { conformance }: SubmissionResult): string | undefined {
   const actual = outcome === 'failed' ? check?.evidence?.actual : undefined;
   return conformance?.failures.find((message) =>
-    actual ? message.includes(`${actual};`) : outcome === 'prevented' && getFailureKey(message) === getFailureKey(note),
+    actual
+      ? message.includes(`: ${actual};`)
+      : outcome === 'prevented' && getFailureKey(message) === getFailureKey(note),
   );
 }
 

@@ -89,6 +89,16 @@ describe('network scoring', () => {
     expect(failures).toMatchObject([{ title, cost: 14 }]);
   });
 
+  test('gradeClass does not attribute a violation to a crash whose exit status equals the observed value', () => {
+    const evidence = { expected: 'budgets 1, 3, 7', actual: '1', entries: [] };
+    const requirements = [{ requirement: 'Q4', state: 'failed', description: '', note: '', evidence }] as const;
+    const report = { ...conformance({}), requirements, failures: ['the node exited: exit status 1; no output'] };
+    expect(gradeOf(only('Q4: 8'), { conformance: report }).failures).toMatchObject([
+      { title: expect.stringMatching(/^Q4 failed/), cost: 8 },
+      { cost: 0 },
+    ]);
+  });
+
   test('gradeClass gives no grade if a run was invalidated by an overloaded machine', () => {
     const invalid = run({
       assertionResults: LOST,
