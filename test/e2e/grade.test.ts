@@ -2,7 +2,7 @@
 // grading machine or configuration, in which case the submission stays ungraded.
 
 import { createHash } from 'node:crypto';
-import { chmodSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseGradingFile } from '../../src/coursework/grader/grading-file.js';
@@ -198,13 +198,14 @@ async function gradeProgram(
   outage = { fault: '', until: 0 },
   writeSubmission: SubmissionWriter = () => {},
   grading = 'networks: []\nrequirements: { G5: 1 }',
+  signal = new AbortController().signal,
 ) {
   const directory = newDirectory();
   writeSubmission(directory);
   const supervisor = SupervisorClient.open(PROGRAM);
   onTestFinished(() => supervisor.close());
   const options = {
-    ...{ supervisor, scratch: directory, isSandboxed: false, signal: new AbortController().signal },
+    ...{ supervisor, scratch: directory, isSandboxed: false, signal },
     grading: parseGradingFile(grading, 'grading.yaml', () => ''),
     workerCommand: () => ['false'],
     outage,
@@ -213,6 +214,13 @@ async function gradeProgram(
   const submission = { name: 'ann', path: directory, directory, problem: undefined };
   return gradeSubmission({ submission, fingerprint: '', cachedResult: undefined }, undefined, options);
 }
+
+test('a submission is not built if grading was interrupted while its files were being prepared', async () => {
+  const marker = join(newDirectory(), 'built');
+  const graded = gradeProgram({ build: [`touch ${marker}`] }, undefined, undefined, undefined, AbortSignal.abort());
+  await expect(graded).rejects.toThrow('aborted');
+  expect(existsSync(marker)).toBe(false);
+});
 
 test('a "no space left" build error counts against the submission if the disk has free space', async () => {
   const { failure, isGraderFailure } = await gradeProgram({

@@ -413,6 +413,7 @@ async function buildAndRun(
   options: GraderOptions,
 ): Promise<BuildAndRunResult> {
   const { grading, signal, outage } = options;
+  signal.throwIfAborted(); // The builder and the worker notice only an abort that occurs after they start.
   const given = options.createProgram(submission.directory ?? '', getCommandOverrides(grading, submission.name));
   const builder = new ExternalPrograms(signal);
   let [program, steps]: readonly [ExternalProgram, readonly string[]] = [given, []];
@@ -617,6 +618,7 @@ interface WorkerOptions {
 async function runWorkerProcess(job: GradingJob, options: WorkerOptions): Promise<WorkerObservations> {
   const { workerCommand, isSandboxed, supervisor, scratch, signal } = options;
   const directory = await mkdtemp(join(scratch, 'worker-'));
+  signal.throwIfAborted();
   writeWorkerFile(directory, 'job', job);
   const argv = workerCommand(directory);
   const worker = supervisor.launch({
