@@ -41,6 +41,7 @@ import {
 } from '../coursework/grader/grading-queue.js';
 import { type InstructorOverlay, readOverlay } from '../coursework/grader/overlay.js';
 import { hashGradingInputs, ResultStore } from '../coursework/grader/result-store.js';
+import { escapeUnprintable } from '../node/logging/line-formatter.js';
 import { ensureDirectory } from '../node/storage/ensure-directory.js';
 import { makeTemporaryDirectory, requireExecutableTemporaryDirectory } from '../node/storage/partial-files.js';
 import { alignLeft, truncate } from '../testbed/report/terminal/width.js';
@@ -179,7 +180,7 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
   );
   if (missingPlaceholders.length > 0 && grading.checks.length > 0)
     io.err(
-      `warning: a client command is missing the placeholders ${missingPlaceholders.join(', ')}; checks that need them are skipped without penalty\n`,
+      `warning: a client command is missing the placeholders ${missingPlaceholders.join(', ')}; checks that need them are skipped, and a submission gets no grade if such a check carries points\n`,
     );
   requireExecutableTemporaryDirectory();
   const isSandboxed = shouldSandbox(flags, io);
@@ -348,13 +349,13 @@ async function reportGrades(directory: string, graded: ClassGrades, io: Io): Pro
   const { writeReports } = await loadReports();
   await writeReports(directory, graded);
   io.out(`\ngrades  ${join(directory, 'grades.csv')} (also grades.xlsx)\nreport  ${join(directory, 'index.html')}\n`);
-  for (const remark of new Set(graded.grades.flatMap((grade) => grade.remarks))) io.out(`warning  ${remark}\n`);
+  for (const remark of new Set(graded.grades.flatMap((grade) => grade.remarks))) printLine(io, `warning  ${remark}`);
   const doubts = new Set(graded.grades.flatMap((grade) => grade.reviewNotes));
   for (const doubt of doubts) {
     const students = graded.grades.flatMap((grade) =>
       grade.reviewNotes.includes(doubt) ? grade.result.submission : [],
     );
-    io.out(`needs review  ${students.join(', ')}: ${doubt}\n`);
+    printLine(io, `needs review  ${students.join(', ')}: ${doubt}`);
   }
   if (doubts.size > 0) throw new ExitError(NEEDS_REVIEW_STATUS);
 }
@@ -489,9 +490,8 @@ class GradingProgress {
     const points = `${String(grade.total ?? '-').padStart(5)} of ${grading.maxPoints}`;
     if (grade.result.failure === undefined) this.seconds.push(grade.result.seconds);
     this.progressLine.clear();
-    this.io.out(
-      `${`${place}  ${alignLeft(submission, 24)} ${points}  ${getFirstFailureTitle(grade) || grade.reviewNotes.join('; ')}`.trimEnd()}\n`,
-    );
+    const note = getFirstFailureTitle(grade) || grade.reviewNotes.join('; ');
+    printLine(this.io, `${place}  ${alignLeft(submission, 24)} ${points}  ${note}`.trimEnd());
     this.update();
   }
 
@@ -502,7 +502,7 @@ class GradingProgress {
 
   private update(): void {
     const width = (process.stderr.columns || 80) - 1;
-    this.progressLine.show(truncate(this.describe(), width));
+    this.progressLine.show(truncate(escapeUnprintable(this.describe()), width));
   }
 
   private describe(): string {
@@ -522,9 +522,14 @@ class GradingProgress {
 /** Prints the submissions that were found, the paths that were skipped and the submissions that contain no program. */
 function printSubmissions({ submissions, skipped }: ClassSubmissions, io: Io): void {
   const { length } = submissions;
-  io.out(`found ${formatCount(length, 'submission')}: ${submissions.map(({ name }) => name).join(', ')}\n`);
-  for (const { path, reason } of skipped) io.out(`skipped     ${path}: ${reason}\n`);
-  for (const { name, problem } of submissions) if (problem !== undefined) io.out(`no program  ${name}: ${problem}\n`);
+  printLine(io, `found ${formatCount(length, 'submission')}: ${submissions.map(({ name }) => name).join(', ')}`);
+  for (const { path, reason } of skipped) printLine(io, `skipped  ${path}: ${reason}`);
+  for (const { name, problem } of submissions) if (problem !== undefined) printLine(io, `problem  ${name}: ${problem}`);
+}
+
+/** Prints a line that may contain file names, which students choose and which can contain control characters. */
+function printLine(io: Io, line: string): void {
+  io.out(`${escapeUnprintable(line)}\n`);
 }
 
 /** Internal flag that makes `peerster grade` run as a worker for a single submission. It must be the first argument. */

@@ -207,19 +207,20 @@ export async function runBuild(
     const output = exit.lines.map(({ text }) => text).filter((text) => !text.startsWith('# '));
     const missingTool =
       kind === 'build' ? findMissingDependency([...output, exit.reason].join('\n'), directory) : undefined;
-    const first = output.find((text) => /^[^\s:]+:\d+/.test(text)) ?? output[0] ?? 'no output';
+    const first = output.find((text) => /^[^\s:]+:\d+/.test(text)) ?? output[0];
+    const cause = exit.crash ?? first;
     throw programFailedError(
       what,
       {
         ...exit,
         crash: undefined,
         timedOut: isTimeoutOrFetch,
-        reason: `${exit.crash ?? first} (${command}: ${exit.reason})`,
+        reason: cause === undefined ? `${command}: ${exit.reason}` : `${cause} (${command}: ${exit.reason})`,
       },
       {
         step: kind,
         ...(missingTool ? { missingTool } : exit.timedOut === true && { silent: 'yes' }),
-        ...(isMissing && { missing: first }),
+        ...(isMissing && { missing: first ?? exit.reason }),
       },
     );
   };
