@@ -218,17 +218,17 @@ export class Course2021Node {
   private accept({ origin, text }: { readonly origin: string; readonly text: string }, from: string): void {
     if (origin === this.address) return;
     if (this.routes.get(origin) !== origin) this.routes.set(origin, from);
-    try {
-      this.processText(text, origin);
-    } catch {
-      // Ignore a malformed message. The core still forwards the rumor.
-    }
+    this.processText(text, origin);
   }
 
   /** Converts a rumor's payload to a message and processes the message as if `source` had sent it directly. */
   private processText(text: string, source: string): void {
     const Header = { PacketID: '', Timestamp: 0, Source: source, RelayedBy: source, Destination: this.address };
-    this.process({ Header, Msg: textToMessage(text) }, source !== this.address);
+    try {
+      this.process({ Header, Msg: textToMessage(text) }, source !== this.address);
+    } catch {
+      // Ignore a malformed message, because an error would interrupt the core while it publishes or forwards the rumor.
+    }
   }
 
   /**

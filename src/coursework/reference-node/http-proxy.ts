@@ -132,7 +132,7 @@ async function handleRequest(node: Course2021Node, request: IncomingMessage, res
       response
         .writeHead(500)
         .end(
-          methods?.example === undefined
+          methods?.example === undefined || (error as NodeJS.ErrnoException).syscall !== undefined
             ? String(error)
             : `invalid request body for ${pathname}; example: ${methods.example}`,
         );

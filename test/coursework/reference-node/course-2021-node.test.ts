@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { createSocket } from 'node:dgram';
-import { readdirSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openPort } from '../../../src/api/server/bind.js';
@@ -230,6 +230,12 @@ test.each([
   await expect.poll(() => chatsOf(other)).toEqual(['after it']);
 });
 
+test('the node publishes a broadcast whose payload it cannot process', async () => {
+  const [node, other] = await openLine({ antientropy: 0 }, 2);
+  await node.broadcast({ Type: 'datarequest' });
+  await expect.poll(() => other.processed.map(({ Type }) => Type)).toContain('datarequest');
+});
+
 test('BoundedList evicts old items when their total size exceeds the limit', () => {
   const list = new BoundedList<string>(new LimitReporter(() => {}), 100_000_000);
   for (let count = 0; count < 60; count++) list.add('x'.repeat(1_000_000));
@@ -265,6 +271,8 @@ test("the HTTP API returns the status codes that the course's tests expect, with
   );
   expect(await call('/datasharing/naming', '["../notes.txt","a"]')).toBe('200 ');
   expect(await call('/datasharing/naming?name=../notes.txt')).toBe('200 a');
+  rmSync(join(directory, 'naming'), { recursive: true });
+  expect(await call('/datasharing/naming', '["notes.txt","a"]')).toMatch(/^500 .*ENOENT/);
   expect([await call('/messaging/peers'), await call('/unknown')]).toEqual(['405 ', '502 ']);
   expect(await call('/service/stop', '')).toBe('200 ');
   expect(await call('/messaging/unicast', `{"Dest":"${node.address}","Msg":{"Type":"chat"}}`)).toMatch(/^400 /);
