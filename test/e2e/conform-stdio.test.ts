@@ -59,6 +59,18 @@ test.each([
   expect(result.requirements[0]?.reason?.kind).toBe(kind);
 });
 
+test('a misspelled line fails its requirement even if the node prints nothing else during the check', async () => {
+  const script = `require("node:readline").createInterface(process.stdin).on("line", () => {
+    console.log(JSON.stringify({ print: "Private origin Zoe" })); console.log(JSON.stringify({ done: true })); });`;
+  const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node: `node -e '${script}' --` } as const;
+  const options = { only: new Set<Requirement>(['O13']), jobs: 1, attempts: 1 };
+  const result = await runConformance(createHarnessOptions(program, { ack: 1_000, antiEntropy: 1_000 }), options);
+  expect(result).toMatchObject({
+    failures: [],
+    requirements: [{ state: 'failed', evidence: { expected: expect.stringContaining('PRIVATE origin Zoe') } }],
+  });
+});
+
 describe('a hidden check', () => {
   /** Checks a node that runs the JavaScript statement `behavior` for each event. */
   async function findPassed(behavior: string, only?: string): Promise<readonly Requirement[]> {

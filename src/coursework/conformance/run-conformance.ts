@@ -401,10 +401,6 @@ async function runCheck(check: Check, harness: Harness): Promise<CheckAttempt> {
     }
     if (!(error instanceof ViolationError)) throw error;
     const { requirement, expected, packet, actual, window } = error;
-    if (requirement.startsWith('O') && !harness.lines().some(findLineFormat))
-      return createAttempt(check, harness, {
-        unchecked: createUnobservedGap('the node prints none of the required output lines'),
-      });
     return createAttempt(check, harness, {
       violation: [requirement, createEvidence(expected, entries, packet && encode(packet, 'course'), actual)],
       unchecked: {
