@@ -364,7 +364,9 @@ export function evidenceLines(
   const { expected, hex, summary = '', actual, entries } = evidence;
   const example = hex === undefined ? [] : [`          ${summary}`, `          ${truncateHex(hex)}`];
   const lines = [`expected  ${expected}`, ...example, ...(actual === '' ? [] : [`actual    ${actual}`])];
-  if (!entries.some(({ kind }) => kind === 'received')) lines.push('received  no datagrams');
+  // The evidence for a malformed output line is only an excerpt of the transcript.
+  if (!requirement.startsWith('O') && !entries.some(({ kind }) => kind === 'received'))
+    lines.push('received  no datagrams');
   const left = entries.length - limit;
   if (left > 0) lines.push(`          … ${left} more (use --verbose to show all)`);
   return [...lines, ...selectRelevantEntries(requirement, evidence, limit).flatMap(entryLines)].map(escapeInvisible);

@@ -65,6 +65,11 @@ function makeResult(requirement: Requirement, state: RequirementState): Requirem
 }
 
 describe('conformance reports', () => {
+  test('the excerpt around a malformed line does not claim that the node sent no datagrams', () => {
+    const entries = [{ at: 0, kind: 'line', text: 'PEERS ' }] as const;
+    expect(evidenceLines('O1', { expected: '', actual: '', entries }).join()).not.toContain('no datagrams');
+  });
+
   test('the terminal report shows the failures and their evidence, then the results by section, then a suggested next step', () => {
     expect(formatConformanceReport(RESULT, false).map(plainText)).toEqual([
       ...EVIDENCE,
