@@ -75,6 +75,12 @@ test.concurrent('the conformance checker does not report duplicate search matche
   expect(requirements).toMatchObject([{ requirement: 'Q7', state: 'passed' }]);
 });
 
+test.concurrent('a node that sends a route rumor at startup passes the check of the line order', async ({ expect }) => {
+  const node = `${process.execPath} ${PROGRAM} node -rtimer=60`;
+  const { requirements } = await checkNode(node, '', { only: new Set<Requirement>(['O18']) });
+  expect(requirements).toMatchObject([{ state: 'passed' }]);
+});
+
 test.concurrent('the checker skips a requirement if the client command lacks a placeholder that the check needs', async ({
   expect,
 }) => {

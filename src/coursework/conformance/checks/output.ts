@@ -94,7 +94,8 @@ const lineOrderCheck: Check = {
   },
   async run(harness) {
     const a = harness.peer(0);
-    a.send(status([]));
+    // The Status must cover the node's route rumors, or else the node is not in sync.
+    a.send(new SyncedPeers(harness).vector());
     await expectInOrder(harness, ['STATUS', 'PEERS', 'IN SYNC WITH']);
     await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'hello'));
     await expectInOrder(harness, ['RUMOR', 'PEERS', 'DSDV', 'MONGERING']);
