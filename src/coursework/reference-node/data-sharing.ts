@@ -152,12 +152,13 @@ export class DataSharingService {
 
   /**
    * Searches this node and up to `budget` other nodes for `timeout` milliseconds, and returns all file names that match
-   * `pattern`.
+   * `pattern`. As the course specifies, a name in this node's naming store counts even if its metafile is missing.
    *
    * @throws PeersterError with code INVALID_REQUEST if the pattern is invalid or too large.
    */
   async searchAll(pattern: string, budget: number, timeout: number): Promise<readonly string[]> {
-    const names = new Set(this.findLocalNames(compile(pattern)));
+    const expression = compile(pattern);
+    const names = new Set([...this.names.keys()].filter((name) => expression.matcher(name).find()));
     for await (const { Name } of this.search(pattern, budget, timeout)) names.add(Name);
     return [...names];
   }

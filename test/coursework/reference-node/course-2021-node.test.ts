@@ -146,6 +146,14 @@ test('a search finds all matching files even if the results exceed one datagram'
   await expect.poll(async () => (await first.files.searchAll('^file', 1, 500)).toSorted()).toEqual(names.toSorted());
 });
 
+test('a search lists a local name without a metafile, but other nodes do not find that name', async () => {
+  const [first, second] = await openLine({}, 2);
+  second.files.tag('notes.txt', 'unknown');
+  expect(await second.files.searchAll('notes', 0, 0)).toEqual(['notes.txt']);
+  await first.files.searchAll('notes', 1, 0);
+  await expect.poll(() => payloadsIn(second.socket.sent, 'searchreply')).toMatchObject([{ Responses: [] }]);
+});
+
 test('a search request with a large budget does not circulate repeatedly in a ring topology', {
   tags: ['slow'],
 }, async () => {
