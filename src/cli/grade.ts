@@ -105,7 +105,7 @@ const gradeSubmissions = commanderCommand((io: Io) =>
     .argument('<dir...>', 'directories or archives that contain submissions')
     .option(
       '--grading <file>',
-      'grading file that defines the networks, checks and points (default: 100 points for gossip in homework 1, otherwise 50 for gossip and 50 for the later features)',
+      'grading file that defines the networks, checks and points (default: 100 points, divided according to --profile and --homework)',
     )
     .addOption(
       new Option(

@@ -418,7 +418,7 @@ const fields = record('a grading file', {
   programs: {
     shape: listOf(program),
     description:
-      'Custom build, node and client commands for individual submissions. Omitted commands are detected automatically.',
+      'Custom build, node and client commands for individual submissions. Omitted commands are detected automatically unless "build" is set.',
   },
   rounding: {
     shape: number(0.001, 1_000),
