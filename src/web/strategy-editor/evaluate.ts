@@ -70,7 +70,9 @@ export function serveEvaluation(load: (exports: StrategyExports) => void): void 
       load(module);
       return evaluateStrategy(module, challenge, reply);
     };
-    run().then(reply, (error) => reply(toStrategyError(error, load.toString().split('\n').length)));
+    const fail = (error: unknown): void => reply(toStrategyError(error, load.toString().split('\n').length));
+    addEventListener('unhandledrejection', ({ reason }) => fail(reason));
+    run().then(reply).catch(fail);
   });
 }
 

@@ -5,7 +5,8 @@ addEventListener('message', ({ data: { program, challenge }, ports: [port] }) =>
   // Report uncaught errors in the strategy. Only this event provides their line number.
   worker.addEventListener('error', (event) => {
     event.preventDefault();
-    parent.postMessage({ message: event.message.replace('Uncaught ', ''), line: event.lineno }, '*');
+    const { message = 'the browser could not load the strategy', lineno } = event as Partial<ErrorEvent>;
+    parent.postMessage({ message: message.replace('Uncaught ', ''), line: lineno || undefined }, '*');
   });
   worker.postMessage(challenge, [port as MessagePort]);
 });

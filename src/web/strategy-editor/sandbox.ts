@@ -10,6 +10,8 @@ declare const STRATEGY_FRAME: string;
 
 /** Maximum time between heartbeats from the worker, in milliseconds. */
 const HEARTBEAT_TIMEOUT_MS = 3_000;
+/** Maximum duration of a run, in milliseconds. A typical run takes a few seconds, or longer on a slow device. */
+const RUN_TIMEOUT_MS = 60_000;
 
 const CANCELED: StrategyError = { message: 'the run was canceled' };
 
@@ -76,14 +78,15 @@ function awaitResult(
       },
       { signal },
     );
+    // This timeout also covers a worker that never starts, or that sends heartbeats forever.
+    const message = `timed out after ${RUN_TIMEOUT_MS / 1_000} s; check for slow callbacks, and for timers or messages that trigger each other without end`;
+    setTimeout(() => resolve({ message }), RUN_TIMEOUT_MS);
     signal.addEventListener('abort', () => resolve(CANCELED));
     port.start();
     addEventListener(
       'message',
       ({ source, data }) => source === frame.contentWindow && resolve(data as StrategyError),
-      {
-        signal,
-      },
+      { signal },
     );
   });
 }

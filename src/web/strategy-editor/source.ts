@@ -1,5 +1,6 @@
 // Inspects the source code of a custom strategy without running it.
 
+import { javascriptLanguage } from '@codemirror/lang-javascript';
 import type { StrategyError } from './evaluate.js';
 
 /** Converts an ES module to a function body that assigns its exports to `exports`. Line numbers are preserved. */
@@ -23,10 +24,24 @@ export function findSyntaxError(source: string): Promise<StrategyError | undefin
       event.preventDefault();
       worker.terminate();
       URL.revokeObjectURL(url);
+      // The HTML standard, which Firefox follows, reports a script that cannot be parsed without a message or a line.
+      if (!(event instanceof ErrorEvent)) return resolve(locateSyntaxError(toScript(source.trimEnd())));
       const message = /SyntaxError.*/.exec(event.message)?.[0];
       resolve(message === undefined ? undefined : { message, line: event.lineno });
     });
   });
+}
+
+/** Locates a syntax error with the editor's parser, which misses some errors, such as a duplicate declaration. */
+function locateSyntaxError(script: string): StrategyError {
+  const cursor = javascriptLanguage.parser.parse(script).cursor();
+  while (cursor.next()) {
+    if (!cursor.type.isError && !/^((Import|Export)Declaration|Type.*)$/.test(cursor.name)) continue;
+    const { 0: token = '', index = 0 } = /\w+|\S/.exec(script.slice(cursor.from)) ?? {};
+    const line = script.slice(0, cursor.from + index).split('\n').length;
+    return { message: `SyntaxError: unexpected ${token === '' ? 'end of the code' : `"${token}"`}`, line };
+  }
+  return { message: "SyntaxError: the code is not valid JavaScript; the browser's console has the details" };
 }
 
 /**

@@ -105,7 +105,8 @@ function Code({ workspace }: { readonly workspace: Workspace }) {
       />
       <div class="editor-status">
         <span role="status" class={syntaxError && 'failure'}>
-          {syntaxError && <CircleX />} {syntaxError ? `Syntax error on line ${syntaxError.line}` : 'JavaScript'}
+          {syntaxError && <CircleX />} {syntaxError ? 'Syntax error' : 'JavaScript'}
+          {syntaxError?.line !== undefined && ` on line ${syntaxError.line}`}
         </span>
         <span class="keyboard-hint">Tab indents. Esc, then Tab leaves the editor.</span>
       </div>

@@ -103,10 +103,9 @@ export class Workspace {
       if (this.source.value !== source || this.challenge !== challenge) this.cancel();
     });
     const shared = new TextEncoder().encode(`${CHALLENGES.indexOf(challenge)}${source}`);
-    const [result, link] = await Promise.all([
-      evaluateInSandbox(this.workerSource, source, challenge, show, stopped),
-      encodeReplay(shared, `${STRATEGY_FRAGMENT}=`),
-    ]).finally(dispose);
+    const evaluation = evaluateInSandbox(this.workerSource, source, challenge, show, stopped);
+    const result = await evaluation.catch((error: unknown) => ({ message: String(error) }));
+    const link = await encodeReplay(shared, `${STRATEGY_FRAGMENT}=`).finally(dispose);
     if (stopped.aborted) return;
     // The URL changes as soon as the user follows a link, but the editor is unmounted and cancels the run only later.
     if (location.hash !== origin && location.hash !== STRATEGY_FRAGMENT) return this.cancel();
