@@ -16,7 +16,7 @@ import { ClusterSummary } from './network/graph/member-marks.js';
 import { MessageSidebar, Panels } from './network/panels.js';
 import { areSidePanelsOpen, NetworkSession } from './network/session.js';
 import { Timeline } from './network/timeline.js';
-import { Badge } from './ui/components.js';
+import { Badge, Callout } from './ui/components.js';
 import { ConnectionBanner, ConnectionPlaceholder } from './ui/controls.js';
 import { useAnimationFrame, useTitle } from './ui/hooks.js';
 
@@ -50,6 +50,7 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   useAnimationFrame(useCallback((elapsed) => session.model.tick(elapsed), [session]));
   if (!session.isLoaded.value) return <ConnectionPlaceholder of={session.watcher} what="the network" />;
   const isStale = session.watcher.state.value.kind !== 'live';
+  const { outcome, cause } = session.replayFailure ?? {};
   return (
     <div
       class={`network ${areSidePanelsOpen.value ? 'with-tools' : ''} ${lesson?.id ?? ''}`}
@@ -58,6 +59,11 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
     >
       <ConnectionBanner of={session.watcher} />
       <div class="card stage">
+        {outcome !== undefined && (
+          <Callout tone={outcome === 'FAIL' ? 'bad' : 'warn'} role="alert" title={`${outcome}:`}>
+            {cause}
+          </Callout>
+        )}
         {runner === undefined ? <Caption session={session} /> : <LessonCard runner={runner} />}
         <GraphView session={session} handlers={createClickHandlers(session, runner)} />
         {session.cluster.isEnabled && <ClusterSummary session={session} />}

@@ -71,7 +71,8 @@ function ReplayProgress({ api, fragment, replay }: ReplayViewProps & { readonly 
     void command.run(async () => {
       const result = await runReplay(api, replay, stop.signal, (done) => (progress.value = done));
       const { missingRangeCount } = await api.networks.explain({ network: result.network });
-      const view = { statusText: describeReplay(result, replay), showsExplanation: missingRangeCount > 0n };
+      const statusText = describeReplay(result, replay);
+      const view = { statusText, failure: result.failure, showsExplanation: missingRangeCount > 0n };
       if (!stop.signal.aborted) openNetwork(result.network, view, fragment);
     });
     return () => stop.abort();
@@ -86,9 +87,8 @@ function ReplayProgress({ api, fragment, replay }: ReplayViewProps & { readonly 
   );
 }
 
-function describeReplay({ digestMatches, failures }: ReplayResult, { endTime, digest }: Replay): string {
-  const failure = failures.length === 0 ? '' : ` Failures: ${failures.join('; ')}.`;
-  const what = `The shared run was replayed up to ${formatTime(fromDuration(endTime))} and is now paused.${failure}`;
+function describeReplay({ digestMatches }: ReplayResult, { endTime, digest }: Replay): string {
+  const what = `The shared run was replayed up to ${formatTime(fromDuration(endTime))} and is now paused.`;
   if (digestMatches === undefined) return what;
   if (digestMatches) return `${what} The replay matches the original run (digest ${digest.slice(0, 12)}…).`;
   return `${what} The replay does not match the digest of the original run. The link may have been created by a different version of Peerster.`;

@@ -8,6 +8,7 @@ import { ClusterState } from './cluster/cluster-state.js';
 import { NetworkModel } from './model/network-model.js';
 import { NetworkWatcher } from './model/network-watcher.js';
 import type { TrackedRumor } from './model/rumors.js';
+import type { ReplayResult } from './replay.js';
 
 /** Whether the side panels and the timeline are displayed. Persisted in local storage. */
 export const areSidePanelsOpen = storedSignal('peerster.tools', (stored) => stored === true);
@@ -26,6 +27,7 @@ export class NetworkSession {
   readonly watcher: NetworkWatcher;
   /** Description of the last command's result. Initially contains any notes about the network's creation. */
   readonly statusText: Signal<string>;
+  readonly replayFailure: ReplayResult['failure'];
   /** Whether the explanation of missing rumors is open. */
   readonly isExplanationOpen: Signal<boolean>;
   /** Identifies the nodes that have an altered copy of a rumor. Set only by the lesson about a lying node. */
@@ -40,7 +42,8 @@ export class NetworkSession {
     /** Name of the network. */
     readonly name: string,
   ) {
-    const { statusText = '', showsExplanation = false, startsClock = false } = takeInitialView(name);
+    const { statusText = '', showsExplanation = false, startsClock = false, failure } = takeInitialView(name);
+    this.replayFailure = failure;
     this.statusText = signal(statusText);
     this.isExplanationOpen = signal(showsExplanation);
     this.watcher = new NetworkWatcher(api, name, this.model, this.stop.signal, isPageVisible);
@@ -123,6 +126,7 @@ class Selection {
 interface InitialView {
   /** Initial status text, for example notes about the network's creation. */
   readonly statusText?: string;
+  readonly failure?: ReplayResult['failure'];
   /** Whether to open the explanation of missing rumors immediately. */
   readonly showsExplanation?: boolean;
   /**

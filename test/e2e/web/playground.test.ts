@@ -122,7 +122,9 @@ test('the replay link of a failed run reproduces the run exactly in the browser 
   await page.goto(link ?? '');
   await page.getByText(/C is missing rumors 1 to 7 from A/).waitFor();
   await page.getByText('the link from B to C is down').waitFor();
-  await page.getByText('Failures: no messages lost').waitFor();
+  expect(await page.getByRole('alert').textContent()).toMatch(
+    /^FAIL: .*never reached C.*\(expected: no messages lost\)/,
+  );
   await page.getByText('The replay matches the original run').waitFor();
   // No link is printed with --set, because the replay would use only the settings in the file.
   expect(run('--set', 'hopLimit=9').stderr).toMatch(/^(?!.*replay the failure in a browser: ).* --set hopLimit=9/s);
