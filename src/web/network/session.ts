@@ -28,6 +28,8 @@ export class NetworkSession {
   /** Description of the last command's result. Initially contains any notes about the network's creation. */
   readonly statusText: Signal<string>;
   readonly replayFailure: ReplayResult['failure'];
+  /** The words of a lesson's current text. The graph always labels the nodes with these names. */
+  readonly mentionedWords = signal<readonly string[]>([]);
   /** Whether the explanation of missing rumors is open. */
   readonly isExplanationOpen: Signal<boolean>;
   /** Identifies the nodes that have an altered copy of a rumor. Set only by the lesson about a lying node. */

@@ -11,6 +11,8 @@ export interface Point {
 
 /** Margin to leave on each side when zooming to fit the whole network, as a fraction of the viewport size. */
 const MARGIN_FRACTION = 0.09;
+/** Minimum margin, in pixels. It leaves room for the labels of the outer nodes and for the zoom buttons. */
+const MIN_MARGIN_PX = 36;
 /** Zoom limits, in pixels per layout unit. */
 export const ZOOM_LIMITS = { min: 0.02, max: 12 };
 
@@ -20,7 +22,7 @@ export class Camera {
   readonly version = signal(0);
   /** Transform from layout coordinates to pixels. */
   transform = new ZoomTransform(1, 0, 0);
-  private size = { width: 1, height: 1 };
+  size = { width: 1, height: 1 };
   /** Estimated distance between adjacent nodes, in layout units. */
   private spacing = LINK_LENGTH;
   /** Whether the camera automatically fits the whole network. Cleared when the user pans or zooms. */
@@ -89,11 +91,11 @@ export class Camera {
     );
     if (!this.isAutoFit) return;
     const { width, height } = this.size;
-    const usableFraction = 1 - 2 * MARGIN_FRACTION;
+    const usable = (length: number) => Math.max(1, length - 2 * Math.max(MIN_MARGIN_PX, length * MARGIN_FRACTION));
     const k = Math.min(
       ZOOM_LIMITS.max,
-      (width * usableFraction) / Math.max(right - left, 40),
-      (height * usableFraction) / Math.max(bottom - top, 40),
+      usable(width) / Math.max(right - left, 40),
+      usable(height) / Math.max(bottom - top, 40),
     );
     this.setTransform(new ZoomTransform(k, (width - k * (left + right)) / 2, (height - k * (top + bottom)) / 2));
   }

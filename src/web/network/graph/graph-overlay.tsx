@@ -12,10 +12,10 @@ import type { Point } from './camera.js';
 import { ChangeDetector, distanceToLine, type GraphRenderer } from './graph-renderer.js';
 import { nodeSize } from './scene.js';
 
-/**
- * Minimum node spacing for labeling all nodes, in pixels. Below this, only selected and highlighted nodes are labeled.
- */
+/** Minimum node spacing for labeling all nodes, in pixels. */
 const MIN_LABEL_SPACING_PX = 38;
+/** Maximum size of a network whose nodes are labeled at any spacing. Every lesson fits. */
+const MAX_ALWAYS_LABELED_NODES = 30;
 /**
  * Maximum number of links for which the overlay creates buttons. In larger networks, keyboard users select links in the
  * panels.
@@ -53,7 +53,8 @@ export function GraphOverlay(props: GraphOverlayProps) {
   const { seeds } = session.cluster;
   const labelOf = (node: number): string =>
     `${shortenName(model.nodes.nameOf(node))}${seeds.includes(node) ? ' (seed)' : ''}`;
-  const sides = chooseLabelSides(renderer, nodes, model.isSelfOrganizing ? undefined : links, labelOf);
+  const mentioned = nodes.filter((node) => session.mentionedWords.value.includes(model.nodes.nameOf(node)));
+  const sides = chooseLabelSides(renderer, nodes, mentioned, model.isSelfOrganizing ? undefined : links, labelOf);
   return (
     <div
       class="handles"
@@ -119,7 +120,8 @@ function onKeyDown(event: KeyboardEvent): void {
 /** Returns the nodes that should be labeled in the graph. */
 function findLabeledNodes(renderer: GraphRenderer, { model, selection }: NetworkSession): readonly number[] {
   const { highlights, node: selected } = selection;
-  const hasSpace = renderer.layoutVersion > 0 && renderer.camera.spacingPixels >= MIN_LABEL_SPACING_PX;
+  const isSmall = model.nodes.size <= MAX_ALWAYS_LABELED_NODES;
+  const hasSpace = renderer.layoutVersion > 0 && (isSmall || renderer.camera.spacingPixels >= MIN_LABEL_SPACING_PX);
   return model.displayedTopology.states.flatMap((state, node) =>
     state !== 'removed' &&
     (node === selected.value ||
@@ -145,36 +147,42 @@ interface Area extends Point {
 const SIDES = { below: [0, 1], above: [0, -1], right: [1, 0], left: [-1, 0] } as const;
 /** Estimated character width and height of a label, in pixels. */
 const LABEL_SIZE_PX = { character: 7, height: 15 };
+/** Size of the bottom right corner of the graph that the zoom buttons cover on a touch screen, in pixels. */
+const ZOOM_PX = { width: 144, height: 56 };
 
 /**
  * Chooses on which side of its node each label is drawn. A label must not overlap nodes or other labels, and should
  * cross as few links as possible. Nodes with no room for a label are omitted from the result.
  *
+ * @param mentioned The nodes whose labels are placed first, and on top of other nodes if there is no room.
  * @param links The links to avoid. If undefined, labels face outward, so that they stay in place while links change.
  */
 function chooseLabelSides(
   renderer: GraphRenderer,
   nodes: readonly number[],
+  mentioned: readonly number[],
   links: readonly string[] | undefined,
   nameOf: (node: number) => string,
 ): ReadonlyMap<number, keyof typeof SIDES> {
   const { camera } = renderer;
   const size = nodeSize(camera);
   const taken: Area[] = nodes.map((node) => ({ ...renderer.pixelOf(node), width: size, height: size }));
+  const zoom = { x: camera.size.width, y: camera.size.height, width: 2 * ZOOM_PX.width, height: 2 * ZOOM_PX.height };
   const lines = links?.map((link) => parseLinkKey(link).map((node) => renderer.pixelOf(node)) as [Point, Point]);
   const sides = new Map<number, keyof typeof SIDES>();
-  for (const node of nodes) {
+  for (const node of new Set([...mentioned, ...nodes])) {
     const position = renderer.layout.positionOf(node);
     const { x, y } = renderer.pixelOf(node);
     const [width, height] = [nameOf(node).length * LABEL_SIZE_PX.character, LABEL_SIZE_PX.height];
     const free = Object.entries(SIDES).flatMap(([side, [right, down]]) => {
       const area = { x: x + (right * (size + width + 4)) / 2, y: y + (down * (size + height + 4)) / 2, width, height };
-      if (taken.some((other) => overlap(area, other))) return [];
+      const overlaps = taken.filter((other) => overlap(area, other)).length;
+      if (overlaps > 0 && !mentioned.includes(node)) return [];
       const cost = lines?.filter((line) => crosses(line, area)).length ?? -(right * position.x + down * position.y);
-      const outerEdge = camera.toLayoutPosition({ x: area.x + (right * width) / 2, y: area.y });
-      return { side, area, cost: camera.isInViewport(outerEdge) ? cost : Number.MAX_VALUE };
+      const edge = camera.toLayoutPosition({ x: area.x + (right * width) / 2, y: area.y + (down * height) / 2 });
+      return { side, area, overlaps, cost, isClipped: !camera.isInViewport(edge) || overlap(area, zoom) };
     });
-    const [best] = free.sort((a, b) => a.cost - b.cost);
+    const [best] = free.sort((a, b) => +a.isClipped - +b.isClipped || a.overlaps - b.overlaps || a.cost - b.cost);
     if (best === undefined) continue;
     taken.push(best.area);
     sides.set(node, best.side as keyof typeof SIDES);
