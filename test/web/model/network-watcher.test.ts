@@ -62,6 +62,8 @@ export class FakeServer {
   isReachable = true;
   /** If true, all calls hang. */
   isSilent = false;
+  /** If true, the oldest watch delivers no events, as if its connection were slow. */
+  isLate = false;
   /** Number of WatchNetwork calls received. */
   watches = 0;
   private wake: () => void = () => {};
@@ -110,7 +112,7 @@ export class FakeServer {
   }
 
   private async *watch(after: string): AsyncGenerator<Response> {
-    this.watches++;
+    const isOldest = this.watches++ === 0;
     const network = await this.find();
     const [start, incarnation] = after.split(' of ');
     const logReset = after !== '' && incarnation !== network.incarnation;
@@ -126,7 +128,7 @@ export class FakeServer {
       const missed = network.oldest - position;
       if (missed > 0) position = network.oldest;
       if (missed > 0) yield respond({ case: 'missedEventCount', value: BigInt(missed) });
-      const events = network.events.slice(position, position + BATCH_SIZE);
+      const events = isOldest && this.isLate ? [] : network.events.slice(position, position + BATCH_SIZE);
       position += events.length;
       if (events.length > 0 || isInPast) yield respond({ case: 'batch', value: { events } });
       else await this.changed;
@@ -267,6 +269,26 @@ describe('NetworkWatcher', () => {
       page.isVisible.value = true;
       await page.settle();
       expect([page.datagrams, page.model.isWatched]).toEqual([[0, 1, 2, 3, 4], true]);
+    });
+  });
+
+  test('hasEventsUntil is false while events are late, although the polled clock has passed them', async () => {
+    const server = new FakeServer();
+    await withWatcher(server, async (page) => {
+      const ask = async (time: number): Promise<boolean> => {
+        await page.settle();
+        page.watcher.hasEventsUntil(time);
+        await page.settle();
+        return page.watcher.hasEventsUntil(time);
+      };
+      await page.settle();
+      server.isLate = true;
+      send(server, 5);
+      expect([await ask(5), page.datagrams]).toEqual([false, []]);
+      server.isLate = false;
+      server.notify();
+      expect([await ask(5), page.datagrams]).toEqual([true, [0, 1, 2, 3, 4]]);
+      expect(await ask(6)).toBe(false);
     });
   });
 

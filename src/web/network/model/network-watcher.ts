@@ -69,6 +69,9 @@ export class NetworkWatcher {
   private polledTimes: readonly number[] = [];
   /** Position in the event stream. If empty, the next watch starts at the oldest retained event. */
   private resumeToken = '';
+  /** Network time up to which the model is known to contain every event, in milliseconds. */
+  private completeUntil = -1;
+  private probe: Promise<unknown> | undefined;
   /** Aborts the current watch. */
   private connection = new AbortController();
   private readonly rumors: RumorLoader;
@@ -99,6 +102,29 @@ export class NetworkWatcher {
     return this.rumors.readArrivals(origin, id);
   }
 
+  /**
+   * Reports whether the model contains every event up to a network time. Idleness and late events look the same on the
+   * watch, so this method asks the server in the background. Call it again after the model's next update.
+   */
+  hasEventsUntil(time: number): boolean {
+    const polledAt = fromDuration(this.model.info.value?.time);
+    if (this.completeUntil < time && time <= polledAt)
+      this.probe ??= Promise.allSettled([this.probeBacklog(polledAt)]).then(() => (this.probe = undefined));
+    return time <= this.completeUntil;
+  }
+
+  /** Opens a second watch at the current position. An empty backlog proves that no event up to `polledAt` is pending. */
+  private async probeBacklog(polledAt: number): Promise<void> {
+    const call = new AbortController();
+    const request = { network: this.network, resumeToken: this.resumeToken, fromBeginning: true };
+    const signal = AbortSignal.any([this.stop, this.connection.signal, call.signal]);
+    for await (const { event } of this.api.networks.watchNetwork(request, { signal })) {
+      if (event.case === 'batch' && event.value.events.length === 0)
+        void this.model.enqueueUpdate(() => (this.completeUntil = polledAt));
+      if (event.case !== 'subscribed') return call.abort();
+    }
+  }
+
   /** Watches the network until the watcher is stopped, reconnecting after each failure. */
   private async keepWatching(): Promise<void> {
     while (!this.isStopped) {
@@ -125,8 +151,8 @@ export class NetworkWatcher {
       { network: this.network, resumeToken: this.resumeToken, fromBeginning: true },
       { signal },
     )) {
-      this.resumeToken = response.resumeToken;
       await this.handleResponse(response);
+      this.resumeToken = response.resumeToken;
       if (this.isStopped) return this.connection.abort();
       if (performance.now() < yieldAt) continue;
       await wait(0); // Yield so that the browser can render while a long backlog is processed.
