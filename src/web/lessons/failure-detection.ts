@@ -36,10 +36,13 @@ warmUp: 0
     {
       caption: `${SEED_NODE} has crashed, but no node knows that yet. Its neighbors wait for its keepalives, time out, and tell the others.`,
       isComplete: ({ model }) => isNoticedOrRunning(model, SEED_NODE),
+      conclude: ({ model }) =>
+        stateOf(model, SEED_NODE) === 'up'
+          ? undefined
+          : ['Every node notices', 'Every node noticed, and the cluster carries on.'],
     },
     {
-      caption: (runner) =>
-        `${runner.describeAnswer(1)}Every node noticed, and the cluster carries on without its seed. What will the nodes conclude if ${PAUSED_NODE} only pauses?`,
+      caption: `What will the nodes conclude if ${PAUSED_NODE} only pauses?`,
       answers: ['It is paused', 'It has failed', 'It is still alive'],
       onAnswer: ({ session: { api, name: network } }) =>
         api.networks.pauseNodes({ network, nodes: { names: [PAUSED_NODE] } }),
@@ -48,10 +51,13 @@ warmUp: 0
     {
       caption: `${PAUSED_NODE} is frozen, as in a long garbage collection. Click any node to see which members it considers alive.`,
       isComplete: ({ model }) => isNoticedOrRunning(model, PAUSED_NODE),
+      conclude: ({ model }) =>
+        stateOf(model, PAUSED_NODE) === 'up'
+          ? undefined
+          : ['It has failed', `A pause is as silent as a crash, so ${PAUSED_NODE} is marked as failed.`],
     },
     {
-      caption: (runner) =>
-        `${runner.describeAnswer(3)}They marked ${PAUSED_NODE} as failed, because a pause is as silent as a crash. What will happen when it resumes?`,
+      caption: `What will happen when ${PAUSED_NODE} resumes?`,
       answers: ['It stays failed', 'It is alive again'],
       onAnswer: ({ session: { api, name: network } }) =>
         api.networks.resumeNodes({ network, nodes: { names: [PAUSED_NODE] } }),
@@ -60,11 +66,9 @@ warmUp: 0
     {
       caption: `${PAUSED_NODE} has resumed and is opening new links.`,
       isComplete: ({ model }) => listsAllRunningNodes(model),
+      conclude: () => ['It is alive again', `${PAUSED_NODE} is back without a restart.`],
     },
-    {
-      caption: (runner) =>
-        `${runner.describeAnswer(5)}${PAUSED_NODE} is back without a restart. “Failed” only means unreachable: a crash, a pause and a partition look the same.`,
-    },
+    { caption: '“Failed” only means unreachable: a crash, a pause and a partition look the same.' },
   ],
 };
 

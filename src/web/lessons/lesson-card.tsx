@@ -2,9 +2,8 @@
 
 import { ArrowRight, GraduationCap } from 'lucide-preact';
 import { useEffect } from 'preact/hooks';
-import { fromDuration } from '../../../clients/typescript/src/durations.js';
 import { linkTo } from '../route.js';
-import { Badge } from '../ui/components.js';
+import { Badge, Callout } from '../ui/components.js';
 import { CommandButton, CommandError, useCommand } from '../ui/controls.js';
 import type { LessonRunner, TrialResult } from './lesson-runner.js';
 import { LESSONS, lessonNetworkName } from './lessons.js';
@@ -12,17 +11,22 @@ import { recordProgress } from './progress.js';
 
 /** Displays the caption, answer buttons and trial results for the current step of a lesson. */
 export function LessonCard({ runner }: { readonly runner: LessonRunner }) {
-  const { lesson, model, step, results, isFinished } = runner;
+  const { lesson, model, step, results, isFinished, choice, caption, session } = runner;
+  const { answer: given, isRight, text = '' } = runner.feedback.value ?? {};
   const answering = useCommand(); // All buttons share one command so that only one answer is processed at a time.
   useEffect(() => runner.update(), [runner, model.now, model.version.value]);
   // If this fails, the next network status update triggers a retry.
   useEffect(() => void runner.start().catch(() => {}), [runner, model.info.value]);
-  const isHistoryReady = fromDuration(model.info.value?.time) >= (lesson.historyMs ?? Number.POSITIVE_INFINITY);
-  // Errors are ignored because the connection banner reports a lost connection.
-  useEffect(() => void (isHistoryReady && runner.findAlteredRumors().catch(() => {})), [runner, isHistoryReady]);
+  useEffect(() => void (session.mentionedWords.value = `${caption} ${text}`.split(/\W+/)), [session, caption, text]);
+  const hasHistory = model.isWatched && model.lastEventAt >= (lesson.historyMs ?? Number.POSITIVE_INFINITY);
+  const needsExample = hasHistory && session.textComparison.value === undefined;
+  // Errors are ignored because the connection banner reports a lost connection, and reconnecting triggers a retry.
+  useEffect(() => void (needsExample && runner.showNextAlteredRumor().catch(() => {})), [runner, needsExample]);
   useEffect(() => {
     if (step !== lesson.steps[0]) recordProgress(lesson, isFinished ? 'completed' : 'started');
   }, [isFinished, lesson, step]);
+  const isRuledOut = (answer: string) => choice.value !== undefined && choice.value !== answer;
+  const choose = (answer: string) => answering.run(() => runner.answer(answer));
   return (
     <section class="caption lesson-card" aria-label={lesson.title}>
       {isFinished ? (
@@ -32,11 +36,20 @@ export function LessonCard({ runner }: { readonly runner: LessonRunner }) {
           Step {lesson.steps.indexOf(step) + 1} of {lesson.steps.length - 1}
         </Badge>
       )}
-      <p role="status">{runner.caption}</p>
+      <div role="status">
+        {given !== undefined ? (
+          <Callout tone={isRight ? 'good' : 'warn'} title={isRight ? 'Correct.' : 'Not quite.'}>
+            Your answer: <i>{given}</i>. {text}
+          </Callout>
+        ) : (
+          text !== '' && <Callout>{text}</Callout>
+        )}
+        <p>{caption}</p>
+      </div>
       {results.value.length > 0 && <Results results={results.value} />}
       <div class="answers">
-        {step.answers?.map((answer, number) => (
-          <CommandButton key={answer} onCommand={() => answering.run(() => runner.answer(number))}>
+        {step.answers?.map((answer) => (
+          <CommandButton key={answer} disabled={isRuledOut(answer)} onCommand={() => choose(answer)}>
             {answer}
           </CommandButton>
         ))}

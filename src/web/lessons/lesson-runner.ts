@@ -1,5 +1,6 @@
 // The lesson types and `LessonRunner`, the state machine that steps through a lesson. A step ends when its `isComplete`
-// condition holds for the network model or, if it has no condition, when the user answers.
+// condition holds for the network model or, if it has no condition, when the user answers. Events can be late by any
+// amount, so a condition that nothing has happened must use `NetworkWatcher.hasEventsUntil`.
 
 import { signal } from '@preact/signals';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
@@ -38,16 +39,21 @@ export interface LessonStep {
   readonly caption: string | ((runner: LessonRunner) => string);
   /** Possible answers, displayed as buttons. */
   readonly answers?: readonly string[];
-  /** Called with the index of the chosen answer. Typically sends a command to the network. */
-  readonly onAnswer?: (runner: LessonRunner, answer: number) => Promise<unknown>;
+  /** Called when the user answers. Typically sends a command to the network. */
+  readonly onAnswer?: (runner: LessonRunner) => Promise<unknown>;
   /** Reports whether the lesson can advance to the next step. If omitted, the step ends when the user answers. */
   readonly isComplete?: (runner: LessonRunner) => boolean;
+  /** Resolves the most recent question, if it still applies. Called once, so later events cannot change the result. */
+  readonly conclude?: (runner: LessonRunner) => Conclusion | undefined;
 }
+
+/** The answer that turned out to be right, and a description of what happened. */
+type Conclusion = readonly [rightAnswer: string, text: string];
 
 /** The subset of `NetworkSession` that a lesson uses. */
 type LessonSession = Pick<
   NetworkSession,
-  'api' | 'name' | 'model' | 'displayedRumor' | 'textComparison' | 'selectRumor'
+  'api' | 'name' | 'model' | 'watcher' | 'textComparison' | 'mentionedWords' | 'selectRumor'
 >;
 
 /** One of several network configurations that a lesson runs for comparison. */
@@ -66,11 +72,11 @@ export interface TrialResult {
 
 /** Tracks the user's progress through a lesson. Steps advance based on the state of the network, not on timers. */
 export class LessonRunner {
-  /** Index of the chosen answer for each step. */
-  private readonly answers: number[] = [];
+  /** The user's answer to the open question. In a lesson with a history, the answer is the name of a node. */
+  readonly choice = signal<string | undefined>(undefined);
+  /** The conclusion of the previous step or of a wrong guess. The answer is undefined after a page reload. */
+  readonly feedback = signal<{ answer: string | undefined; isRight: boolean; text: string } | undefined>(undefined);
   private readonly stepIndex = signal(0);
-  private readonly suspectNode = signal<string | undefined>(undefined);
-  private alteredRumors: RumorTextComparison[] = [];
   /** Results of the comparison trials that have finished so far. */
   readonly results = signal<readonly TrialResult[]>([]);
 
@@ -95,42 +101,41 @@ export class LessonRunner {
     return this.stepIndex.value === this.lesson.steps.length - 1;
   }
 
-  /** Name of the node that the user most recently guessed to be the one that alters messages. */
-  get suspect(): string | undefined {
-    return this.suspectNode.value;
-  }
-
   /** Caption of the current step. */
   get caption(): string {
     const { caption } = this.step;
     return typeof caption === 'string' ? caption : caption(this);
   }
 
-  /**
-   * Returns a sentence that repeats the user's answer to a step. Returns an empty string if no answer is recorded, for
-   * example after a page reload.
-   */
-  describeAnswer(index: number): string {
-    const answer = this.lesson.steps[index]?.answers?.[this.answers[index] ?? -1];
-    return answer === undefined ? '' : `Your answer: ${answer}. `;
-  }
-
   /** Advances past all completed steps. Call this whenever the network model changes. */
   update(): void {
-    while (this.model.isWatched && this.step.isComplete?.(this) === true) this.stepIndex.value++;
+    while (this.model.isWatched && this.step.isComplete?.(this) === true) this.conclude(1);
   }
 
-  async answer(number: number): Promise<void> {
-    const { step, stepIndex } = this;
-    this.answers[stepIndex.value] = number;
-    await step.onAnswer?.(this, number);
-    if (step.isComplete === undefined) stepIndex.value++;
-    this.update();
+  /** Replaces the feedback with the conclusion of the current step, and advances by the given number of steps. */
+  private conclude(steps: number): void {
+    const answer = this.choice.value;
+    const conclusion = this.step.conclude?.(this);
+    this.feedback.value = conclusion && { answer, isRight: answer === conclusion[0], text: conclusion[1] };
+    if (this.step.conclude !== undefined) this.choice.value = undefined;
+    this.stepIndex.value += steps;
+  }
+
+  /** Answers the open question, unless it has been answered. A step with a single button has no question. */
+  async answer(answer: string): Promise<void> {
+    const { step, choice } = this;
+    if (choice.value !== undefined) return;
+    if (step.answers?.length !== 1) choice.value = answer;
+    await step.onAnswer?.(this).catch((error: unknown) => {
+      choice.value = undefined;
+      throw error;
+    });
+    if (step.isComplete === undefined) this.conclude(1);
   }
 
   selectSuspect(node: string): void {
-    this.suspectNode.value = node;
-    this.update();
+    this.choice.value = node;
+    if (!this.isFinished) this.conclude(this.step.isComplete?.(this) === true ? 1 : 0);
   }
 
   /**
@@ -155,8 +160,9 @@ export class LessonRunner {
   }
 
   /** Replays the spread of the next altered rumor, wrapping around after the last one. */
-  private showNextAlteredRumor(): void {
-    const { session, alteredRumors, model } = this;
+  async showNextAlteredRumor(): Promise<void> {
+    const { session, model } = this;
+    const alteredRumors = await this.findAlteredRumors();
     const shown = session.textComparison.value?.rumor;
     const altered = alteredRumors[(alteredRumors.findIndex(({ rumor }) => rumor === shown) + 1) % alteredRumors.length];
     if (altered === undefined) return;
@@ -187,14 +193,13 @@ export class LessonRunner {
     return { label, reached: Math.round(upNodeCount * (1 - residue)), nodes: upNodeCount, packetCount: datagrams };
   }
 
-  /**
-   * Fetches every node's messages, finds the rumors whose text differs between nodes, and replays one of those rumors.
-   */
-  async findAlteredRumors(): Promise<void> {
+  /** Fetches every node's messages and returns the rumors whose text differs between nodes. */
+  private async findAlteredRumors(): Promise<readonly RumorTextComparison[]> {
     const { api, name: network } = this.session;
     const { nodes, rumors } = this.model;
     const lists = await Promise.all(nodes.names.map((node) => api.node({ network, node }).listMessages({})));
-    this.alteredRumors = rumors.newest.flatMap((rumor) => {
+    await this.model.enqueueUpdate(() => {}); // Packets bypass the queue, so earlier deliveries may still be in it.
+    const altered = rumors.newest.flatMap((rumor) => {
       const texts = lists.map(
         ({ messages }) => messages.find((each) => originOf(each) === rumor.origin && each.id === rumor.id)?.text,
       );
@@ -208,7 +213,6 @@ export class LessonRunner {
     const unevenness = ({ isOriginal }: RumorTextComparison): number =>
       Math.abs([...isOriginal.values()].filter(Boolean).length - isOriginal.size / 2);
     // Show the clearest examples first. A rumor is clearest if about half of the nodes have an altered copy.
-    this.alteredRumors.sort((a, b) => unevenness(a) - unevenness(b));
-    this.showNextAlteredRumor();
+    return altered.sort((a, b) => unevenness(a) - unevenness(b));
   }
 }

@@ -6,7 +6,7 @@ import type { Api } from '../api/api.js';
 import type { NetworkModel } from '../network/model/network-model.js';
 import type { TrackedRumor } from '../network/model/rumors.js';
 import { failureDetectionLesson } from './failure-detection.js';
-import type { Lesson } from './lesson-runner.js';
+import type { Lesson, LessonRunner } from './lesson-runner.js';
 
 /** The introductory lesson, which opens if the server has no networks. */
 export const INTRO_LESSON: Lesson = {
@@ -70,21 +70,20 @@ warmUp: 0
     {
       caption:
         'Each node forwards a rumor to one neighbor and flips a coin. On heads, it forwards the rumor again. How many nodes will a rumor from n1 reach?',
-      answers: ['All 20', 'Most of them', 'Only a few'],
+      answers: ['All 20', 'Most of them', 'Half or fewer'],
       onAnswer: (runner) => runner.publishFrom('n1'),
-      isComplete: ({ model }) => model.rumors.newest.length > 0,
+      isComplete: ({ model }) => rumorFrom(model, 'n1') !== undefined,
     },
-    { caption: 'Wait until the rumor stops spreading.', isComplete: ({ model }) => isQuiet(model) },
     {
-      caption: (runner) => {
-        const known = countHolders(runner.model);
-        const result =
-          known === 20
-            ? 'By luck, the rumor reached all 20 nodes'
-            : `The rumor reached ${known} of 20 nodes and stopped`;
-        return `${runner.describeAnswer(0)}${result}. Random forwarding is cheap but unreliable.`;
+      caption: 'Wait until the rumor stops spreading.',
+      isComplete: (runner) => hasStopped(runner, 'n1'),
+      conclude: ({ model }) => {
+        const count = countHolders(model, 'n1');
+        if (count === 20) return ['All 20', 'By luck, the rumor reached all 20 nodes.'];
+        return [count > 10 ? 'Most of them' : 'Half or fewer', `The rumor reached ${count} of 20 nodes and stopped.`];
       },
     },
+    { caption: 'Random forwarding is cheap but unreliable.' },
   ],
 };
 
@@ -122,24 +121,25 @@ timeline:
       caption: 'The dashed links drop all packets. Which nodes will receive a rumor from west2?',
       answers: ['All nodes', 'Only the west', 'None'],
       onAnswer: (runner) => runner.publishFrom('west2'),
-      isComplete: ({ model }) => model.rumors.newest.length > 0,
+      isComplete: ({ model }) => rumorFrom(model, 'west2') !== undefined,
     },
-    { caption: 'The rumor spreads from neighbor to neighbor.', isComplete: ({ model }) => countHolders(model) >= 5 },
     {
-      caption:
-        'Only the west has the rumor. If the links are healed and the rumor is not published again, will it reach the east?',
+      caption: 'The rumor spreads from neighbor to neighbor.',
+      isComplete: ({ model }) => countHolders(model, 'west2') >= 5,
+      conclude: () => ['Only the west', 'Only the west has the rumor.'],
+    },
+    {
+      caption: 'If the links are healed and the rumor is not published again, will it reach the east?',
       answers: ['Yes', 'No'],
       onAnswer: (runner) => runner.heal(),
       isComplete: ({ model }) => model.changes.faults.size === 0,
     },
     {
       caption: 'The links are healed. Neighbors now compare which messages they have.',
-      isComplete: ({ model }) => isFullyDelivered(model.rumors.newest[0], model),
+      isComplete: ({ model }) => isFullyDelivered(rumorFrom(model, 'west2'), model),
+      conclude: () => ['Yes', 'The rumor reached every node.'],
     },
-    {
-      caption: (runner) =>
-        `${runner.describeAnswer(2)}The rumor reached every node because neighbors compare messages and fill in the gaps.`,
-    },
+    { caption: 'Neighbors compare their messages and fill in the gaps, so a partition only delays a rumor.' },
   ],
 };
 
@@ -160,7 +160,7 @@ workload: { from: ann, once: 500 ms, text: remember me }
   steps: [
     {
       caption: 'Node ann publishes one message.',
-      isComplete: ({ model }) => isFullyDelivered(model.rumors.newest[0], model),
+      isComplete: ({ model }) => isFullyDelivered(rumorFrom(model, 'ann'), model),
     },
     {
       caption: 'Next, ann will crash and lose all her data. What will she recover after she restarts?',
@@ -174,12 +174,10 @@ workload: { from: ann, once: 500 ms, text: remember me }
     },
     {
       caption: 'Node ann has restarted with no data and is syncing with her neighbors.',
-      isComplete: ({ model }) => isFullyDelivered(model.rumors.newest[0], model),
+      isComplete: ({ model }) => isFullyDelivered(rumorFrom(model, 'ann'), model),
+      conclude: () => ['Her own message', 'The neighbors of ann sent her own message back.'],
     },
-    {
-      caption: (runner) =>
-        `${runner.describeAnswer(1)}Her neighbors sent her own message back. Replicated data survives a crash.`,
-    },
+    { caption: 'Replicated data survives a crash.' },
   ],
 };
 
@@ -193,7 +191,7 @@ const trafficLesson: Lesson = {
   steps: [
     {
       caption: 'Node n1 publishes one message. In this network, neighbors never compare which messages they have.',
-      isComplete: ({ model }) => isQuiet(model),
+      isComplete: (runner) => hasStopped(runner, 'n1'),
     },
     {
       caption:
@@ -205,14 +203,13 @@ const trafficLesson: Lesson = {
           { label: 'Once a second', file: trafficFile(1_000) },
           { label: '20 times a second', file: trafficFile(50) },
         ]),
-    },
-    {
-      caption: (runner) => {
-        const [never] = runner.results.value;
-        const isLucky = never !== undefined && never.reached === never.nodes;
-        return `${runner.describeAnswer(1)}${isLucky ? 'By luck, no comparison was needed' : 'Without comparisons, some nodes miss the message, as shown below'}. Comparing too often wastes packets.`;
+      conclude: ({ results }) => {
+        const best = results.value.find(({ reached, nodes }) => reached === nodes)?.label;
+        if (best === 'Never') return [best, 'By luck, no comparison was needed.'];
+        return best === undefined ? undefined : [best, `“${best}” was enough to reach every node.`];
       },
     },
+    { caption: 'Comparisons make delivery reliable, but too many waste packets.' },
   ],
 };
 
@@ -253,18 +250,19 @@ workload: { every: 500 ms, messages: 12, start: 100 ms, text: "Train {n} leaves 
 `,
   steps: [
     {
-      caption: ({ suspect, seed }) =>
-        suspect === undefined || suspect === lyingNodeFor(seed)
-          ? 'One node alters the messages that it forwards. Purple nodes received an altered copy. Click the lying node.'
-          : `${suspect} forwards messages unchanged. Look for the place where blue turns purple.`,
+      caption:
+        'One node alters the messages that it forwards. Purple nodes received an altered copy. Click the lying node.',
       answers: ['Show another message'],
-      onAnswer: (runner) => runner.findAlteredRumors(),
-      isComplete: ({ suspect, seed }) => suspect === lyingNodeFor(seed),
+      onAnswer: (runner) => runner.showNextAlteredRumor(),
+      isComplete: ({ choice, seed }) => choice.value === lyingNodeFor(seed),
+      conclude: ({ choice: { value: suspect }, seed }) => [
+        lyingNodeFor(seed),
+        suspect === lyingNodeFor(seed)
+          ? `Node ${suspect} received the original but forwarded an altered copy.`
+          : `Node ${suspect} forwards messages unchanged. Look for the place where blue turns purple.`,
+      ],
     },
-    {
-      caption: ({ suspect }) =>
-        `Correct: ${suspect} received the original but forwarded an altered copy. Only a signature would let receivers detect this.`,
-    },
+    { caption: 'Only a signature would let receivers detect an altered message.' },
   ],
 };
 
@@ -320,23 +318,27 @@ export async function openLesson({ networks }: Api, lesson: Lesson, seed: number
   });
 }
 
-/**
- * Counts the running nodes that have the newest rumor at the displayed time, which lags slightly behind the network.
- */
-function countHolders({ rumors, changes, now }: NetworkModel): number {
-  return rumors.newest[0]?.countReplicas(changes.states, now) ?? 0;
+/** Returns the first rumor that a node published. The user may have published other rumors by clicking on nodes. */
+function rumorFrom({ rumors, nodes }: NetworkModel, name: string): TrackedRumor | undefined {
+  return rumors.newest.findLast(({ source, isComplete }) => isComplete && source === nodes.find(name));
 }
 
+/** Counts the running nodes that have a node's first rumor at the displayed time. */
+function countHolders(model: NetworkModel, name: string): number {
+  return rumorFrom(model, name)?.countReplicas(model.changes.states, model.now) ?? 0;
+}
+
+/** Reports whether every running node has a rumor at the displayed time, and has not lost it in a later restart. */
 function isFullyDelivered(rumor: TrackedRumor | undefined, { changes: { states }, now }: NetworkModel): boolean {
-  return rumor !== undefined && states.every((state, node) => state !== 'up' || rumor.isStoredAt(node, now));
+  const isStored = (node: number) => rumor?.isStoredAt(node, now) === true && rumor.isStoredAt(node);
+  return rumor !== undefined && states.every((state, node) => state !== 'up' || isStored(node));
 }
 
-/** Network time without packets after which a rumor is considered to have stopped spreading, in milliseconds. */
+/** Network time without events after which a rumor is considered to have stopped spreading, in milliseconds. */
 const QUIET_PERIOD_MS = 600;
 
-function isQuiet({ packets, playback, rumors }: NetworkModel): boolean {
-  const since = playback.endTime - QUIET_PERIOD_MS;
-  return (
-    (rumors.newest[0]?.publishedAt ?? since) < since && packets.countBetween(since, Number.POSITIVE_INFINITY) === 0
-  );
+/** Reports whether a node has published a rumor and the network has since become quiet. */
+function hasStopped({ model, session: { watcher } }: LessonRunner, name: string): boolean {
+  const quietAt = model.lastEventAt + QUIET_PERIOD_MS;
+  return rumorFrom(model, name) !== undefined && watcher.hasEventsUntil(quietAt) && model.now >= quietAt;
 }

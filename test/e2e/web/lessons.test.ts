@@ -72,9 +72,9 @@ test("an interactive lesson shows the result of each of the user's guesses and k
   const canvasBounds = () => page.locator('canvas').boundingBox();
   await page.getByRole('button', { name: 'Only the west' }).click();
   const before = await canvasBounds();
-  await page.getByText('Only the west has the rumor').waitFor();
+  await page.getByText('Correct. Your answer: Only the west. Only the west has the rumor').waitFor();
   await page.getByRole('button', { name: 'No', exact: true }).click();
-  await page.getByText('Your answer: No. The rumor reached every node').waitFor();
+  await page.getByText('Not quite. Your answer: No. The rumor reached every node').waitFor();
   expect(await canvasBounds()).toEqual(before);
   expect(await namesOnNodes(page)).toEqual([]);
   await page.getByRole('link', { name: 'Next: Recover lost data' }).click();

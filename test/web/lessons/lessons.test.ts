@@ -4,7 +4,8 @@ import { readFileSync } from 'node:fs';
 import { createGrpcTransport } from '@connectrpc/connect-node';
 import { signal } from '@preact/signals';
 import { expect, test } from 'vitest';
-import { toDuration } from '../../../clients/typescript/src/durations.js';
+import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
+import type { NetworkEvent } from '../../../src/gen/web/peerster/v1alpha/network_pb.js';
 import { Api } from '../../../src/web/api/api.js';
 import { type Lesson, LessonRunner } from '../../../src/web/lessons/lesson-runner.js';
 import {
@@ -16,6 +17,7 @@ import {
 } from '../../../src/web/lessons/lessons.js';
 import { describeAgreement, measureAgreement } from '../../../src/web/network/cluster/agreement.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
+import type { NetworkWatcher } from '../../../src/web/network/model/network-watcher.js';
 import type { RumorTextComparison } from '../../../src/web/network/session.js';
 import { startTestServer } from '../../testbed/server/test-server.js';
 
@@ -39,8 +41,14 @@ const SEED = 1;
 class LessonDriver {
   readonly model = new NetworkModel();
   readonly textComparison = signal<RumorTextComparison | undefined>(undefined);
+  readonly mentionedWords = signal<readonly string[]>([]);
   readonly runner: LessonRunner;
   readonly name: string;
+  /** Network time by which events reach the model later than the clock does, in milliseconds. */
+  eventDelayMs = 0;
+  readonly watcher = { hasEventsUntil: (time: number) => time <= this.completeUntil } as NetworkWatcher;
+  private completeUntil = 0;
+  private readonly lateEvents: NetworkEvent[] = [];
   private resumeToken = '';
 
   private constructor(
@@ -66,21 +74,26 @@ class LessonDriver {
     return driver;
   }
 
-  readonly displayedRumor = undefined;
-
   selectRumor(): void {}
 
-  /** Advances the network until the lesson's caption contains the given text. */
+  /** The feedback followed by the caption. */
+  get text(): string {
+    const { feedback, caption } = this.runner;
+    const { answer, isRight, text = '' } = feedback.value ?? {};
+    return `${answer === undefined ? '' : `${isRight ? 'Right' : 'Wrong'}: ${answer}. `}${text} ${caption}`;
+  }
+
+  /** Advances the network until the lesson's feedback or caption contains the given text. */
   async advanceUntil(caption: string): Promise<void> {
-    for (let waited = 0; !this.runner.caption.includes(caption); waited += STEP_MS) {
-      if (waited > 10_000)
-        throw new Error(`expected the caption to contain "${caption}", got "${this.runner.caption}"`);
+    for (let waited = 0; !this.text.includes(caption); waited += STEP_MS) {
+      if (waited > 10_000) throw new Error(`expected the lesson to contain "${caption}", got "${this.text}"`);
       await this.advance(STEP_MS);
     }
   }
 
   async answer(answer: string): Promise<void> {
-    await this.runner.answer((this.runner.step.answers ?? []).indexOf(answer));
+    if (!this.runner.step.answers?.includes(answer)) throw new Error(`the lesson does not offer "${answer}"`);
+    await this.runner.answer(answer);
     await this.advance(1);
   }
 
@@ -95,10 +108,14 @@ class LessonDriver {
     })) {
       this.resumeToken = resumeToken;
       if (item.case !== 'batch') continue;
-      for (const event of item.value.events) model.add(event);
+      this.lateEvents.push(...item.value.events);
       if (item.value.events.length === 0) break;
     }
-    model.setSnapshot(snapshot);
+    this.completeUntil = fromDuration(snapshot.network?.time) - this.eventDelayMs;
+    const due = this.lateEvents.filter(({ time }) => fromDuration(time) <= this.completeUntil);
+    for (const event of this.lateEvents.splice(0, due.length)) model.add(event);
+    if (this.eventDelayMs === 0) model.setSnapshot(snapshot);
+    else if (snapshot.network !== undefined) model.setInfo(snapshot.network);
     model.tick(2_000); // Let playback catch up with the network.
     this.runner.update();
   }
@@ -128,25 +145,53 @@ test('the lesson on random spreading reports that the rumor missed some nodes', 
   await driver.advance(10_000);
   expect(driver.runner.isFinished).toBe(false);
   driver.model.isWatched = true;
-  await driver.advanceUntil('Your answer: All 20. The rumor reached 1');
-  expect(driver.runner.caption).toMatch(/1\d of 20 nodes and stopped/);
+  await driver.advanceUntil('Wrong: All 20. The rumor reached 1');
+  const { text } = driver;
+  expect(text).toMatch(/1\d of 20 nodes and stopped/);
+  await driver.runner.publishFrom('n2'); // The user clicks a node.
+  await driver.advance(STEP_MS);
+  expect(driver.text).toBe(text);
 });
+
+test.for(LESSONS.filter(({ historyMs }) => historyMs === undefined))(
+  'the lesson $title draws the same conclusions if its events are late',
+  { tags: ['slow'] },
+  async (lesson) => {
+    const complete = async (eventDelayMs: number): Promise<readonly string[]> => {
+      const driver = await LessonDriver.start(lesson);
+      const { runner, model } = driver;
+      driver.eventDelayMs = eventDelayMs;
+      const conclusions = new Set<string>();
+      while (!runner.isFinished) {
+        const [answer] = runner.step.answers ?? [];
+        if (answer !== undefined) await driver.answer(answer); // Repeated while the events of the answer are late.
+        await driver.advance(STEP_MS);
+        const holders = model.rumors.newest.map((rumor) => rumor.countReplicas(model.changes.states));
+        if (runner.feedback.value !== undefined) conclusions.add(`${driver.text} Holders: ${holders.join()}`);
+      }
+      return [...conclusions];
+    };
+    expect(await complete(3_000)).toEqual(await complete(0));
+  },
+);
 
 test('the partition lesson ends when the rumor crosses the healed partition', { tags: ['slow'] }, async () => {
   const driver = await LessonDriver.start(LESSONS[1] as Lesson);
   await driver.answer('Only the west');
-  await driver.advanceUntil('Only the west has the rumor');
+  await driver.advanceUntil('Right: Only the west. Only the west has the rumor');
   await driver.advance(5_000);
   expect(driver.runner.isFinished).toBe(false);
   await driver.answer('No');
-  await driver.advanceUntil('Your answer: No. The rumor reached every node');
+  await driver.advanceUntil('Wrong: No. The rumor reached every node');
 });
 
 test('the recovery lesson ends when the restarted node gets its message back', { tags: ['slow'] }, async () => {
   const driver = await LessonDriver.start(LESSONS[2] as Lesson);
   await driver.advanceUntil('What will she recover after she restarts?');
+  driver.model.playback.seek(driver.model.now - 1); // The display still shows the time before the crash.
   await driver.answer('Nothing');
-  await driver.advanceUntil('Her neighbors sent her own message back');
+  expect(driver.runner.isFinished).toBe(false);
+  await driver.advanceUntil('Wrong: Nothing. The neighbors of ann sent her own message back');
 });
 
 test('the lesson on traffic compares three trial runs and then deletes their networks', {
@@ -159,6 +204,7 @@ test('the lesson on traffic compares three trial runs and then deletes their net
   const [never, sometimes, often] = driver.runner.results.value;
   expect([never?.reached, sometimes?.reached, often?.reached]).toEqual([shown, 20, 20]);
   expect(never?.reached).toBeLessThan(20);
+  expect(driver.text).toContain('Wrong: Never. “Once a second” was enough');
   expect(sometimes?.packetCount).toBeLessThan((often?.packetCount ?? 0) / 4);
   await expect(driver.api.networks.getNetwork({ network: 'net1' })).rejects.toThrow('no network exists yet');
 });
@@ -167,7 +213,8 @@ test('the lesson about a lying node ends when the user selects the node that alt
   tags: ['slow'],
 }, async () => {
   const driver = await LessonDriver.start(LESSONS[4] as Lesson);
-  await driver.runner.findAlteredRumors();
+  const frames = setInterval(() => driver.model.tick(STEP_MS));
+  await driver.runner.showNextAlteredRumor().finally(() => clearInterval(frames));
   const { rumor, isOriginal } = driver.textComparison.value as RumorTextComparison;
   const { nodes } = driver.model;
   const altered = nodes.names.filter((_, node) => isOriginal.get(node) === false);
@@ -177,8 +224,10 @@ test('the lesson about a lying node ends when the user selects the node that alt
     .filter((from) => isOriginal.get(from) === true);
   expect(new Set(nodes.namesOf(changedBy))).toEqual(new Set(['bob']));
   driver.runner.selectSuspect('ann');
-  expect(driver.runner.caption).toContain('ann forwards messages unchanged');
+  expect(driver.text).toContain('Wrong: ann. Node ann forwards messages unchanged');
   driver.runner.selectSuspect('bob');
+  driver.runner.selectSuspect('cem');
+  expect(driver.text).toContain('Right: bob. Node bob received');
   expect(driver.runner.isFinished).toBe(true);
 });
 
@@ -195,10 +244,10 @@ test.for([1, 2, 3, 4])(
     expect(findings()).toEqual(['All 12 nodes list each other as alive']);
     await driver.answer('The cluster falls apart');
     expect(findings()).toEqual(['0 of 11 nodes have noticed that n1 failed']);
-    await driver.advanceUntil('Your answer: The cluster falls apart. Every node noticed');
+    await driver.advanceUntil('Wrong: The cluster falls apart. Every node noticed');
     expect(findings()).toEqual(['All 11 nodes have noticed that n1 failed']);
     await driver.answer('It is paused');
-    await driver.advanceUntil('What will happen when it resumes?');
+    await driver.advanceUntil('What will happen when n7 resumes?');
     expect(findings()[0]).toBe('All 10 nodes have marked n7 (paused) as failed');
     await driver.advance(10_000); // The user takes a while to answer.
     await driver.answer('It stays failed');

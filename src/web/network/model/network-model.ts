@@ -101,6 +101,8 @@ export class NetworkModel {
    * idle.
    */
   isWatched = true;
+  /** Network time of the newest event in the model, in milliseconds. */
+  lastEventAt = 0;
   /** Number of events that the server discarded before the UI could read them. */
   readonly missed = signal(0);
   /**
@@ -113,7 +115,6 @@ export class NetworkModel {
   private readonly pendingUpdates: (() => void)[] = [];
   /** Real time since `version` was last updated, in milliseconds. */
   private sinceVersion = 0;
-  private lastEventAt = 0;
 
   /** The earliest network time for which data is available, in milliseconds. */
   get startTime(): number {
@@ -188,7 +189,7 @@ export class NetworkModel {
   /** Applies an event. For a fault event, call `setFaults` with the fault's description first. */
   add({ time, node: name, payload }: NetworkEvent): void {
     const at = fromDuration(time);
-    this.lastEventAt = at;
+    this.lastEventAt = Math.max(this.lastEventAt, at);
     const node = name === '' ? -1 : this.nodes.intern(name);
     this.playback.onEvent(at);
     if (payload.case === 'packet') {

@@ -62,11 +62,6 @@ export class PacketHistory {
     return this.toRanges(first, this.firstSince(at));
   }
 
-  /** Counts the retained packets that were sent between two times, inclusive. */
-  countBetween(from: number, until: number): number {
-    return this.firstSince(until + 1) - this.firstSince(from);
-  }
-
   /** Converts the sequence numbers [first, end) to buffer ranges. Returns two ranges if the buffer wraps around. */
   toRanges(first: number, end: number): BufferRange[] {
     const [start, count] = [first % CAPACITY, Math.max(0, end - first)];
