@@ -4,7 +4,7 @@
 CHECKS := $(shell sed -n 's/^verify-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 # The checks that use PEERSTER_DEFAULT_SEED. `make verify` draws and prints a random seed only for these checks.
 SEEDED_CHECKS := extended simulation membership engines clients determinism fuzz crash-recovery soak exactly-once \
-	sweep-resume checker-accuracy false-positives figures
+	sweep-resume checker-accuracy false-positives figures browsers
 FIGURES := $(shell sed -n 's/^figure-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 TASKS := $(CHECKS:%=verify-%) $(FIGURES:%=figure-%)
 .PHONY: $(TASKS)
@@ -217,6 +217,13 @@ verify-grading-variants:
 verify-docs-overflow:
 	$(call reject-args)
 	@node scripts/verify/docs-overflow.mjs
+
+## Completes every lesson at four screen sizes, and runs working and failing strategies, in Firefox and in Chromium.
+## Duration: 15 minutes
+## Requires: Firefox, geckodriver and Chromium; on Linux without a display, also Xvfb and Mesa for WebGL in Firefox
+## ARGS: [NAME_SUBSTRING]...
+verify-browsers:
+	@$(if $(DISPLAY),,$(if $(shell command -v xvfb-run),xvfb-run --auto-servernum)) node scripts/verify/browsers/main.mjs $(ARGS)
 
 ## Tests the image, the Compose file, and backup and restore from examples/containers.
 ## Duration: minutes

@@ -54,6 +54,9 @@ jobs:
           node-version: 26
       - if: ${{ matrix.check == 'wine' }}
         run: sudo apt-get install --yes --no-install-recommends wine wine64
+      # The runner image includes Firefox, geckodriver and Xvfb.
+      - if: ${{ matrix.check == 'browsers' }}
+        run: sudo apt-get install --yes --no-install-recommends libegl1 libgl1-mesa-dri
       - if: ${{ matrix.check == 'kubernetes' || matrix.check == 'wine' }}
         uses: mamba-org/setup-micromamba@v3
       - name: Run the check

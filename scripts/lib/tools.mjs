@@ -12,6 +12,7 @@ const UNSHARE = ['unshare', '--map-root-user', '--net', '--pid', '--fork', '--mo
 const TOOLS = {
   cargo: { name: 'Cargo', probe: ['cargo', '--version'], packages: 'cargo' },
   curl: { name: 'curl', probe: ['curl', '--version'], packages: 'curl' },
+  firefox: { name: 'Firefox', probe: ['firefox', '--version'], packages: 'firefox-esr' },
   git: { name: 'Git', probe: ['git', '--version'], packages: 'git' },
   go: { name: 'Go 1.25 or newer', probe: ['go', 'list', '-C', GO_CLIENT, '-m'], packages: 'golang-go' },
   ip: { name: 'iproute2', probe: ['ip', '-V'], packages: 'iproute2' },
