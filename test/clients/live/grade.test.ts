@@ -92,6 +92,15 @@ test.concurrent('grade fails a program that does not start and reports its outpu
   expect([result.exitCode, String(result)]).toEqual([1, expect.stringContaining('no thanks')]);
 });
 
+test.concurrent('grade fails a program that exits before the check kills its node', async () => {
+  const external = { node: 'node node.mjs', directory: 'test/fixtures/stdio-node', programInterface: STDIO };
+  const result = await grade({ ...line(2), external }, async (network) => {
+    await expect(network.node('n1').send('end')).rejects.toThrow(); // The program exits on this message.
+    return network.kill('n1');
+  });
+  expect(String(result)).toMatch(/^FAIL\n.*n1 exited/);
+});
+
 test.concurrent('grade runs a stdio node in virtual time', async () => {
   const external = { node: 'node node.mjs', directory: 'test/fixtures/stdio-node', programInterface: STDIO };
   const result = await grade({ ...line(3), external }, async (network) => {

@@ -227,7 +227,7 @@ function checkLinkEnds(a: string, b: string): void {
 /**
  * Returns the selected nodes that the command can change. If the selection has a `count`, only these nodes are sampled.
  * Throws INVALID_STATE if the command cannot change a node that is selected by name, or any node at all, because a test
- * would otherwise pass without the fault that it meant to inject.
+ * would otherwise pass without the fault that it meant to inject. Throws PROGRAM_FAILED if that node has exited by itself.
  */
 function selectToChange(
   hosted: HostedNetwork,
@@ -248,6 +248,9 @@ function selectToChange(
   const isIneffective = eligible.length === 0 && !isCleanup;
   const refused = selected.find((node) => !canChange(node) && (named.has(node) || isIneffective));
   if (refused === undefined) return eligible;
+  // A grader must not mistake the exit of a submission for an invalid call of its own.
+  const failure = hosted.network.evidence.failedNodes.get(refused);
+  if (failure !== undefined) throw new PeersterError('PROGRAM_FAILED', `cannot ${command} the node: ${failure}`);
   const state = engine.state(refused);
   throw new PeersterError(
     'INVALID_STATE',
