@@ -71,13 +71,14 @@ func Grade(ctx context.Context, run GradeFunc, options ...NetworkOption) (*RunRe
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), responseTimeout)
 	defer cancel()
 	for i, failure := range failures {
+		failure = fmt.Sprintf("%.*s", min(maxFailureLength, maxTotalLength/len(failures)), failure)
 		failures[i] = strings.ToValidUTF8(failure, "?") // Protobuf rejects other strings.
 	}
 	return network.Result(ctx, failures...)
 }
 
-// maxErrorLength limits the characters of an error in a result. A submission could otherwise exceed the request size.
-const maxErrorLength = 10_000
+// Maximum characters of one failure and of all failures. A submission could otherwise exceed the request size.
+const maxFailureLength, maxTotalLength = 10_000, 500_000
 
 // collectFailures calls run on its own goroutine, because runtime.Goexit in a handler also ends the caller of the loop.
 func collectFailures(ctx context.Context, run GradeFunc, network *Network) ([]string, error) {
@@ -97,7 +98,7 @@ func collectFailures(ctx context.Context, run GradeFunc, network *Network) ([]st
 	default:
 		message = "the grading function failed: " + err.Error()
 	}
-	return append(slices.Clone(failures), fmt.Sprintf("%.*s", maxErrorLength, message)), nil
+	return append(slices.Clone(failures), message), nil
 }
 
 // SendFromAll publishes the message "from NAME" at every running node, and returns the texts for [CheckDelivery].
@@ -130,7 +131,7 @@ func CheckDelivery(ctx context.Context, network *Network, texts []string) (failu
 			if err != nil {
 				return nil, err
 			}
-			if message.Gap == nil {
+			if message.Kind == MessageRumor {
 				delivered = append(delivered, message.GetText())
 			}
 		}

@@ -74,7 +74,10 @@ func TestGradeCountsBugsOfASubmissionAsFailures(t *testing.T) {
 		"panic: in a handler": runInHandler(func(context.Context) error { panic("in a handler") }),
 		"Goexit":              runInHandler(func(context.Context) error { runtime.Goexit(); return nil }),
 		"panic: in a method":  func(context.Context, *peerster.Network) ([]string, error) { panic("in a method") },
-		"from a method":       func(context.Context, *peerster.Network) ([]string, error) { return nil, errors.New("from a method") },
+		"many long failures": func(context.Context, *peerster.Network) ([]string, error) {
+			return slices.Repeat([]string{strings.Repeat("many long failures ", 500)}, 600), nil
+		},
+		"from a method": func(context.Context, *peerster.Network) ([]string, error) { return nil, errors.New("from a method") },
 	} {
 		if result := grade(t, run); result.ExitCode != 1 || !strings.Contains(result.String(), reason) {
 			t.Errorf("want a failure with %q, got %.200s", reason, result)

@@ -6,7 +6,7 @@ import { Writable } from 'node:stream';
 import type { SendMessageRequest } from '../../../src/gen/peerster/v1/node.js';
 import type * as api from '../../../src/gen/peerster/v1alpha/network.js';
 import { fromDuration } from './durations.js';
-import { LONE_SURROGATE } from './options.js';
+import { LONE_SURROGATE, toReportText } from './options.js';
 
 const MAX_PAYLOAD_BYTES = 8_192;
 /** Keeps a line below the size of the largest message. The trace shortens a long line further. */
@@ -60,7 +60,7 @@ export function toBestEffortSend(request: SendMessageRequest): api.BestEffortSen
 
 /** Limits the length of a text, and replaces unpaired surrogates. */
 export function toTraceText(text: string): string {
-  return Buffer.from(text.slice(0, MAX_LOG_CHARACTERS)).toString();
+  return toReportText(text, MAX_LOG_CHARACTERS);
 }
 
 /** Returns a console that passes each line to `write`, with the level of the method that has logged it. */

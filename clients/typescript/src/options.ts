@@ -98,6 +98,11 @@ function findLoneSurrogate(value: unknown): string | undefined {
   return undefined;
 }
 
+/** Shortens a text for a report, and replaces lone surrogates, which a request cannot contain. */
+export function toReportText(text: string, maxLength: number): string {
+  return Buffer.from(text.slice(0, maxLength)).toString();
+}
+
 /** Throws `TypeError` for a payload that would be converted to a text such as "[object Object]". */
 export function requirePayload(name: string, payload: unknown): void {
   if (typeof payload === 'string' || isUint8Array(payload)) return;

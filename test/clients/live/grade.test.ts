@@ -49,6 +49,7 @@ function fail(message: string): never {
 
 test.concurrent.for<[string, (app: Application) => unknown]>([
   ['a long error', () => fail(`a long error${'x'.repeat(5_000_000)}`)],
+  ['a lone surrogate', () => fail('a lone surrogate \ud83d')],
   ['process.exit(0)', () => process.exit(0)],
   ['unhandled rejection', ({ node }) => void node.send('x'.repeat(1_000_000))],
   ['uncaught exception', () => new Promise(() => setTimeout(fail, 0, 'in a timer'))],
@@ -60,6 +61,18 @@ test.concurrent.for<[string, (app: Application) => unknown]>([
     return [];
   });
   expect([result.outcome, result.reasons]).toEqual(['FAIL', [expect.stringContaining(reason)]]);
+});
+
+test.concurrent('grade returns FAIL if the failures exceed the size of a request', async () => {
+  const result = await grade(line(2), async () => Array.from({ length: 600 }, () => '😀'.repeat(5_000)));
+  expect([result.outcome, result.reasons[0]]).toEqual(['FAIL', expect.stringContaining('😀😀')]);
+});
+
+test.concurrent('checkDelivery does not report the notice of a truncated log as a message', async () => {
+  await using network = await startNetwork({ nodes: 1, cluster: 'c', settings: { maxLogEntries: 10 } });
+  const texts = Array.from({ length: 40 }, (_, index) => String(index));
+  for (const text of texts) await network.node('n1').send(text);
+  expect(await checkDelivery(network, texts)).toEqual([expect.stringContaining('n1 is missing')]);
 });
 
 test.concurrent('grade counts an error outside a handler as a failure', async () => {

@@ -8,7 +8,7 @@ import {
 } from '../../../../src/gen/peerster/v1alpha/network.js';
 import { Network } from '../network.js';
 import type { Node } from '../node.js';
-import type { CallOptions } from '../options.js';
+import { type CallOptions, toReportText } from '../options.js';
 import type { Program } from './program.js';
 
 /** Maximum number of output lines shown for each node. */
@@ -39,7 +39,7 @@ export async function describeFailure(
   testName?: string,
   testError = '',
 ): Promise<string> {
-  if (subject instanceof Network) return describeNetwork(subject, testName, testError.slice(0, MAX_ERROR_LENGTH));
+  if (subject instanceof Network) return describeNetwork(subject, testName, toReportText(testError, MAX_ERROR_LENGTH));
   const { name } = await subject.info({ signal: AbortSignal.timeout(TIMEOUT_MS) });
   const lines = subject.program.output.filter((line) => !ROUTINE_LINE.test(line) && !STARTUP_LINE.test(line));
   return formatOutput(name, lines.slice(-MAX_LINES_SHOWN)).join('\n');

@@ -5,13 +5,14 @@ import { ArgumentTypeError, PeersterError } from '../errors.js';
 import type { Network } from '../network.js';
 import type { NetworkOptions } from '../network-options.js';
 import type { Node } from '../node.js';
-import type { CallOptions } from '../options.js';
+import { type CallOptions, toReportText } from '../options.js';
 import { RunResult } from '../run-result.js';
 import { startNetwork } from './start.js';
 import { UncaughtErrorGuard } from './uncaught-errors.js';
 
-/** Maximum number of characters of an error in a result. A submission could otherwise exceed the request size. */
-const MAX_ERROR_LENGTH = 10_000;
+/** Maximum characters of one failure and of all failures. A submission could otherwise exceed the request size. */
+const MAX_FAILURE_LENGTH = 10_000;
+const MAX_TOTAL_LENGTH = 500_000;
 
 /** A function that exercises a network and returns the failures that it found, one line each. */
 export type GradeFunction = (network: Network) => Promise<readonly string[]>;
@@ -50,7 +51,8 @@ export async function grade(options: NetworkOptions, check: GradeFunction): Prom
       throw new TypeError(
         `the check returned ${inspect(failures)}: it must return an array with a string for each failure that it finds`,
       );
-    return await network.result({ failures });
+    const maxLength = Math.min(MAX_FAILURE_LENGTH, Math.ceil(MAX_TOTAL_LENGTH / failures.length));
+    return await network.result({ failures: failures.map((failure) => toReportText(failure, maxLength)) });
   } catch (error) {
     if (!(error instanceof PeersterError && error.reason === 'PROGRAM_FAILED')) throw error;
     const outcome = error.metadata['unclear'] === undefined ? Outcome.OUTCOME_FAIL : Outcome.OUTCOME_INVALID;
@@ -60,8 +62,7 @@ export async function grade(options: NetworkOptions, check: GradeFunction): Prom
 
 function toFailures(error: unknown): readonly string[] {
   if (error instanceof ArgumentTypeError || (error instanceof PeersterError && !error.isNodeFailure)) throw error;
-  const text = error instanceof PeersterError ? error.message : `the check failed: ${inspect(error)}`;
-  return [text.slice(0, MAX_ERROR_LENGTH)];
+  return [error instanceof PeersterError ? error.message : `the check failed: ${inspect(error)}`];
 }
 
 /**
@@ -89,8 +90,8 @@ export async function checkDelivery(
   const failures = (await network.nodeStatuses(options)).flatMap(({ failure }) => failure || []);
   for (const node of await runningNodes(network, options)) {
     const actual: string[] = [];
-    for await (const { text, gap } of node.messages({ kind: MessageKind.MESSAGE_KIND_RUMOR }, options))
-      if (gap === undefined) actual.push(text);
+    for await (const { text, kind } of node.messages({ kind: MessageKind.MESSAGE_KIND_RUMOR }, options))
+      if (kind === MessageKind.MESSAGE_KIND_RUMOR) actual.push(text);
     const [missing, unexpected] = [subtract(texts, actual), subtract(actual, texts)];
     if (missing.length > 0) failures.push(`${node.name} is missing: ${missing.join(', ')}`);
     if (unexpected.length > 0) failures.push(`${node.name} has unexpected messages: ${unexpected.join(', ')}`);
