@@ -67,7 +67,7 @@ export interface WatchSource<Item, Response> extends StreamSource<Item, Response
   /** Runs an emulated network for up to `timeout` milliseconds, until the stream has a response after the position. */
   poll(streamId: string, timeout: number, signal: AbortSignal): Promise<{ isReady: boolean; explanation?: string }>;
   /** Asks the server why nothing has arrived in real time. Never rejects. */
-  explain?(signal: AbortSignal): Promise<string>;
+  explain?(): Promise<string>;
   /** Throws `TIMED_OUT` if a background read that began at `startedAt` waits for a clock that no call advances. */
   checkStall?(startedAt: number): void;
 }
@@ -186,7 +186,7 @@ export class Subscription<Item> implements Watch<Item> {
     if (source.isVirtual)
       return this.timeoutError(`${timeout} ms`, isForeground ? 'the network server is unreachable' : FOREGROUND_HINT);
     if (receiver.status !== 'subscribed') return this.timeoutError(`${timeout} ms`, 'the watch is reconnecting');
-    return this.timeoutError(`${timeout} ms`, timeout > 0 ? await source.explain?.(this.signal) : '');
+    return this.timeoutError(`${timeout} ms`, timeout > 0 ? await source.explain?.() : '');
   }
 
   private timeoutError(limit: string, explanation = '', advice = ''): PeersterError {

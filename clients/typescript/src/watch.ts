@@ -118,9 +118,9 @@ class MessageSource implements WatchSource<NodeMessage, WatchRumorsResponse> {
   }
 
   /** Only a network server can explain why private messages have not arrived. */
-  async explain(signal: AbortSignal): Promise<string> {
+  async explain(): Promise<string> {
     if (!this.isInNetwork) return '';
-    const options = { signal: AbortSignal.any([signal, AbortSignal.timeout(EXPLAIN_TIMEOUT_MS)]) };
+    const options = { signal: AbortSignal.timeout(EXPLAIN_TIMEOUT_MS) };
     return (await this.listNext(0, options).catch(() => undefined))?.explanation ?? '';
   }
 

@@ -1,7 +1,10 @@
 // Tests that a watch in the TypeScript client survives lost connections and node crashes.
 
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { promisify } from 'node:util';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { afterAll, expect, test, vi } from 'vitest';
 import { Node } from '../../../clients/typescript/src/node.js';
 import { startNetwork, startNode } from '../../../clients/typescript/src/testing/index.js';
@@ -140,4 +143,22 @@ test.each([
   const options = { cwd: ROOT, timeout: 60_000 };
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], options);
   expect(stdout).toBe('done\n');
+});
+
+test('a read times out although the server hangs and the garbage collector runs', async () => {
+  setFlagsFromString('--expose-gc');
+  await using network = await startNetwork({ engine: 'local', nodes: 1 });
+  const watch = await network.node('n1').watch({ timeout: 1 });
+  const collections = setInterval(runInNewContext('gc') as () => void, 200);
+  process.kill(network.program.pid as number, 'SIGSTOP');
+  try {
+    const read = watch.next().catch((error: unknown) => error);
+    // The connection itself fails only after 30 seconds.
+    expect(await Promise.race([read, once(AbortSignal.timeout(15_000), 'abort')])).toMatchObject({
+      reason: 'TIMED_OUT',
+    });
+  } finally {
+    clearInterval(collections);
+    await network.program.kill();
+  }
 });

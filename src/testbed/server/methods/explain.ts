@@ -24,6 +24,7 @@ import {
   WatchRumorsRequest,
 } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
+import { timeoutSignal } from '../../../node/udp/system-clock.js';
 import { formatPayload } from '../../../text/payload.js';
 import { DeliveryObstacleFinder } from '../../checker/missing-rumors.js';
 import { describeConflicts } from '../../checker/reused-ids.js';
@@ -187,7 +188,7 @@ function createDiagnoser(hosted: HostedNetwork, call: CallContext): UnicastDiagn
     const node = engine.find(name);
     if (node === undefined || metahash === '') return undefined;
     // Use separate headers and trailers, so that this internal call does not affect the client's response.
-    const signal = AbortSignal.any([call.signal, AbortSignal.timeout(FILE_LOOKUP_TIMEOUT_MS)]);
+    const signal = AbortSignal.any([call.signal, timeoutSignal(FILE_LOOKUP_TIMEOUT_MS)]);
     const internalCall = { ...call, signal, header: Metadata(), trailer: Metadata() };
     const client = createServiceClient(NodeServiceDefinition, (path, requests) =>
       nodeRoutes.to(node).call(path, requests, internalCall),
