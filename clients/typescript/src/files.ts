@@ -63,8 +63,9 @@ async function* uploadRequests(
         throw new ArgumentTypeError(
           `content must be a Uint8Array or an iterable of them, but got ${Object.prototype.toString.call(bytes)}`,
         );
+      // Copy the data, because gRPC queues requests before it encodes them, and the iterator may reuse its buffer.
       for (let offset = 0; offset < bytes.length; offset += MAX_REQUEST_BYTES)
-        yield* singleRequest({ $case: 'data', value: bytes.subarray(offset, offset + MAX_REQUEST_BYTES) });
+        yield* singleRequest({ $case: 'data', value: Buffer.from(bytes.subarray(offset, offset + MAX_REQUEST_BYTES)) });
     }
   } catch (error) {
     readFailure.abort(error);

@@ -4,9 +4,10 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmdirSync, statSync, w
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Node, type PeersterError } from '../../../clients/typescript/src/index.js';
-import { startNetwork, startNode } from '../../../clients/typescript/src/testing/index.js';
+import { describeFailure, startNetwork, startNode } from '../../../clients/typescript/src/testing/index.js';
+import { toServerFlags } from '../../../clients/typescript/src/testing/start.js';
 import { ProgramInterface } from '../../../src/gen/peerster/v1alpha/network.js';
 import { createClusterKeyFile } from '../../../src/node/cluster-key-file.js';
 import { rejectionOf } from '../../support/rejection.js';
@@ -43,6 +44,31 @@ test('startNode defaults to the tree strategy and resolves paths in flags agains
   await using node = await startNode({ flags, strategy: 'mongering' });
   expect((await node.info()).settings).toContainEqual(expect.objectContaining({ name: 'coin', value: 0.3 }));
   expect(await node.sharePath('start.test.ts')).toMatchObject({ name: 'start.test.ts' });
+});
+
+test('a node shares the right content from an iterator that reuses its buffer', async () => {
+  await using node = await startNode();
+  const content = Uint8Array.from({ length: 40 }, (_, index) => index);
+  function* readBytes() {
+    const buffer = Buffer.alloc(1);
+    for (const byte of content) yield buffer.fill(byte);
+  }
+  expect((await node.share('a', readBytes())).metahash).toBe((await node.share('b', content)).metahash);
+});
+
+test('startNode refuses an unknown option', async () => {
+  await expect(startNode({ storage: true } as never)).rejects.toThrow('unknown option "storage"');
+});
+
+test('startNetwork creates no certificates if the tls option is empty', () => {
+  expect(toServerFlags({ tls: '' })).toEqual([]);
+});
+
+test('describeFailure writes the trace if it shortens an error within a surrogate pair', async () => {
+  vi.stubEnv('TMPDIR', directory);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await using network = await startNetwork({ nodes: 1 });
+  expect(await describeFailure(network, 'test', `x${'😀'.repeat(3_000)}`)).toMatch(/^trace: .*\ndiagram: /m);
 });
 
 test('startNode refuses a tag key that the flag would split', async () => {

@@ -17,7 +17,14 @@ import type { NodeLifecycle } from '../lifecycle.js';
 import { Network } from '../network.js';
 import { isCustomStrategy, type NetworkOptions, type StrategyNameOrPath, toCreateRequest } from '../network-options.js';
 import { Node, type NodeOrAddress } from '../node.js';
-import { type CallOptions, type RestartOptions, requireArray, requireTags, requireWellFormed } from '../options.js';
+import {
+  type CallOptions,
+  type RestartOptions,
+  rejectUnknownOptions,
+  requireArray,
+  requireTags,
+  requireWellFormed,
+} from '../options.js';
 import { RESPONSE_TIMEOUT_MS } from '../timeouts.js';
 import { Turns } from '../turns.js';
 import { makeDirectory, Program, type ReadyLine } from './program.js';
@@ -28,6 +35,8 @@ const RECONNECT_INTERVAL_MS = 20;
 const DIRECTORY_FLAG = /^--?(shared|downloads)(=|$)/;
 /** Matches a gossip address flag in arguments that are on separate lines, and captures the host. */
 const GOSSIP_ADDRESS_FLAG = /^--?(?:gossip-addr|gossipAddr)[=\n](.*):/gm;
+
+const NODE_OPTIONS = 'name peers strategy course cluster join clusterKey membership tags data tls flags'.split(' ');
 
 /** Options for {@link startNode}. */
 export interface StartNodeOptions {
@@ -107,6 +116,7 @@ export type Started<Client> = Client & {
  * ```
  */
 export async function startNode(options: StartNodeOptions = {}): Promise<Started<Node>> {
+  rejectUnknownOptions(options, NODE_OPTIONS);
   const { name, peers = [], join: seeds = [], strategy, cluster, clusterKey, membership, data, tls } = options;
   const [tags, flags] = [requireTags(options.tags), requireArray('flags', options.flags ?? [])];
   requireWellFormed({ name, strategy, cluster, clusterKey, data, tls, tags, flags });
@@ -302,7 +312,7 @@ export function toStartRequest({
 /** Returns the flags that the network requires of its server. */
 export function toServerFlags({ tls, attach, external, strategy }: StartNetworkOptions): readonly string[] {
   return [
-    ...(tls === undefined ? [] : ['--tls', resolve(tls)]),
+    ...(tls ? ['--tls', resolve(tls)] : []),
     ...(attach === undefined ? [] : ['--attach', resolve(attach)]),
     ...(external === undefined ? [] : ['--allow-programs']),
     ...(isCustomStrategy(strategy) ? ['--allow-strategies'] : []),
