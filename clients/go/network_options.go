@@ -112,7 +112,11 @@ func WithFile(path string, referencedFiles ...string) NetworkOption {
 	}
 	files := map[string][]byte{}
 	for _, name := range referencedFiles {
-		if files[name], err = os.ReadFile(filepath.Join(filepath.Dir(path), name)); err != nil {
+		location := name
+		if !filepath.IsAbs(name) {
+			location = filepath.Join(filepath.Dir(path), name)
+		}
+		if files[name], err = os.ReadFile(location); err != nil {
 			return invalidOption("cannot read a file that %s refers to: %w", path, err)
 		}
 	}

@@ -191,6 +191,8 @@ func TestDefaultsAreRingOfFiveAndLimitedWaits(t *testing.T) {
 	expectEqual(t, must(network.Advance(ctx, 0))(t), 10*time.Second)
 	expectFailure(t, network.RunUntil(ctx, peerster.WithKinds(peerster.EventFault)), "TIMED_OUT")
 	expectEqual(t, must(network.Advance(ctx, 0))(t), 70*time.Second)
+	unordered := peerster.VersionVector{"c": 1, "b": 1, "a": 1} // The message must not depend on the order of the map.
+	expectFailure(t, network.Node("n2").AwaitRumors(ctx, unordered), "TIMED_OUT", "from a, ID 1 from b, ID 1 from c")
 }
 
 func TestEventOptionsSelectEvents(t *testing.T) {

@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"regexp"
+	"slices"
 	"sync"
 	"time"
 
@@ -352,8 +354,8 @@ func toVector(entries []*pb.VersionVectorEntry) VersionVector {
 
 func fromVector(vector VersionVector) []*pb.VersionVectorEntry {
 	entries := make([]*pb.VersionVectorEntry, 0, len(vector))
-	for key, lastID := range vector {
-		entry := &pb.VersionVectorEntry{Origin: key, LastId: lastID}
+	for _, key := range slices.Sorted(maps.Keys(vector)) { // An error lists the missing rumors in this order.
+		entry := &pb.VersionVectorEntry{Origin: key, LastId: vector[key]}
 		if match := keyWithEpoch.FindStringSubmatch(key); match != nil {
 			entry.Origin, entry.Epoch = match[1], &match[2]
 		}
