@@ -189,7 +189,8 @@ export class EventLoop implements AsyncDisposable {
   }
 
   /**
-   * Runs the applications for `ms` milliseconds of network time. Default: until the signal is aborted.
+   * Runs the applications for `ms` milliseconds of network time. Default: until the signal is aborted. Neither the
+   * signal nor {@link EventLoop.close} interrupts a running handler, so the run ends only after that handler.
    *
    * @throws {PeersterError} `HANDLER_FAILED` for a livelock, or if a handler throws an error, which is the `cause`.
    */
