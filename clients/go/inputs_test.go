@@ -52,6 +52,7 @@ func TestInvalidValuesAreRefusedByName(t *testing.T) {
 	}
 	start := func(context.Context, *peerster.Application) (int, error) { return 0, nil }
 	isFalse := func(context.Context) (bool, error) { return false, nil }
+	sendInHandler := runInHandler(func(ctx context.Context) error { return errorOf(node.Send(ctx, "x", peerster.WithRequestID(badText))) })
 	type row struct {
 		err  error
 		want string
@@ -84,6 +85,7 @@ func TestInvalidValuesAreRefusedByName(t *testing.T) {
 		"payload":          {errorOf(node.Send(ctx, badText)), "the payload is not valid UTF-8"},
 		"batch payload":    {errorOf(node.SendBatch(ctx, []string{"x", badText})), "payloads[1] is not valid UTF-8"},
 		"topic":            {errorOf(node.Send(ctx, "x", peerster.WithTopic(badText))), "topic " + quoted},
+		"call in handler":  {errorOf(sendInHandler(ctx, network)), "request_id " + quoted},
 		"tag key":          {errorOf(node.UpdateTags(ctx, map[string]string{badText: "x"})), quoted},
 		"tag value":        {errorOf(node.UpdateTags(ctx, map[string]string{"x": badText})), quoted},
 		"filter":           {errorOf(node.Watch(ctx, peerster.WithFilter(&pb.MessageFilter{Origin: badText}))), "filter.origin " + quoted},

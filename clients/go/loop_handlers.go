@@ -307,8 +307,10 @@ func (t *tunnel) SendMsg(request any) (err error) {
 	if deadline, ok := t.ctx.Deadline(); ok && h.loop.startTime.IsZero() { // Real time must not affect an emulated run.
 		call.Timeout = durationpb.New(max(0, time.Until(deadline)))
 	}
-	if call.Request, err = proto.Marshal(request.(proto.Message)); err != nil || t.ctx.Err() != nil && !isDone(h.killed) {
-		return cmp.Or(err, contextError(t.ctx))
+	if call.Request, err = proto.Marshal(request.(proto.Message)); err != nil {
+		return err
+	} else if t.ctx.Err() != nil && !isDone(h.killed) {
+		return contextError(t.ctx)
 	}
 	h.callMutex.Lock()
 	defer h.callMutex.Unlock()

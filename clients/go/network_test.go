@@ -220,7 +220,7 @@ func TestNetworkFileIncludesReferencedFiles(t *testing.T) {
 	directory := t.TempDir()
 	check(t, os.WriteFile(filepath.Join(directory, "edges.txt"), []byte("ann bob\n"), 0o600))
 	check(t, os.WriteFile(filepath.Join(directory, "net.yaml"), []byte("topology: {file: edges.txt}\n"), 0o600))
-	network := createNetwork(t, peerster.WithFile(filepath.Join(directory, "net.yaml"), "edges.txt"))
+	network := createNetwork(t, peerster.WithFile(filepath.Join(directory, "net.yaml"), "edges.txt", filepath.Join(directory, "edges.txt")))
 	if described := must(network.Info(testContext(t)))(t); described.Nodes[0].Name != "ann" {
 		t.Fatalf("got nodes %v", described.Nodes)
 	}
