@@ -23,17 +23,14 @@ import (
 // reportTimeout prevents a hung server from blocking the end of a failed test.
 const reportTimeout = 10 * time.Second
 
-// creationTimeout is long enough to start 20 processes on a busy machine.
-const creationTimeout = 2 * time.Minute
-
 // Topology is shorthand for [peerster.WithTopology], so that a simple test needs only this package.
 func Topology(name string, nodes int) peerster.NetworkOption {
 	return peerster.WithTopology(name, nodes)
 }
 
 // StartNetwork starts a network with the options of [peerster.StartNetwork], and deletes it when the test and its
-// subtests have ended. Call Close to delete it sooner. StartNetwork calls t.Fatal if the network does not start within
-// two minutes.
+// subtests have ended. Call Close to delete it sooner. StartNetwork calls t.Fatal if the network does not start. The
+// server limits the time of each build and each start.
 //
 // The networks of a test process share one server, unless they have an external program, TLS, a custom strategy, a name,
 // a directory or server flags. The server is replaced if it fails or if a test changes its environment variables.
@@ -58,9 +55,7 @@ func StartNetwork(t TB, options ...peerster.NetworkOption) *peerster.Network {
 		c.Warn = func(note string) { t.Logf("peerster: %s", note) }
 		return run.complete(c.Request)
 	})
-	ctx, cancel := context.WithTimeout(context.Background(), creationTimeout)
-	defer cancel()
-	network, err := peerster.StartNetwork(ctx, append(slices.Clone(options), testDefaults)...)
+	network, err := peerster.StartNetwork(context.Background(), append(slices.Clone(options), testDefaults)...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -126,6 +126,9 @@ func TestInterruptedCreationLeavesNoNetwork(t *testing.T) {
 		ctx context.Context, method string, request, response any, connection *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption,
 	) error {
 		address = strings.TrimPrefix(connection.Target(), "passthrough:///")
+		if _, hasDeadline := ctx.Deadline(); hasDeadline {
+			t.Error("the creation has a deadline, which overrides the server's limits for a build")
+		}
 		check(t, invoke(ctx, method, request, response, connection, options...))
 		return context.Canceled
 	})
