@@ -138,9 +138,13 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   ): Promise<Network> {
     const connection = connectLazily(address, { tls, token });
     const options = signal === undefined ? {} : { signal };
-    if (Object.values(creation).some((value) => value !== undefined))
-      return Network.create(connection, { ...toCreateRequest(creation), name, openExisting: name !== '' }, options);
-    return Network.load(connection, connection.networks.getNetwork({ network: name }, options), options);
+    const find = () => connection.networks.getNetwork({ network: name }, options);
+    if (Object.values(creation).every((value) => value === undefined)) return Network.load(connection, find(), options);
+    const request = { ...toCreateRequest(creation), name, openExisting: name !== '' };
+    // An existing network need not have the default topology. If the lookup fails, the creation reports the error.
+    const hasShape = (creation.topology ?? creation.nodes ?? creation.file) !== undefined;
+    if (name !== '' && !hasShape && (await find().catch(() => false))) request.shape = undefined;
+    return Network.create(connection, request, options);
   }
 
   /** @internal Creates a network. The result owns the connection, which is also closed if the call fails. */

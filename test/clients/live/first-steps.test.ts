@@ -108,6 +108,15 @@ describe('Network', () => {
     expect((await network.nodeStatuses())[1]?.state).toBe(NodeState.NODE_STATE_DOWN);
   });
 
+  test('Network.open compares only the given options with an existing network', async () => {
+    await using started = await startNetwork({ topology: 'line', nodes: 2, seed: 7 });
+    await using opened = await Network.open(started.address, started.name, { seed: 7 });
+    await using created = await Network.open(started.address, 'new', { seed: 7 });
+    expect([opened.nodes.length, created.nodes.length]).toEqual([2, 5]);
+    for (const options of [{ seed: 8 }, { nodes: 5 }])
+      expect((await rejectionOf(Network.open(started.address, started.name, options))).reason).toBe('NAME_IN_USE');
+  });
+
   test.for([
     [{ topology: [['a', 'b']], nodes: 2 }, 'omit the nodes option'],
     [{ file: 'network.yaml', nodes: 2, delay: 0 }, 'cannot be combined with nodes, delay'],

@@ -204,7 +204,7 @@ async function findExisting(
   const found = await networks.findWhenReady(request.name);
   if (found?.request === undefined) return found;
   const original = CreateNetworkRequest.toJSON(found.request) as Record<string, unknown>;
-  const compared = { ...request, openExisting: false, defaultSeed: undefined, defaultJitter: false };
+  const compared = { ...request, name: '', openExisting: false, defaultSeed: undefined, defaultJitter: false };
   const requested = CreateNetworkRequest.toJSON(compared) as Record<string, unknown>;
   const other = Object.keys(requested).filter(
     (field) => ![toSortedJson(original[field]), '{}'].includes(toSortedJson(requested[field])),
