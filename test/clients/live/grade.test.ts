@@ -122,3 +122,15 @@ test.concurrent('grade runs a stdio node in virtual time', async () => {
   });
   expect(String(result)).toBe('PASS');
 });
+
+test('checkDelivery compares many rumors in linear time', async () => {
+  await using network = await startNetwork({ nodes: 1 });
+  const texts = Array.from({ length: 5_000 }, (_, index) => String(index));
+  for (let start = 0; start < texts.length; start += 1_000)
+    await network.node('n1').sendBatch(texts.slice(start, start + 1_000));
+  const before = process.cpuUsage();
+  expect(await checkDelivery(network, [...Array<string>(500_000).fill('-'), ...texts])).toEqual([
+    expect.stringMatching(/^n1 is missing: [-, ]+$/),
+  ]);
+  expect(process.cpuUsage(before).user).toBeLessThan(3_000_000);
+});

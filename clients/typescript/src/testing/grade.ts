@@ -106,7 +106,8 @@ async function runningNodes(network: Network, options: CallOptions): Promise<rea
 
 /** Returns the multiset difference `texts - others`, sorted. */
 function subtract(texts: readonly string[], others: readonly string[]): readonly string[] {
-  const left = texts.toSorted();
-  for (const other of others) if (left.includes(other)) left.splice(left.indexOf(other), 1);
-  return left;
+  const counts = new Map<string, number>();
+  for (const text of texts) counts.set(text, (counts.get(text) ?? 0) + 1);
+  for (const other of others) counts.set(other, (counts.get(other) ?? 0) - 1);
+  return [...counts].flatMap(([text, count]) => Array<string>(Math.max(0, count)).fill(text)).sort();
 }
