@@ -82,6 +82,7 @@ function listParameters({ network, node, embedded, create }: Clients) {
     ['duration', BAD_TIMEOUTS, (ms) => faults.withDuration(ms, faults.loss(0.1))],
     ['duration', BAD_DURATIONS, (ms) => network.advance(ms)],
     ['duration', BAD_DURATIONS, (ms) => network.injectRandomFaults(ms)],
+    ['create', [undefined, 'n1'], (factory) => new EventLoop(network).start(factory)],
     ['clockSkew', BAD_DURATIONS, (clockSkew) => new EventLoop(network, { clockSkew })],
     ['delay', BAD_DURATIONS, (ms) => new EventLoop(network).callLater(ms, () => {})],
     ['interval', [...BAD_DURATIONS, 0], (ms) => new EventLoop(network).callEvery(ms, () => {})],

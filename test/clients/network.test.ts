@@ -50,6 +50,7 @@ test.for<[string, (network: Network) => Promise<unknown>]>([
   ['no fault ID', (network) => network.heal([])],
   ['version vector is empty', (network) => network.node('n1').awaitRumors({})],
   ['set rumor.node', (network) => network.explain({ rumor: { origin: 'n1', id: 1, node: '' } })],
+  ['unknown option "oneway"', (network) => network.partition(['n1'], { oneway: true } as never)],
   ['unknown option "to"', (network) => network.node('n1').send('secret', { to: 'n2' } as never)],
 ])('a call whose arguments would have no effect fails: %s', async ([message, call]) => {
   await expect(call(await openNetwork({}))).rejects.toThrow(message);

@@ -160,6 +160,7 @@ export class EventLoop implements AsyncDisposable {
    * @throws {PeersterError} `UNKNOWN_NODE`, `HANDLER_FAILED`, or `INVALID_STATE` if a node already has an application.
    */
   async start<T>(create: (app: Application) => T, ...nodes: NodeSelector[]): Promise<ReadonlyMap<string, Awaited<T>>> {
+    if (typeof create !== 'function') throw new TypeError(`create must be a function, but got ${typeof create}`);
     if (this.state !== 'idle' && handlerContext.getStore() === undefined)
       throw invalidStateError('the event loop is already running: call start from a handler, or between runs');
     const instances = new Map<string, Awaited<T>>();

@@ -25,7 +25,9 @@ export function withDuration(ms: number, fault: Fault): Fault {
 
 /** Returns a fault that drops all packets between groups. Nodes that are in no group form one additional group. */
 export function partition(...args: NodeArguments<PartitionOptions>): Fault {
-  const [groups, { oneWay = false }] = splitArguments(args);
+  const [groups, options] = splitArguments(args);
+  rejectUnknownOptions(options, ['oneWay']);
+  const { oneWay = false } = options;
   if (groups.length === 0)
     throw invalidRequestError("a partition requires at least one group, for example partition(['n1', 'n2'])");
   const selections = groups.map((group) => requireNodes(group));

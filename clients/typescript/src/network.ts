@@ -390,8 +390,8 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    * ```
    */
   async partition(...groups: NodeArguments<PartitionOptions & CallOptions>): Promise<string> {
-    const [selectors, { oneWay = false, ...options }] = splitArguments(groups);
-    return (await this.addFaults(partition(...selectors, { oneWay }), options))[0] as string;
+    const [selectors, { signal, ...options }] = splitArguments(groups);
+    return (await this.addFaults(partition(...selectors, options), signal ? { signal } : {}))[0] as string;
   }
 
   /**

@@ -262,6 +262,7 @@ async function awaitReconnected(rpc: NodeServiceClient): Promise<void> {
 /**
  * Starts a network server and creates one network on it.
  * If `external` is set, the server builds and runs that program on this machine.
+ * A network file with programs or a custom strategy is refused. Run such a file with `peerster network run`.
  *
  * @throws {PeersterError} `NOT_STARTED` if the server does not start, or the errors of `Network.open`.
  * @example
