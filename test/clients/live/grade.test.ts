@@ -8,6 +8,7 @@ import {
   PeersterError,
 } from '../../../clients/typescript/src/index.js';
 import { checkDelivery, grade, sendFromAll, startNetwork } from '../../../clients/typescript/src/testing/index.js';
+import { rejectionOf } from '../../support/rejection.js';
 
 const { PROGRAM_INTERFACE_STDIO: STDIO } = networks.ProgramInterface;
 
@@ -108,7 +109,7 @@ test.concurrent('grade fails a program that does not start and reports its outpu
 test.concurrent('grade fails a program that exits before the check kills its node', async () => {
   const external = { node: 'node node.mjs', directory: 'test/fixtures/stdio-node', programInterface: STDIO };
   const result = await grade({ ...line(2), external }, async (network) => {
-    await expect(network.node('n1').send('end')).rejects.toThrow(); // The program exits on this message.
+    await rejectionOf(network.node('n1').send('end')); // The program exits on this message.
     return network.kill('n1');
   });
   expect(String(result)).toMatch(/^FAIL\n.*n1 exited/);
