@@ -457,7 +457,8 @@ export class AttachmentQueue {
    * other nodes wait for it. Rejects if attaching either this node or that first node fails.
    */
   async take<T>({ gossip }: AttachedNode, take: () => Promise<T>): Promise<T> {
-    if (gossip !== this.first) await this.firstAcquired;
+    // A network that was created without nodes has no first node.
+    if (this.first !== undefined && gossip !== this.first) await this.firstAcquired;
     const acquisition = take();
     if (gossip === this.first) this.resolve(acquisition);
     return acquisition;

@@ -184,6 +184,12 @@ test('AttachmentQueue attaches the node with the lowest address before all other
   expect(taken).toEqual(['a:1', 'b:1', 'c:1']);
 });
 
+test('AttachmentQueue attaches a node that joins an empty network', async () => {
+  expect(await new AttachmentQueue([]).take({ gossip: 'a:1' } as AttachedNode, async () => 'attached')).toBe(
+    'attached',
+  );
+});
+
 test("AttachedEngine fails to open, instead of hanging, if the first node's token file is missing", async () => {
   const attached = [
     { name: 'n0', api: '127.0.0.1:1', gossip: '127.0.0.1:2', tokenFile: '/no/tokens' },
