@@ -119,7 +119,7 @@ def test_scenario_that_returns_no_collection_is_rejected(returned: Any) -> None:
 
 
 def test_failure_that_exceeds_the_size_of_a_request_is_shortened() -> None:
-    assert peerster.grade(lambda _: ["x" * 5_000_000], nodes=1).outcome is Outcome.FAIL
+    assert peerster.grade(lambda _: ["x" * 5_000_000] * 500, nodes=1).outcome is Outcome.FAIL
 
 
 def test_program_that_does_not_start_fails(tmp_path: Path) -> None:

@@ -180,6 +180,8 @@ def test_open_creates_a_network_only_if_it_has_creation_options(server: str) -> 
         created["n1"].send("hello")
     with Network.open(server, "opened") as attached, Network.open(server, "opened", seed=0) as reopened:
         assert attached["n1"].version_vector() == reopened["n1"].version_vector() == {"n1": 1}
+    with Network.open(server, "pair", nodes=2, seed=0), Network.open(server, "pair", seed=0) as reopened:
+        assert len(reopened) == 2
 
 
 @pytest.mark.parametrize(

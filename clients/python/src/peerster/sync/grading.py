@@ -24,8 +24,8 @@ Scenario = Callable[[Network], Iterable[str]]
 
 _DEFAULT_TIMEOUT_SECONDS = 60.0
 """Default timeout of foreground reads from watches, as in the pytest fixtures."""
-_MAX_ERROR_LENGTH = 10_000
-"""Maximum number of characters of a failure in a result. A submission could otherwise exceed the request size."""
+_MAX_FAILURE_LENGTH, _MAX_TOTAL_LENGTH = 10_000, 500_000
+"""Maximum characters of one failure and of all failures. A submission could otherwise exceed the request size."""
 _INTERRUPTIONS = (
     KeyboardInterrupt,
     GeneratorExit,
@@ -65,7 +65,8 @@ def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunResult:
     try:
         with Network.start(**options) as network:
             network._default_timeout = _DEFAULT_TIMEOUT_SECONDS
-            return network.result(*map(_to_reason, _collect_failures(scenario, network)))
+            failures = _collect_failures(scenario, network)
+            return network.result(*(_to_reason(failure, len(failures)) for failure in failures))
     except PeersterError as error:
         if error.reason != "PROGRAM_FAILED":
             raise
@@ -109,10 +110,11 @@ def _running_nodes(network: Network) -> list[Node]:
     return [network[status.name] for status in network.node_statuses() if status.state is NodeState.UP]
 
 
-def _to_reason(failure: object) -> str:
+def _to_reason(failure: object, count: int) -> str:
     if not isinstance(failure, str):
         raise TypeError(f"the scenario produced {failure!r}: it must yield a string for each failure that it finds")
-    return failure[:_MAX_ERROR_LENGTH].encode(errors="backslashreplace").decode()  # Protobuf rejects lone surrogates.
+    length = min(_MAX_FAILURE_LENGTH, _MAX_TOTAL_LENGTH // count + 1)
+    return failure[:length].encode(errors="backslashreplace").decode()  # Protobuf rejects lone surrogates.
 
 
 def _collect_failures(scenario: Scenario, network: Network) -> list[str]:

@@ -14,6 +14,7 @@ import os
 import sys
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from types import TracebackType
@@ -248,6 +249,11 @@ class Network:
         if all(value is None for value in (topology, *options.values())):
             return network._attach(name)
         request.name, request.open_existing = name, bool(name)
+        if name and topology is None and options.get("nodes") is None:
+            # An existing network need not have the default topology. If the lookup fails, the creation reports why.
+            with suppress(PeersterError):
+                network._call(network.rpc.GetNetwork, pb.GetNetworkRequest(network=name))
+                request.ClearField("topology")
         return network._create(request)
 
     def __repr__(self) -> str:
