@@ -177,7 +177,7 @@ test('MachineMonitor looks up the address of each node only once per sample, how
   const sockets = [createSocket('udp4').bind(0), createSocket('udp4').bind(0)];
   onTestFinished(() => sockets.forEach((socket) => socket.close()));
   await Promise.all(sockets.map((socket) => once(socket, 'listening')));
-  const gossipAddress = vi.fn(() => '127.0.0.1:1');
+  const gossipAddress = vi.fn<() => string>(() => '127.0.0.1:1');
   const monitor = new MachineMonitor(100);
   monitor.start({ names: ['n1'], nodeOf: () => undefined, gossipAddress } as unknown as Engine);
   monitor.stop();
