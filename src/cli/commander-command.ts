@@ -34,6 +34,12 @@ const DEPLOYED_COMMANDS = new Set(['peerster node', 'peerster network serve']);
  */
 const COURSE_COMMANDS = new Set(['peerster node', 'peerster client']);
 
+/** The commands to which scripts and launchers append options. As in Go's flag package, the last value wins. */
+const LAST_VALUE_COMMANDS = new Set([...DEPLOYED_COMMANDS, ...COURSE_COMMANDS, 'peerster course start']);
+
+/** Matches the options whose value is a quantity or a directory. Scripts append these options to override a value. */
+const OVERRIDABLE_OPTIONS = /<(number|n|port|seconds|duration|ms|fraction|dir)>/;
+
 /** The options whose variables apply despite --ignore-env. They let a user see more output from the nodes of a test. */
 const ALWAYS_READ_OPTIONS = new Set(['--output', '--log-level']);
 
@@ -105,9 +111,11 @@ function findSubcommand(parser: Parser, [word, ...rest]: readonly string[]): Par
 export function adaptParser(parser: Parser, io: Io): Parser {
   for (const command of listCommandTree(parser)) configure(command, io);
   return parser.hook('preAction', (_, command) => {
+    checkParentOptions(command);
     checkCommandLineValues(command);
     readEnvironment(command, io);
     checkConflicts(command);
+    checkNetworkSelection(command);
   });
 }
 
@@ -125,6 +133,7 @@ function configure(parser: Parser, io: Io): void {
   parser.helpOption('-h, --help', 'show this help').helpCommand(false);
   if (parser.commands.length === 0) allowDashArguments(parser);
   allowOneOrTwoDashes(parser);
+  if (!LAST_VALUE_COMMANDS.has(fullName(parser))) rejectSecondValues(parser);
   // Check paths during parsing. Otherwise, `--data --name x` would be reported as an unexpected argument "x".
   for (const option of parser.options.filter(({ flags }) => /<(file|dir)>/.test(flags)))
     parser.on(`option:${option.name()}`, (path: string) => checkPathValue(documentedName(option), path));
@@ -140,6 +149,29 @@ function configure(parser: Parser, io: Io): void {
     // Almost every subcommand has options, and the marker would make the summaries wrap.
     subcommandTerm: (command) => new Help().subcommandTerm(command).replace(' [options]', ''),
   });
+}
+
+/**
+ * Makes the parser reject a second value for an option whose help does not call it repeatable. A user who writes
+ * `--to alice --to bob` means both values, but commander would keep only the last value.
+ */
+function rejectSecondValues(parser: Parser): void {
+  for (const option of parser.options) {
+    const isRepeatable = option.variadic || /repeatable|can be repeated/.test(option.description);
+    if (isRepeatable || OVERRIDABLE_OPTIONS.test(option.flags)) continue;
+    const values = new Set<unknown>();
+    parser.on(`option:${option.name()}`, (value) => {
+      if (values.add(value).size > 1)
+        throw new UsageError(`${documentedName(option)} cannot be repeated; specify it only once`);
+    });
+  }
+}
+
+/** Throws UsageError if a subcommand is given an option of its parent, which commander would accept and discard. */
+function checkParentOptions(command: Parser): void {
+  const { parent } = command;
+  const option = parent?.options.find((each) => parent.getOptionValueSource(each.attributeName()) === 'cli');
+  if (option !== undefined) throw new UsageError(`${option.long} does not apply to "${fullName(command)}"`);
 }
 
 /**
@@ -337,6 +369,13 @@ function checkConflicts(command: Parser): void {
     const other = given.find((each) => option.conflictsWith.includes(each.attributeName()));
     if (other !== undefined) throw new UsageError(`${nameOf(option)} cannot be used with ${nameOf(other)}`);
   }
+}
+
+/** Throws UsageError for --network without --node, because the call would go to whichever node has the address. */
+function checkNetworkSelection(command: Parser): void {
+  const isNodeCall = findOption(command, '--node') instanceof ConnectionOption && command.name() !== 'peerster call';
+  if (isNodeCall && command.getOptionValueSource('network') === 'cli' && command.getOptionValue('node') === undefined)
+    throw new UsageError('--network requires --node, and the --address of a network server');
 }
 
 /**

@@ -84,6 +84,9 @@ Examples:
 
 Run "peerster COMMAND --help" for examples and common options, or
 "peerster help COMMAND" for all options. Every option accepts one or two dashes.
+If a quantity or a directory is given twice, the last value wins. The same rule
+applies to all single-valued options of node, client, course and network serve.
+The other commands reject a second value unless the option is repeatable.
 
 Environment variables:
   PEERSTER_ADDRESS  address of the node or network server to connect to
@@ -159,6 +162,11 @@ export function tryPrintHelpOrVersion(argv: readonly string[], io: Pick<Io, 'out
     return 0;
   }
   if (name === 'version' || /^--?(v|version)$/.test(name)) {
+    if (/^--?(h|help)$/.test(rest[0] ?? '')) return tryPrintHelpOrVersion(['help', 'version'], io);
+    if (rest.length > 0) {
+      io.err(`peerster version: unexpected ${JSON.stringify(rest[0])}; this command takes no arguments\n`);
+      return 2;
+    }
     io.out(`${formatVersion(VERSION, COMMIT)}\n`);
     return 0;
   }

@@ -450,7 +450,9 @@ describe('the cluster flags of peerster node', () => {
 
   test('collects repeated peers and public URLs', () => {
     expect(read('--peers=a:1,b:2', '-peers', 'c:3').peers).toEqual(['a:1', 'b:2', 'c:3']);
-    expect(read('--public-url=https://a.example', '--public-url=https://b.example').origins).toHaveLength(2);
+    expect(
+      read('--gui-port=0', '--public-url=https://a.example', '--public-url=https://b.example').origins,
+    ).toHaveLength(2);
   });
 
   test('collects repeated seeds and tags from flags and variables', () => {

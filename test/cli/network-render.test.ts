@@ -138,7 +138,10 @@ test.each([
     /with --insecure: clients reach the nodes by their cluster host names/,
   ],
   [['kubernetes', file, '--port', '30001', '--tls', 'certificates'], /with --tls: clients reach the nodes/],
-  [['kubernetes', file, '--port', '65534'], /only 2 are available starting at 65534; use fewer nodes/],
+  [
+    ['kubernetes', file, '--port', '65534', '--output-dir', 'lab'],
+    /only 2 are available starting at 65534; use fewer nodes/,
+  ],
   [['swarm', file], /must be one of kubernetes, compose, podman/],
   [['podman', join(directory, 'none.yaml')], /no such file/],
 ])('render exits with status 2 for the arguments %j', async (argv, message) => {

@@ -106,7 +106,7 @@ export function clusterOptions(): Option[] {
   return [
     new Option(
       '--join <seeds>',
-      'start a self-organizing cluster whose nodes join through these nodes, for example n1 or n1,n2',
+      'start a self-organizing cluster whose nodes join through these nodes, for example n1 or n1,n2 (repeatable)',
     )
       .argParser((text, previous: string[] | undefined) => [
         ...(previous ?? []),
@@ -229,6 +229,8 @@ export function resolveProgramAssignments(
 
 function applyFlags(program: ExternalProgram, flags: ProgramFlags): ExternalProgram {
   const { directory, build, node = program.node, client, inPlace, readyPattern, interface: connection } = flags;
+  if ((connection ?? program.interface) === 'stdio' && (client ?? readyPattern) !== undefined)
+    throw new UsageError('--client and --ready-pattern do not apply to stdio nodes, which use only standard streams');
   const commands = withDefaultCourseCommands({
     directory: directory === undefined ? program.directory : resolve(directory),
     build: build === undefined ? program.build : [build],

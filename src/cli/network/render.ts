@@ -64,7 +64,7 @@ export async function renderNetworkFile(platform: Platform, file: string, flags:
 }
 
 /** Throws UsageError if --tls or --port would have no effect. */
-function checkAccess(platform: Platform, { tls, insecure, port }: RenderFlags): void {
+function checkAccess(platform: Platform, { tls, insecure, port, outputDir }: RenderFlags): void {
   if (platform !== 'kubernetes') {
     if (tls !== undefined)
       throw new UsageError(
@@ -74,6 +74,8 @@ function checkAccess(platform: Platform, { tls, insecure, port }: RenderFlags): 
     throw new UsageError(
       `--port cannot be combined with ${tls === undefined ? '--insecure' : '--tls'}: clients reach the nodes by their cluster host names on port ${NODE_IMAGE.apiPort}`,
     );
+  else if (port !== undefined && outputDir === undefined)
+    throw new UsageError('--port requires --output-dir, because the Kubernetes manifests do not forward ports');
 }
 
 /** Formats the commands that deploy the nodes, run the network file against them and remove them. */

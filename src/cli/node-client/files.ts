@@ -19,7 +19,7 @@ import { hasAccess } from '../../node/storage/ensure-directory.js';
 import { makePartialFilePath, moveIntoPlace, removeAbandonedFiles } from '../../node/storage/partial-files.js';
 import { escapeName } from '../../text/escape-name.js';
 import { formatBytes } from '../../text/format.js';
-import { commanderCommand, integerParser } from '../commander-command.js';
+import { collectValues, commanderCommand, integerParser } from '../commander-command.js';
 import { type Io, openStandardInput, UsageError } from '../io.js';
 import { formatJsonMessage, formatProgressBar, ProgressLine, printList } from '../output/format-values.js';
 import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
@@ -175,17 +175,13 @@ export const downloadCommand = commanderCommand((io) =>
     .option(
       '--from <node>',
       'download only from this node; can be repeated (default: any node found by a search)',
-      append,
+      collectValues,
       [],
     )
     .option('--output <file>', 'also write the download to this local file; use - for standard output')
     .option('--cancel', 'cancel a running download; the chunks received so far are kept')
     .action((metahash: string, flags: DownloadFlags) => runDownload(metahash, flags, io)),
 );
-
-function append(name: string, names: readonly string[] | undefined): readonly string[] {
-  return [...(names ?? []), name];
-}
 
 async function runDownload(metahash: string, flags: DownloadFlags, io: Io): Promise<void> {
   if (!/^[0-9a-f]{64}$/i.test(metahash)) throw new UsageError(`invalid metahash "${metahash}": must be 64 hex digits`);

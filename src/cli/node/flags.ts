@@ -106,7 +106,7 @@ const OPTION_GROUPS = {
       .default(0),
     new Option(
       '--set <name=value,…>',
-      'override protocol settings, for example ackTimeout=500ms; can be repeated (see docs/reference/settings.md)',
+      'override protocol settings, for example ackTimeout=500ms; can be repeated; takes precedence over --anti-entropy and --rtimer (see docs/reference/settings.md)',
     ).argParser(collectValues),
   ],
   'API and web UI options:': [
@@ -370,6 +370,8 @@ export function parseNodeArguments(parser: Parser): NodeArguments {
   const selectedOutput = selectOutputFormat(parser);
   const { metrics = '', logLevel: level } = flags;
   checkStorageFlags(parser);
+  if (isOnCommandLine(parser, 'publicUrl') && splitAddresses(flags.publicUrl).length > 0 && flags.guiPort === undefined)
+    throw new UsageError('--public-url requires the web UI; add --gui-port=PORT');
   const peers = splitAddresses(flags.peers);
   const requested = {
     cluster: flags.cluster || undefined,

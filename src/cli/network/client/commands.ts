@@ -164,6 +164,9 @@ export async function remove(
   { networks, network, flags, io }: HandlerContext,
   [name = network]: readonly string[],
 ): Promise<void> {
+  // The argument overrides the environment variable, as an option does.
+  if (![name, '', io.env['PEERSTER_NETWORK']].includes(network))
+    throw new UsageError(`both "${name}" and --network ${network} select the network to delete; specify only one`);
   await networks.deleteNetwork({ network: name });
   if (!flags.json) io.out(`deleted${name === '' ? '' : ` ${name}`}\n`);
 }

@@ -272,8 +272,9 @@ function toParser(
   parser
     .option('--json', 'print the response as JSON')
     .optionsGroup('Connection options:')
-    .addOption(addressOption('server address', DEFAULT_PORTS.apiPort))
-    .addOption(
+    .addOption(addressOption('server address', DEFAULT_PORTS.apiPort));
+  if (name !== 'list')
+    parser.addOption(
       new ConnectionOption('--network <network>', 'network name; required if the server has more than one network'),
     );
   addCredentialOptions(parser).optionsGroup(GENERAL_OPTIONS);
