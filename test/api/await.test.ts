@@ -60,6 +60,7 @@ test.each<[string, (client: NodeClient) => Promise<unknown>]>([
   for (let attempt = 0; attempt < 3; attempt++) await client.getNode({});
   expect(isAnswered).toBe(false);
   savedEnd.mockRestore();
+  control.notifyChange();
   save();
   expect(await answer).toBe(true);
 });

@@ -51,7 +51,7 @@ const MAX_WRITE_WAIT_MS = 250;
  */
 export const listMessages: NodeHandler<'listMessages', ReadonlyServiceContext> = async (context, request, call) => {
   const { control, notifier } = context;
-  await awaitPendingWrites(context);
+  await awaitPendingWrites(context, call);
   let page = await listPage(context, request, call);
   if (request.waitTimeout === undefined) return page;
   if (request.newestFirst) throw invalidRequest('wait_timeout cannot be combined with newest_first');
@@ -98,11 +98,14 @@ function checkCanDeliver({ log }: ReadonlyServiceContext): void {
  * Waits briefly for a healthy disk, because a client that was just notified of a message expects to find it in the list.
  * In virtual time, the wait would change the run, so the calls that wait for a message also wait until it is saved.
  */
-async function awaitPendingWrites({ control, notifier, log }: ReadonlyServiceContext): Promise<void> {
+async function awaitPendingWrites(
+  { control, notifier, log }: ReadonlyServiceContext,
+  call: CallContext,
+): Promise<void> {
   const { next, durable } = log;
   const isDone = (): boolean => log.end >= next || durable?.full !== undefined || durable?.isStalled === true;
   if (control.clock.isVirtual || isDone()) return;
-  await awaitChange(control, notifier, isDone, { timeout: MAX_WRITE_WAIT_MS, signal: undefined });
+  await awaitChange(control, notifier, isDone, { ...toWaitOptions({}, call), timeout: MAX_WRITE_WAIT_MS });
 }
 
 async function listPage(

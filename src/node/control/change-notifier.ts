@@ -126,9 +126,9 @@ export function shareTimeout(clock: NodeControl['clock'], wait: WaitOptions): Wa
 }
 
 /**
- * Waits until the node has every rumor that a version vector covers.
+ * Waits until the node has received and saved every rumor that a version vector covers.
  *
- * @throws TIMED_OUT, CLOSED, WRITE_FAILED, or the abort reason of the signal.
+ * @throws TIMED_OUT, CLOSED, or the abort reason of the signal.
  */
 export async function awaitVersionVector(
   control: ReadonlyNodeControl,
@@ -141,29 +141,19 @@ export async function awaitVersionVector(
     missing = control.query((node) => missing.filter((each) => node.nextId(resolveOrigin(node, each)) <= each.lastId));
     return missing.length === 0;
   };
-  if (!(await awaitChange(control, notifier, hasAllRumors, wait)))
-    throw control.query((node) =>
-      missingRumorsError(
-        missing.map((each) => {
-          const origin = resolveOrigin(node, each);
-          return { origin, firstId: node.nextId(origin), lastId: each.lastId };
-        }),
-        new OriginFormatter(node.vector().map(({ identifier }) => identifier)),
-      ),
-    );
-  if (control.query((node) => hasUnsavedRumors(node, vector))) await awaitMessagesSaved(control);
-}
-
-/**
- * Waits until every message that the node has accepted is saved and therefore visible to readers. If the disk is full,
- * this function resolves immediately so that clients can still read the messages that are already saved.
- *
- * @throws WRITE_FAILED if the disk has failed.
- */
-async function awaitMessagesSaved({ storage }: Pick<ReadonlyNodeControl, 'storage'>): Promise<void> {
-  await storage?.saved().catch((error: unknown) => {
-    if (storage.full === undefined) throw error;
-  });
+  // Readers see only saved rumors. A full disk ends the wait, so that clients can still read what is already saved.
+  const isSaving = (): boolean =>
+    control.query((node) => node.log.durable?.full === undefined && hasUnsavedRumors(node, vector));
+  if (await awaitChange(control, notifier, () => hasAllRumors() && !isSaving(), wait)) return;
+  throw control.query((node) =>
+    missingRumorsError(
+      missing.map((each) => {
+        const origin = resolveOrigin(node, each);
+        return { origin, firstId: node.nextId(origin), lastId: each.lastId };
+      }),
+      new OriginFormatter(node.vector().map(({ identifier }) => identifier)),
+    ),
+  );
 }
 
 /**
@@ -215,7 +205,7 @@ function missingRumorsError(missing: readonly MissingRange[], origins: OriginFor
   const rest = missing.length - summary.count;
   return new PeersterError(
     'TIMED_OUT',
-    `timed out waiting for rumors: ${summary.text}${rest > 0 ? `, and rumors from ${rest} more origins` : ''}`,
+    `timed out waiting for rumors: ${summary.text || 'the node has received them, but has not written them to its disk yet'}${rest > 0 ? `, and rumors from ${rest} more origins` : ''}`,
     {
       missing: `[${list.text}]`,
       missingOriginCount: String(missing.length),
