@@ -42,7 +42,7 @@ import { splitOrigin } from '../../text/origin.js';
 import { apiError, type ErrorMessageBuilder } from '../api-error.js';
 import { getDeadline } from '../call-context.js';
 import { encodeResumeToken } from '../messages/resume-token.js';
-import { IdempotencyCache } from '../server/idempotency-cache.js';
+import { fitRequestId, IdempotencyCache } from '../server/idempotency-cache.js';
 import type { ServiceContext } from '../service-context.js';
 import { toWaitOptions } from './messages.js';
 
@@ -128,7 +128,8 @@ export class MessageSender {
   }
 
   /** Publishes a request and returns the response for its last message. */
-  private submit(request: PublishRequest, call: CallContext): Promise<SendMessageResponse> {
+  private submit(original: PublishRequest, call: CallContext): Promise<SendMessageResponse> {
+    const request = { ...original, requestId: fitRequestId(original.requestId) };
     const { clock } = this.context.control;
     // A deadline is in real time, so it does not limit how far a wait advances virtual time.
     const hasDeadline = !clock.isVirtual && Number.isFinite(getDeadline(call));
@@ -208,28 +209,31 @@ export class MessageSender {
     if (requestId === '') return this.publish(submission, wait, wait.signal);
     // The separator is an unpaired surrogate, which a valid message cannot contain.
     const text = messages.map(contentKey).join('\uD800');
-    const hash = fingerprint(destination === '' ? text : `${destination}\0${text}`);
+    // A rumor with a NUL character could pass for a private message, so it gets another seed. Disks have these hashes.
+    const isAmbiguous = messages.some(({ payload }) => typeof payload === 'string' && payload.includes('\0'));
+    const hash = destination === '' ? fingerprint(text, Number(isAmbiguous)) : fingerprint(`${destination}\0${text}`);
     // Retries share the result of the first call, so canceling that call must not cancel the publication. Use the
-    // server's shutdown signal instead of the call's signal. Only the wait for the backlog ends with the first call,
-    // with an error that tells the retries to try again.
+    // server's shutdown signal instead of the call's signal. The waits still end at the first call's timeout or
+    // deadline, with an error that tells the retries to try again.
     return this.responses.getOrRun(requestId, hash, () =>
       this.publish(submission, wait, this.context.shutdownSignal, { requestId, fingerprint: hash }),
     );
   }
 
   /** Waits until the node can assign IDs. Throws TIMED_OUT. */
-  private async awaitIds(timeout: number, signal: AbortSignal | undefined): Promise<void> {
+  private async awaitIds({ timeout, armDeadline }: SendWait, signal: AbortSignal | undefined): Promise<void> {
     const { control } = this.context;
     const expired = new AbortController();
     const ended = signal === undefined ? expired.signal : AbortSignal.any([expired.signal, signal]);
-    const cancelTimer = control.clock.after(timeout, () => {
+    const expire = (): void => {
       control.clock.requestPause?.();
       expired.abort(notPreparedError('asking its peers which message IDs it has used'));
-    });
+    };
+    const cleanups = [control.clock.after(timeout, expire), armDeadline?.(expire)];
     try {
       await control.ready(ended);
     } finally {
-      cancelTimer();
+      for (const cleanup of cleanups) cleanup?.();
     }
   }
 
@@ -254,7 +258,7 @@ export class MessageSender {
     const { messages, destination } = submission;
     const { control, resumeTokenAt } = this.context;
     const { storage } = control;
-    await (control.query((node) => node.isSettled) ? control.ready() : this.awaitIds(wait.timeout, signal));
+    await (control.query((node) => node.isSettled) ? control.ready() : this.awaitIds(wait, signal));
     if (destination !== '') await this.findRoute(submission, wait, signal);
     /** Publishes the messages from `index` up to `end`, and returns the log position of the last one. */
     const publishRange = (node: Node, index: number, end: number): number => {

@@ -1,5 +1,6 @@
 // Caches results by request ID so that a retried request does not take effect twice.
 
+import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { apiError } from '../api-error.js';
 
@@ -7,6 +8,13 @@ interface CacheEntry<Result> {
   /** Hash of the request. Only the hash is stored, because the request itself can be as large as 8 KiB. */
   readonly request: number;
   readonly getResult: () => Promise<Result>;
+}
+
+/** Abbreviates a request ID that is within the limit in characters, but not in the UTF-16 units that packets count. */
+export function fitRequestId(id: string): string {
+  const max = LIMITS.requestIdLength;
+  if (id.length <= max || id.length > 2 * max || [...id].length > max) return id;
+  return `${[...id].slice(0, max / 4).join('')}…${fingerprint(id).toString(36)}`;
 }
 
 /**

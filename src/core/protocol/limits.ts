@@ -226,8 +226,8 @@ export const LIMITS = {
    */
   requestIds: 4_096,
   /**
-   * Maximum length of a request ID, in UTF-16 code units. A UUID has 36. This limit keeps the stored request IDs within
-   * about 1 MB.
+   * Maximum length of a request ID, in characters. A UUID has 36. The node abbreviates an ID that has more UTF-16 code
+   * units than this limit, which keeps the stored request IDs within about 1 MB.
    */
   requestIdLength: 128,
   /**

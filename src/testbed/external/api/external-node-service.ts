@@ -21,7 +21,7 @@ import { listPeers, listRoutes } from '../../../api/methods/peers.js';
 import { type PublishListener, readContent } from '../../../api/methods/send.js';
 import { watchEvents } from '../../../api/methods/watch-events.js';
 import type { ServiceHandlers } from '../../../api/rpc-method.js';
-import { IdempotencyCache } from '../../../api/server/idempotency-cache.js';
+import { fitRequestId, IdempotencyCache } from '../../../api/server/idempotency-cache.js';
 import type { NodeHandler, ReadonlyServiceContext } from '../../../api/service-context.js';
 import { sanitizeFileName } from '../../../core/files/base-name.js';
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
@@ -147,8 +147,8 @@ function createMessageSender(
         `${node.name} is an external program and cannot send best-effort messages; send an ordinary private message instead`,
       );
     if (requestId === '') return publish(node, request, onPublish);
-    const content = destination === '' ? text : `${destination}\0${text}`;
-    return responses.getOrRun(requestId, fingerprint(content), () => publish(node, request, onPublish));
+    const hash = fingerprint(JSON.stringify([destination, text]));
+    return responses.getOrRun(fitRequestId(requestId), hash, () => publish(node, request, onPublish));
   };
 }
 
