@@ -41,6 +41,7 @@ import type { UdpNode } from '../node/udp/udp-node.js';
 import { splitOrigin } from '../text/origin.js';
 import { VERSION } from '../version.js';
 import { NodeFiles } from './embedded-files.js';
+import { checkEmbeddedOptions } from './embedded-options.js';
 import { throwPublicError, withPublicErrors } from './public-errors.js';
 import type { GrpcServer } from './serve-node.js';
 
@@ -206,9 +207,10 @@ export class EmbeddedNode implements AsyncDisposable {
    * Starts a node. If the call fails, no socket or file is left open.
    *
    * @throws {PeersterError} `INVALID_NAME`, `INVALID_ADDRESS` (also if a port is in use), `INVALID_SETTING`,
-   *   `INVALID_REQUEST`, `UNREADABLE_FILE` or `DISK_FAILED`.
+   *   `INVALID_REQUEST` (also if an option is unknown or would have no effect), `UNREADABLE_FILE` or `DISK_FAILED`.
    */
   static async open(options: EmbeddedNodeOptions): Promise<EmbeddedNode> {
+    withPublicErrors(() => checkEmbeddedOptions(options));
     const { gossipAddress = '127.0.0.1:0', peers, join } = options;
     const udp = await openUdpNode({
       ...options,
