@@ -24,7 +24,7 @@ import type { FieldDefinition, KindDefinition } from '../scenario/kinds.js';
 import { hasPercentages, type NodePatterns } from '../scenario/node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
 import type { HostedNetwork, TimedFault } from './hosted-network.js';
-import { readNodePatterns } from './select-nodes.js';
+import { checkUnambiguous, readNodePatterns } from './select-nodes.js';
 
 export function toNetworkMessage(hosted: HostedNetwork): api.Network {
   const { name, engine, network, createdAt, faults } = hosted;
@@ -225,6 +225,7 @@ function readUnresolvedPatterns(selection: api.NodeSelection | readonly string[]
     throw invalidRequest(
       'a timeline cannot select nodes at random because its replay must be deterministic; list the nodes by name, without a count or percentages',
     );
+  checkUnambiguous(selection);
   return selection.all ? ['*'] : selection.names;
 }
 

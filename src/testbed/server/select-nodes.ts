@@ -46,6 +46,7 @@ export function selectNodes(
 ): number[] {
   if (selection === undefined || (selection.names.length === 0 && !selection.all))
     throw invalidRequest('no nodes selected; specify node names or select all nodes');
+  checkUnambiguous(selection);
   const ranges = selection.names.filter(isRangeOrGlob).length;
   if (ranges > MAX_RANGES)
     throw invalidRequest(
@@ -68,6 +69,11 @@ export function readNodePatterns(engine: Engine, selection: NodeSelection | unde
     if (selection.names.every((name) => isGlob(name) || engine.find(name) !== undefined)) return selection.names;
   }
   return nodes.map((node) => engine.names[node] as string);
+}
+
+/** Throws INVALID_REQUEST if a selection has names that `all` would override. */
+export function checkUnambiguous({ all, names }: NodeSelection): void {
+  if (all && names.length > 0) throw invalidRequest('a node selection cannot have both "names" and "all"');
 }
 
 function isRangeOrGlob(name: string): boolean {

@@ -162,7 +162,7 @@ test('RemoveNodes ignores names of nodes that have already been removed', async 
   expect(await networks.removeNodes({ nodes: { names: ['n1..n2'] } }), 'second RemoveNodes call').toEqual({
     names: [],
   });
-  expect(await networks.removeNodes({ nodes: { names: ['n1'], all: true } })).toEqual({ names: ['n3'] });
+  expect(await networks.removeNodes({ nodes: { all: true } })).toEqual({ names: ['n3'] });
 });
 
 test('AddLinks and RemoveLinks update the topology', async () => {

@@ -74,6 +74,8 @@ function createNetwork(
     const policy = programPolicyForCall(call, networks.programs);
     const scenario = await runInTimeSlices(readScenario(request, memory, policy), slicingOptions(memory, signal));
     networks.checkEngine(scenario.engine);
+    if (request.attached.length > 0 && scenario.engine !== 'attached')
+      throw invalidRequest(`"attached" cannot be used with the ${scenario.engine} engine, which starts its own nodes`);
     const programs = [...scenario.programs, ...scenario.nodes].flatMap(({ program }) => program ?? []);
     await checkSandboxAvailable(programs);
     return monitorStartup(programs, async () => {
