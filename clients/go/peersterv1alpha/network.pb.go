@@ -1090,7 +1090,7 @@ type NodeSelection struct {
 	// Node names, ranges or glob patterns. The range `n3..n7` selects n3, n7 and all nodes that were added between them.
 	// In a pattern, `*` matches any sequence of characters and `?` matches one character.
 	Names []string `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
-	// If true, selects every node that has not been removed.
+	// If true, selects every node that has not been removed. Cannot be combined with `names`.
 	All bool `protobuf:"varint,2,opt,name=all,proto3" json:"all,omitempty"`
 	// Optional. The number of nodes to choose at random from the selection, using the network's seed. If 0, the entire
 	// selection is used. Not allowed for node actions in a timeline.
@@ -2536,6 +2536,7 @@ type CreateNetworkRequest struct {
 	// requirements.
 	Program *ExternalProgram `protobuf:"bytes,14,opt,name=program,proto3" json:"program,omitempty"`
 	// Optional. The contents of the files that `network_file` references, keyed by the paths used in the network file.
+	// Files that neither the network file nor a custom strategy needs are ignored.
 	Files map[string][]byte `protobuf:"bytes,15,rep,name=files,proto3" json:"files,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Optional. If true, the server computes a digest of the run and returns it from GetReport. Computing the digest
 	// slows down the run. Applies only to emulated networks.
@@ -2545,7 +2546,8 @@ type CreateNetworkRequest struct {
 	Storage bool `protobuf:"varint,17,opt,name=storage,proto3" json:"storage,omitempty"`
 	// Optional. The running nodes that the `attached` engine can use. Listed nodes that are not part of the topology can
 	// be added later. If empty, the server uses the nodes from its `--attach` flag. Setting this field requires the
-	// `admin` scope because the server connects to the given addresses.
+	// `admin` scope because the server connects to the given addresses. Cannot be combined with another engine. This field
+	// is ignored if `network_file` lists attached nodes.
 	Attached []*AttachedNode `protobuf:"bytes,18,rep,name=attached,proto3" json:"attached,omitempty"`
 	// Optional. If true and a network with this name already exists, the call returns that network. The call fails with
 	// ALREADY_EXISTS if a field in this request differs from the value with which the network was created. Requires
@@ -5170,7 +5172,7 @@ type RunTimelineRequest struct {
 	// with the same time run in the order given.
 	Entries []*TimelineEntry `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
 	// Optional. If true, each entry is validated when it is due instead of when it is scheduled. The first failure is
-	// reported in `Network.failure`. Set this field when running a replay.
+	// reported in `Network.failure`. Set this field when running a replay. It has no effect on `random_faults`.
 	DeferValidation bool `protobuf:"varint,3,opt,name=defer_validation,json=deferValidation,proto3" json:"defer_validation,omitempty"`
 	// Optional. Schedules faults that are drawn from the network's seed. Cannot be combined with `entries`.
 	RandomFaults  *RandomFaults `protobuf:"bytes,4,opt,name=random_faults,json=randomFaults,proto3" json:"random_faults,omitempty"`

@@ -725,7 +725,7 @@ export function eventKindToJSON(object: EventKind): string {
  *
  * Errors:
  *
- * - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
+ * - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty.
  * - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
  * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
  * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
@@ -854,7 +854,8 @@ export interface ListMessagesRequest {
   pageSize: number;
   /**
    * Optional. The `next_page_token` from a previous response, or any resume token from this node. If empty, the first
-   * page is returned.
+   * page is returned. A resume token identifies the message that precedes it, and the page excludes that message in
+   * both directions. To list backward from the newest message, leave this field empty.
    */
   pageToken: string;
   /** Optional. The criteria that messages must match. If unset, all messages are returned. */
@@ -1437,8 +1438,7 @@ export interface NodeStorage {
  *
  * Errors:
  *
- * - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
- *   counts from 0.
+ * - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty. Metadata: `index`, which counts from 0.
  * - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
  * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
  * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
@@ -1807,13 +1807,14 @@ export interface ForceLeaveResponse {
 export interface SearchFilesRequest {
   /**
    * The keywords to search for, up to 8,192 bytes in total. A file matches if its name contains any keyword. Matching
-   * is case-sensitive, and `*` matches any sequence of characters. Required unless `search_id` is set.
+   * is case-sensitive, and `*` matches any sequence of characters. Required unless `search_id` is set, in which
+   * case the keywords are ignored.
    */
   keywords: string[];
   /**
    * Optional. The maximum number of nodes that the search request can reach. If 0, the node runs an expanding-ring
    * search, which widens until it finds two full matches or has reached every node. In the course mode, that search
-   * starts with a budget of 2 and doubles it every second, up to 32.
+   * starts with a budget of 2 and doubles it every second, up to 32. Ignored if `search_id` is set.
    */
   budget: bigint;
   /**
@@ -2173,7 +2174,7 @@ export interface GetVersionVectorResponse {
  * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
  * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
  *   IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
- *   `missingOriginCount`.
+ *   `missingOriginCount`. The array is empty if the rumors have arrived but are not stored yet.
  * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
  *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
  *   Only the testbed detects this. A standalone node accepts either message.
@@ -13031,7 +13032,8 @@ export const NodeServiceDefinition = {
     /**
      * Waits until the node has received all rumors up to the given version vector.
      *
-     * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned.
+     * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. A node with a data
+     * directory also waits until it has stored the rumors, unless its disk is full.
      *
      * Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
      * errors.
@@ -13348,7 +13350,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
   /**
    * Waits until the node has received all rumors up to the given version vector.
    *
-   * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned.
+   * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. A node with a data
+   * directory also waits until it has stored the rumors, unless its disk is full.
    *
    * Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
    * errors.
@@ -13649,7 +13652,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
   /**
    * Waits until the node has received all rumors up to the given version vector.
    *
-   * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned.
+   * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. A node with a data
+   * directory also waits until it has stored the rumors, unless its disk is full.
    *
    * Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
    * errors.

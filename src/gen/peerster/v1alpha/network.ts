@@ -846,7 +846,7 @@ export interface NodeSelection {
    * In a pattern, `*` matches any sequence of characters and `?` matches one character.
    */
   names: string[];
-  /** If true, selects every node that has not been removed. */
+  /** If true, selects every node that has not been removed. Cannot be combined with `names`. */
   all: boolean;
   /**
    * Optional. The number of nodes to choose at random from the selection, using the network's seed. If 0, the entire
@@ -1279,7 +1279,10 @@ export interface CreateNetworkRequest {
   program:
     | ExternalProgram
     | undefined;
-  /** Optional. The contents of the files that `network_file` references, keyed by the paths used in the network file. */
+  /**
+   * Optional. The contents of the files that `network_file` references, keyed by the paths used in the network file.
+   * Files that neither the network file nor a custom strategy needs are ignored.
+   */
   files: { [key: string]: Uint8Array };
   /**
    * Optional. If true, the server computes a digest of the run and returns it from GetReport. Computing the digest
@@ -1294,7 +1297,8 @@ export interface CreateNetworkRequest {
   /**
    * Optional. The running nodes that the `attached` engine can use. Listed nodes that are not part of the topology can
    * be added later. If empty, the server uses the nodes from its `--attach` flag. Setting this field requires the
-   * `admin` scope because the server connects to the given addresses.
+   * `admin` scope because the server connects to the given addresses. Cannot be combined with another engine. This field
+   * is ignored if `network_file` lists attached nodes.
    */
   attached: AttachedNode[];
   /**
@@ -1766,7 +1770,7 @@ export interface RunTimelineRequest {
   entries: TimelineEntry[];
   /**
    * Optional. If true, each entry is validated when it is due instead of when it is scheduled. The first failure is
-   * reported in `Network.failure`. Set this field when running a replay.
+   * reported in `Network.failure`. Set this field when running a replay. It has no effect on `random_faults`.
    */
   deferValidation: boolean;
   /** Optional. Schedules faults that are drawn from the network's seed. Cannot be combined with `entries`. */

@@ -316,7 +316,8 @@ class NodeServiceStub:
     ]
     """Waits until the node has received all rumors up to the given version vector.
 
-    To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned.
+    To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. A node with a data
+    directory also waits until it has stored the rumors, unless its disk is full.
 
     Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
     errors.
@@ -641,7 +642,8 @@ class NodeServiceAsyncStub:
     ]
     """Waits until the node has received all rumors up to the given version vector.
 
-    To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned.
+    To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. A node with a data
+    directory also waits until it has stored the rumors, unless its disk is full.
 
     Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
     errors.
@@ -1016,7 +1018,8 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
     ) -> typing.Union[peerster.v1.node_pb2.AwaitRumorsResponse, collections.abc.Awaitable[peerster.v1.node_pb2.AwaitRumorsResponse]]:
         """Waits until the node has received all rumors up to the given version vector.
 
-        To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned.
+        To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. A node with a data
+        directory also waits until it has stored the rumors, unless its disk is full.
 
         Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
         errors.

@@ -636,7 +636,7 @@ class NodeSelection(google.protobuf.message.Message):
     ALL_FIELD_NUMBER: builtins.int
     COUNT_FIELD_NUMBER: builtins.int
     all: builtins.bool
-    """If true, selects every node that has not been removed."""
+    """If true, selects every node that has not been removed. Cannot be combined with `names`."""
     count: builtins.int
     """Optional. The number of nodes to choose at random from the selection, using the network's seed. If 0, the entire
     selection is used. Not allowed for node actions in a timeline.
@@ -1508,13 +1508,16 @@ class CreateNetworkRequest(google.protobuf.message.Message):
 
     @property
     def files(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.bytes]:
-        """Optional. The contents of the files that `network_file` references, keyed by the paths used in the network file."""
+        """Optional. The contents of the files that `network_file` references, keyed by the paths used in the network file.
+        Files that neither the network file nor a custom strategy needs are ignored.
+        """
 
     @property
     def attached(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___AttachedNode]:
         """Optional. The running nodes that the `attached` engine can use. Listed nodes that are not part of the topology can
         be added later. If empty, the server uses the nodes from its `--attach` flag. Setting this field requires the
-        `admin` scope because the server connects to the given addresses.
+        `admin` scope because the server connects to the given addresses. Cannot be combined with another engine. This field
+        is ignored if `network_file` lists attached nodes.
         """
 
     @property
@@ -2574,7 +2577,7 @@ class RunTimelineRequest(google.protobuf.message.Message):
     """The name of the network. Can be empty if the server has exactly one network."""
     defer_validation: builtins.bool
     """Optional. If true, each entry is validated when it is due instead of when it is scheduled. The first failure is
-    reported in `Network.failure`. Set this field when running a replay.
+    reported in `Network.failure`. Set this field when running a replay. It has no effect on `random_faults`.
     """
     @property
     def entries(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___TimelineEntry]:

@@ -36,7 +36,7 @@ export const file_peerster_v1_node: GenFile = /*@__PURE__*/
  *
  * Errors:
  *
- * - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
+ * - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty.
  * - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
  * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
  * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
@@ -230,7 +230,8 @@ export type ListMessagesRequest = Message<"peerster.v1.ListMessagesRequest"> & {
 
   /**
    * Optional. The `next_page_token` from a previous response, or any resume token from this node. If empty, the first
-   * page is returned.
+   * page is returned. A resume token identifies the message that precedes it, and the page excludes that message in
+   * both directions. To list backward from the newest message, leave this field empty.
    *
    * @generated from field: string page_token = 2;
    */
@@ -1528,8 +1529,7 @@ export const NodeStorageSchema: GenMessage<NodeStorage> = /*@__PURE__*/
  *
  * Errors:
  *
- * - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
- *   counts from 0.
+ * - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty. Metadata: `index`, which counts from 0.
  * - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
  * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
  * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
@@ -2302,7 +2302,8 @@ export const ForceLeaveResponseSchema: GenMessage<ForceLeaveResponse> = /*@__PUR
 export type SearchFilesRequest = Message<"peerster.v1.SearchFilesRequest"> & {
   /**
    * The keywords to search for, up to 8,192 bytes in total. A file matches if its name contains any keyword. Matching
-   * is case-sensitive, and `*` matches any sequence of characters. Required unless `search_id` is set.
+   * is case-sensitive, and `*` matches any sequence of characters. Required unless `search_id` is set, in which
+   * case the keywords are ignored.
    *
    * @generated from field: repeated string keywords = 1;
    */
@@ -2311,7 +2312,7 @@ export type SearchFilesRequest = Message<"peerster.v1.SearchFilesRequest"> & {
   /**
    * Optional. The maximum number of nodes that the search request can reach. If 0, the node runs an expanding-ring
    * search, which widens until it finds two full matches or has reached every node. In the course mode, that search
-   * starts with a budget of 2 and doubles it every second, up to 32.
+   * starts with a budget of 2 and doubles it every second, up to 32. Ignored if `search_id` is set.
    *
    * @generated from field: uint64 budget = 2;
    */
@@ -3228,7 +3229,7 @@ export const GetVersionVectorResponseSchema: GenMessage<GetVersionVectorResponse
  * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
  * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
  *   IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
- *   `missingOriginCount`.
+ *   `missingOriginCount`. The array is empty if the rumors have arrived but are not stored yet.
  * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
  *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
  *   Only the testbed detects this. A standalone node accepts either message.
@@ -4545,7 +4546,8 @@ export const NodeService: GenService<{
   /**
    * Waits until the node has received all rumors up to the given version vector.
    *
-   * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned.
+   * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. A node with a data
+   * directory also waits until it has stored the rumors, unless its disk is full.
    *
    * Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
    * errors.

@@ -303,7 +303,7 @@ export type NodeSelection = Message<"peerster.v1alpha.NodeSelection"> & {
   names: string[];
 
   /**
-   * If true, selects every node that has not been removed.
+   * If true, selects every node that has not been removed. Cannot be combined with `names`.
    *
    * @generated from field: bool all = 2;
    */
@@ -1195,6 +1195,7 @@ export type CreateNetworkRequest = Message<"peerster.v1alpha.CreateNetworkReques
 
   /**
    * Optional. The contents of the files that `network_file` references, keyed by the paths used in the network file.
+   * Files that neither the network file nor a custom strategy needs are ignored.
    *
    * @generated from field: map<string, bytes> files = 15;
    */
@@ -1219,7 +1220,8 @@ export type CreateNetworkRequest = Message<"peerster.v1alpha.CreateNetworkReques
   /**
    * Optional. The running nodes that the `attached` engine can use. Listed nodes that are not part of the topology can
    * be added later. If empty, the server uses the nodes from its `--attach` flag. Setting this field requires the
-   * `admin` scope because the server connects to the given addresses.
+   * `admin` scope because the server connects to the given addresses. Cannot be combined with another engine. This field
+   * is ignored if `network_file` lists attached nodes.
    *
    * @generated from field: repeated peerster.v1alpha.AttachedNode attached = 18;
    */
@@ -2505,7 +2507,7 @@ export type RunTimelineRequest = Message<"peerster.v1alpha.RunTimelineRequest"> 
 
   /**
    * Optional. If true, each entry is validated when it is due instead of when it is scheduled. The first failure is
-   * reported in `Network.failure`. Set this field when running a replay.
+   * reported in `Network.failure`. Set this field when running a replay. It has no effect on `random_faults`.
    *
    * @generated from field: bool defer_validation = 3;
    */
