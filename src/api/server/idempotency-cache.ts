@@ -13,8 +13,10 @@ interface CacheEntry<Result> {
 /** Abbreviates a request ID that is within the limit in characters, but not in the UTF-16 units that packets count. */
 export function fitRequestId(id: string): string {
   const max = LIMITS.requestIdLength;
-  if (id.length <= max || id.length > 2 * max || [...id].length > max) return id;
-  return `${[...id].slice(0, max / 4).join('')}…${fingerprint(id).toString(36)}`;
+  if (id.length <= max || id.length > 2 * max || Array.from(id).length > max) return id;
+  return `${Array.from(id)
+    .slice(0, max / 4)
+    .join('')}…${fingerprint(id).toString(36)}`;
 }
 
 /**

@@ -12,7 +12,12 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { serveWeb } from '../../../src/api/gateway/web-server.js';
 import { LIMITS, type LimitName } from '../../../src/core/protocol/limits.js';
-import { NodeServiceDefinition, type ShareFileRequest } from '../../../src/gen/peerster/v1/node.js';
+import {
+  EventKind,
+  MemberState,
+  NodeServiceDefinition,
+  type ShareFileRequest,
+} from '../../../src/gen/peerster/v1/node.js';
 import { NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
 import { BlockStore } from '../../../src/node/storage/blobs/block-store.js';
 import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
@@ -35,6 +40,12 @@ interface ListedError {
   readonly code: string;
   readonly reason: string;
   readonly metadata: readonly string[];
+}
+
+interface JsonError {
+  readonly code: string;
+  readonly message: string;
+  readonly details: readonly [{ readonly debug: { readonly reason: string } }];
 }
 
 /** Returns the entries of the form `- CODE (REASON): …` in the comments of node.proto. */
@@ -244,7 +255,7 @@ const OTHER_PROVOCATIONS: Record<string, Provocation> = {
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(request),
     });
-    const { code, message, details } = await response.json();
+    const { code, message, details } = (await response.json()) as JsonError;
     return { code: Status[code.toUpperCase() as keyof typeof Status], message, metadata: {}, ...details[0].debug };
   },
   'Common CLOSED': async () => {
@@ -381,7 +392,7 @@ const OTHER_PROVOCATIONS: Record<string, Provocation> = {
   'ListMembers INVALID_REQUEST': on(
     MEMBER,
     (client) => client.listMembers({ pageToken: '?' }),
-    (client) => client.listMembers({ filter: { states: [0] } }),
+    (client) => client.listMembers({ filter: { states: [MemberState.MEMBER_STATE_UNSPECIFIED] } }),
     (client) => client.listMembers({ revision: 'r' }),
     (client) => client.listMembers({ waitTimeout: SHORT_TIMEOUT }),
   ),
@@ -527,7 +538,9 @@ const OTHER_PROVOCATIONS: Record<string, Provocation> = {
     await node('n1').sendMessage({ text: 'new' });
     return errorOf(node('n2').awaitRumors({ versionVector: FIRST_RUMOR }));
   },
-  'WatchEvents INVALID_REQUEST': on(PLAIN, (client) => client.watchEvents({ kinds: [0] })),
+  'WatchEvents INVALID_REQUEST': on(PLAIN, (client) =>
+    client.watchEvents({ kinds: [EventKind.EVENT_KIND_UNSPECIFIED] }),
+  ),
   'WatchEvents CLOSED': untilShutdown((client) => client.watchEvents({})),
   'Shutdown HANDOVER_FAILED': on(ISOLATED, (client) =>
     client.sendMessage({ text: 'x' }).then(() => client.shutdown({})),
