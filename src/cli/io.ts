@@ -75,6 +75,8 @@ export interface Command {
 interface SystemIo extends Io {
   /** Calls `callback` once everything passed to `out` has been written. */
   onFlushed(callback: () => void): void;
+  /** Resolves once everything passed to `err` has been written, or the write has failed. */
+  errorsWritten: Promise<unknown>;
 }
 
 /**
@@ -82,7 +84,7 @@ interface SystemIo extends Io {
  * down `peerster help` by about 5%.
  */
 export function systemIo(): SystemIo {
-  return {
+  const io: SystemIo = {
     env: process.env,
     get stdin() {
       return process.stdin;
@@ -96,8 +98,9 @@ export function systemIo(): SystemIo {
     err(text) {
       // Ignore write errors so that the command still finishes if standard error is closed.
       if (process.stderr.listenerCount('error') === 0) process.stderr.on('error', () => {});
-      process.stderr.write(text);
+      io.errorsWritten = new Promise((resolve) => process.stderr.write(text, resolve));
     },
+    errorsWritten: Promise.resolve(),
     progress(text) {
       if (process.platform === 'win32') return void process.stderr.write(text);
       setBlocking(process.stderr, false);
@@ -116,6 +119,7 @@ export function systemIo(): SystemIo {
     stopSignal,
     ...standardOutput(),
   };
+  return io;
 }
 
 function standardOutput(): Pick<SystemIo, 'out' | 'onFlushed' | 'preserveExitStatus'> {

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -41,4 +41,10 @@ test('commands that call a server finish their work when their output pipes are 
   expect(await runWithClosedPipes('send', '--lines', '-', '--json', '--node', 'n1', ...at)).toBe(0);
   expect((await run('send', 'next', '--node', 'n1', ...at)).io.stdout).toContain(`rumor ${INPUT_LINES + 1} `);
   expect(await runWithClosedPipes('network', 'run-until', 'rumor', 'n2', '1', '--json', ...at)).toBe(1);
+});
+
+test('a command exits only after standard error has taken a long message', () => {
+  const script = `"$0" "$1" call ${'x'.repeat(100_000)} 2>&1 | { sleep 1; cat; }`;
+  const { stdout } = spawnSync('sh', ['-c', script, process.execPath, PROGRAM], { encoding: 'utf8' });
+  expect(stdout.slice(-30)).toContain('for a list of methods');
 });

@@ -37,6 +37,8 @@ async function runCommand(): Promise<void> {
   const { runBundle } = await import('./bundle.js');
   const exitStatus = await runBundle(bundlePath, argv, io);
   io.preserveExitStatus();
+  // A daemon must exit even if the reader of its log has stalled.
+  if (!/^(node|course|network serve)\b/.test(argv.join(' '))) await io.errorsWritten;
   // Exit explicitly, because open connections would keep the process alive.
   io.onFlushed(() => process.exit(exitStatus));
 }
