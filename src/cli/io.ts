@@ -4,7 +4,7 @@
 // in-process. Commands report failure by throwing: `UsageError` exits with status 2, `ExitError` with its own status,
 // and any other error with status 1 (see main.ts).
 
-import { closeSync, fstatSync, writeFileSync, writeSync } from 'node:fs';
+import { closeSync, fstatSync, type Stats, writeFileSync, writeSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type * as tty from 'node:tty';
 import type { Command as Parser } from 'commander';
@@ -20,8 +20,8 @@ export interface Io {
   readonly isInputTerminal: boolean;
   /** Whether standard output is a terminal. */
   readonly isOutputTerminal: boolean;
-  /** Writes text to standard output without appending a newline. */
-  out(text: string): void;
+  /** Writes text or bytes to standard output without appending a newline. */
+  out(text: string | Uint8Array): void;
   /** Calls back when standard output has taken all text, if it buffers any. */
   onFlushed?(callback: () => void): void;
   /** Writes text to standard error without appending a newline. */
@@ -124,12 +124,15 @@ export function systemIo(): SystemIo {
 
 function standardOutput(): Pick<SystemIo, 'out' | 'onFlushed' | 'preserveExitStatus'> {
   let [isOpen, preservesStatus] = [false, false];
+  let isFile: boolean | undefined;
   const onError = (error: NodeJS.ErrnoException) => {
     if (error.code === 'EIO' && process.stdout.isTTY) return; // The terminal has closed, and SIGHUP ends the command.
     if (error.code !== 'EPIPE' || !preservesStatus) exitOnWriteError(error);
   };
   return {
     out(text) {
+      isFile ??= tryStat(1)?.isFile();
+      if (isFile) return writeToRedirectedOutput(text);
       if (!isOpen) process.stdout.on('error', onError);
       isOpen = true;
       process.stdout.write(text);
@@ -146,6 +149,15 @@ function standardOutput(): Pick<SystemIo, 'out' | 'onFlushed' | 'preserveExitSta
       });
     },
   };
+}
+
+/** Writes to standard output if it is a file. `process.stdout` would ignore a partial write, for example on a full disk. */
+function writeToRedirectedOutput(text: string | Uint8Array): void {
+  try {
+    writeFileSync(1, text);
+  } catch (error) {
+    exitOnWriteError(error as NodeJS.ErrnoException);
+  }
 }
 
 /** Exits after a failed write to standard output. A broken pipe, as in `peerster messages | head`, is not an error. */
@@ -198,15 +210,15 @@ export function ignoreStraySignals(): void {
  * aborts with a failed assertion if it cannot.
  */
 function closeDeadTerminals(): void {
-  for (const fd of [0, 1, 2]) if (isDevice(fd) && !isTerminal(fd)) closeSync(fd);
+  for (const fd of [0, 1, 2]) if (tryStat(fd)?.isCharacterDevice() && !isTerminal(fd)) closeSync(fd);
 }
 
-/** Reports whether a file descriptor is open and refers to a character device. */
-function isDevice(fd: number): boolean {
+/** Returns the file status of a descriptor, or undefined if the descriptor is closed. */
+function tryStat(fd: number): Stats | undefined {
   try {
-    return fstatSync(fd).isCharacterDevice();
+    return fstatSync(fd);
   } catch {
-    return false;
+    return undefined;
   }
 }
 
@@ -220,7 +232,7 @@ let hasTerminal: boolean | undefined;
 
 /** Reports whether an output stream is a terminal. The result is cached because it changes when the terminal closes. */
 function writesToTerminal(): boolean {
-  hasTerminal ??= [1, 2].some((fd) => isDevice(fd) && isTerminal(fd));
+  hasTerminal ??= [1, 2].some((fd) => tryStat(fd)?.isCharacterDevice() && isTerminal(fd));
   return hasTerminal;
 }
 

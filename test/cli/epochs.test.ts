@@ -43,7 +43,7 @@ async function run(...argv: readonly string[]): Promise<string> {
   const out = io.out.bind(io);
   io.out = (text) => {
     out(text);
-    if (argv.includes('watch') && text.includes('@')) io.stop.abort();
+    if (argv.includes('watch') && String(text).includes('@')) io.stop.abort();
   };
   await main(argv, io);
   return io.stdout + io.stderr;

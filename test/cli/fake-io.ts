@@ -17,8 +17,8 @@ export class FakeIo implements Io {
     readonly stdin: AsyncIterable<Uint8Array> = inputChunks(''),
   ) {}
 
-  out(text: string): void {
-    this.stdout += text;
+  out(text: string | Uint8Array): void {
+    this.stdout += typeof text === 'string' ? text : Buffer.from(text).toString();
   }
 
   err(text: string): void {

@@ -1,7 +1,8 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { serveNetworks } from '../../src/testbed/server/serve-networks.js';
 import { run } from '../cli/fake-io.js';
@@ -43,8 +44,33 @@ test('commands that call a server finish their work when their output pipes are 
   expect(await runWithClosedPipes('network', 'run-until', 'rumor', 'n2', '1', '--json', ...at)).toBe(1);
 });
 
-test('a command exits only after standard error has taken a long message', () => {
-  const script = `"$0" "$1" call ${'x'.repeat(100_000)} 2>&1 | { sleep 1; cat; }`;
-  const { stdout } = spawnSync('sh', ['-c', script, process.execPath, PROGRAM], { encoding: 'utf8' });
-  expect(stdout.slice(-30)).toContain('for a list of methods');
+/** Runs a shell script in a new directory, and returns its standard output. The script can call `peerster`. */
+async function runScript(script: string): Promise<string> {
+  const argv = ['-c', `program=$1; peerster() { "$0" "$program" "$@"; }; ${script}`, process.execPath, PROGRAM];
+  return (await promisify(execFile)('sh', argv, { cwd: newDirectory() })).stdout;
+}
+
+/** A reader that stalls after the first byte. It must wait in real time, because a correct writer gives no signal. */
+const SLOW_READER = '{ dd bs=1 count=1 2>/dev/null; sleep 0.5; cat; }';
+
+test('a command exits only after standard error has taken a long message', async () => {
+  const output = await runScript(`peerster call ${'x'.repeat(100_000)} 2>&1 | ${SLOW_READER}`);
+  expect(output.slice(-30)).toContain('for a list of methods');
+});
+
+test('a download waits for a slow reader that also reads standard error', async () => {
+  const server = await serveNetworks({ host: '127.0.0.1', port: 0, insecure: false });
+  onTestFinished(() => server.close());
+  await run('network', 'create', '--topology', 'line', '--nodes', '2', '--address', server.address);
+  const [file, content] = [join(newDirectory(), 'film'), 'x'.repeat(300_000)];
+  writeFileSync(file, content);
+  const at = ['--address', server.address, '--node', 'n1'];
+  const [, metahash] = (await run('share', file, ...at)).io.stdout.split('\n');
+  const output = await runScript(`peerster download ${metahash} --output - ${at.join(' ')} 2>&1 | ${SLOW_READER}`);
+  expect(output.indexOf('downloaded')).toBe(content.length);
+});
+
+test('a command fails if only a part of its last write fits into the output file', async () => {
+  const output = await runScript('ulimit -f 1; peerster call 2>&1 >methods; echo "status $?"');
+  expect(output).toMatch(/cannot write to standard output: EFBIG.*\nstatus 1\n/);
 });

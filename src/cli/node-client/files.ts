@@ -20,7 +20,7 @@ import { makePartialFilePath, moveIntoPlace, removeAbandonedFiles } from '../../
 import { escapeName } from '../../text/escape-name.js';
 import { formatBytes } from '../../text/format.js';
 import { collectValues, commanderCommand, integerParser } from '../commander-command.js';
-import { type Io, openStandardInput, UsageError } from '../io.js';
+import { flushOutput, type Io, openStandardInput, UsageError } from '../io.js';
 import { formatJsonMessage, formatProgressBar, ProgressLine, printList } from '../output/format-values.js';
 import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
 
@@ -220,15 +220,15 @@ function formatProgress({ storedChunkCount, chunkCount, bytesPerSecond, sources 
     : formatProgressBar(Number(storedChunkCount), Number(chunkCount), bytesPerSecond, from);
 }
 
-/** Writes a download to a local file, or to standard output for `-`. A broken pipe, as in `| head`, is not an error. */
-async function copyTo(output: string, bytes: AsyncIterable<Uint8Array>, { outFd }: Io): Promise<void> {
-  try {
-    if (output === '-') await pipeline(Readable.from(bytes), createWriteStream('', { fd: outFd, autoClose: false }));
-    else await writeWhenComplete(output, bytes);
-  } catch (error) {
-    const { code, syscall, message } = error as NodeJS.ErrnoException;
-    if (output === '-' && code === 'EPIPE') return;
-    throw syscall === undefined ? error : new Error(`cannot write ${output}: ${message}`, { cause: error });
+/** Writes a download to a local file, or to standard output for `-`. */
+async function copyTo(path: string, bytes: AsyncIterable<Uint8Array>, io: Io): Promise<void> {
+  if (path !== '-')
+    return writeWhenComplete(path, bytes).catch((error: NodeJS.ErrnoException) => {
+      throw error.syscall === undefined ? error : new Error(`cannot write ${path}: ${error.message}`, { cause: error });
+    });
+  for await (const chunk of bytes) {
+    io.out(chunk);
+    await flushOutput(io);
   }
 }
 
