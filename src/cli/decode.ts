@@ -11,7 +11,7 @@ import { formatCount } from '../text/format.js';
 import { type Explanation, explain } from '../wire/explain.js';
 import { formatExplanation } from '../wire/explain-text.js';
 import { commanderCommand, integerParser } from './commander-command.js';
-import { type Io, openStandardInput, readInput, UsageError } from './io.js';
+import { flushOutput, type Io, openStandardInput, readInput, UsageError } from './io.js';
 
 interface DecodeFlags {
   readonly pcap?: string;
@@ -55,7 +55,10 @@ export const decodeCommand = commanderCommand((io) =>
 
 async function decode(hex: readonly string[], flags: DecodeFlags, io: Io): Promise<void> {
   const print = flags.json ? formatJson : formatText;
-  for await (const explained of explainAll(hex, flags, io)) io.out(print(explained));
+  for await (const explained of explainAll(hex, flags, io)) {
+    io.out(print(explained));
+    await flushOutput(io);
+  }
 }
 
 async function* explainAll(args: readonly string[], flags: DecodeFlags, io: Io): AsyncGenerator<ExplainedDatagram> {
@@ -360,5 +363,5 @@ function formatJson({ source, explanation }: ExplainedDatagram): string {
 }
 
 function formatTime(seconds: number): string {
-  return new Date(seconds * 1_000).toISOString();
+  return new Date(Math.round(seconds * 1e6) / 1_000).toISOString();
 }

@@ -129,6 +129,11 @@ describe('peerster decode --pcap', () => {
   });
   const rumor = udp(5_000, 5_001, bytesOf(RUMOR));
 
+  test('decode prints the exact millisecond of a time', async () => {
+    const file = store(createCapture(plain, [at(ethernet(ipv4(rumor)), 1, 1_000)]));
+    expect(await runJson(['--pcap', file])).toMatchObject([{ time: '1970-01-01T00:00:01.001Z' }]);
+  });
+
   test.each([
     [1, 'Ethernet, IPv4, padded', [...ethernet(ipv4(rumor)), 0, 0, 0, 0], '127.0.0.1'],
     [1, 'Ethernet, IPv6', ethernet(ipv6(rumor), 0x86dd), '[::1]'],

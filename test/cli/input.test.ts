@@ -195,6 +195,7 @@ test('network check reports a custom strategy that does not exist', async () => 
 test.each([
   [['watch', '--from-beginning', '--json']],
   [['messages', '--json']],
+  [['decode', '--json', '1a021200', '1a021200']],
   [['call', 'WatchRumors', '{"fromBeginning": true}']],
 ])('the command %j prints nothing more until standard output has taken its text', async (argv) => {
   await run(['network', 'create', '-', '--network', 'slow'], Buffer.from(PAIR));
