@@ -323,7 +323,7 @@ function isVariableInHelp(option: Option, command: Parser): boolean {
 }
 
 /**
- * Checks the option values and path arguments on the command line for signs of an unset shell variable.
+ * Checks the option values, paths and network names on the command line for signs of an unset shell variable.
  *
  * @throws UsageError if a value is empty.
  */
@@ -336,7 +336,7 @@ function checkCommandLineValues(command: Parser): void {
       if (typeof value === 'string') checkNotEmpty(documentedName(option), value);
   }
   for (const [i, argument] of command.registeredArguments.entries())
-    if (/^(file|dir)$/.test(argument.name()) && [command.processedArgs[i]].flat().includes(''))
+    if (/^(file|dir|network)$/.test(argument.name()) && [command.processedArgs[i]].flat().includes(''))
       checkNotEmpty(`<${argument.name()}>`, '');
 }
 
