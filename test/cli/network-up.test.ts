@@ -42,6 +42,12 @@ describe('peerster network up', () => {
     expect(await peerster('network', ...args)).toEqual([2, '', line]);
   });
 
+  test('network up does not claim that simple messages were delivered', { tags: ['slow'] }, async () => {
+    const options = ['--engine', 'emulated', '--strategy', 'simple', '--loss', '100%', '--port', '0'];
+    const [, stdout] = await peerster('network', 'up', '--once', ...options);
+    expect(stdout).toContain('simple messages cannot be tracked');
+  });
+
   test('network up detects the build commands for --build auto', { tags: ['slow'] }, async () => {
     const program = ['--directory', newDirectory(), '--node', './absent', '--build', 'auto'];
     const [status, , stderr] = await peerster('network', 'up', '--once', '--port', '0', ...program);

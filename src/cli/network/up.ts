@@ -305,7 +305,7 @@ class NotConvergedError extends Error {}
  * aborted.
  */
 async function runDemoScript(demo: Demo): Promise<void> {
-  const { display, pace } = demo;
+  const { display, flags, pace } = demo;
   const allNodes = demo.board.names.map((_, node) => node);
   display.explain(
     `${demo.description.sentence}. Each node ${demo.flags.join ? 'chooses its own' : 'knows only its'} neighbors. A client publishes messages on random nodes.`,
@@ -316,7 +316,8 @@ async function runDemoScript(demo: Demo): Promise<void> {
   await sendMessages(demo, 0, pace.messagesBefore, () => allNodes);
   await waitForDelivery(demo, allNodes, () => true);
   await runPartitionPhase(demo);
-  display.explain('Demo complete: every message reached every node.');
+  const result = flags.strategy === 'simple' ? 'simple messages cannot be tracked' : 'every message reached every node';
+  display.explain(`Demo complete: ${result}.`);
 }
 
 async function runPartitionPhase(demo: Demo): Promise<void> {
