@@ -50,14 +50,14 @@ async function run(options: NodeArguments, io: Io): Promise<void> {
   const format: LogFormatter = (...entry) => formatLogLine(logOptions, ...entry);
   const daemon = new Daemon(io, format, options.level !== 'error', options.settings.drainTimeout);
   const { stop, out: lineWriter, err: logWriter, limits } = daemon;
-  const logger = new Logger({ ...logOptions, to: logWriter });
+  const logger = new Logger(Object.assign(logOptions, { to: logWriter }));
   if (options.format === 'json') logProcessErrorsAsJson(options.name, logWriter);
   let stopRequestedAt = performance.now();
   try {
     const { isInteractive, beforeReady } = io;
     // Ask only if it matters, because the answer creates the stream.
     const printsMessages = options.output === 'messages' && io.isOutputTerminal;
-    const outputs = { lineWriter, logWriter, logger, isInteractive, printsMessages, beforeReady };
+    const outputs = { lineWriter, logWriter, logger, logOptions, isInteractive, printsMessages, beforeReady };
     const attached = options.allowsAttach
       ? await import('../../testbed/engines/attached/node/attachable-node.js')
       : undefined;
@@ -170,6 +170,7 @@ class NodeRunner {
     let shouldExit = false;
     let report: DrainReport | undefined;
     this.node = node;
+    outputs.logOptions.name = node.info.name;
     try {
       // A custom strategy can fail during construction, and the node must not report readiness in that case.
       failed.throwIfAborted();
@@ -371,6 +372,8 @@ interface Outputs {
   /** Writer for standard error, which `logger` also writes to. */
   readonly logWriter: LineWriter;
   readonly logger: Logger;
+  /** The node name in log lines. It is provisional until the node has read its data directory. */
+  readonly logOptions: { name: string };
   /** Whether standard error is a terminal. Hints for human users are printed only to a terminal. */
   readonly isInteractive: boolean;
   /** Whether to print one line per message. */

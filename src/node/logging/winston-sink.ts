@@ -4,18 +4,18 @@ import { formatLogLine } from './log-line.js';
 import type { LogFields, LoggerOptions, LogLevel, LogSink } from './log-options.js';
 
 /** Creates a sink that writes a node's log entries through winston. */
-export function winstonSink({ name, level, format, to }: LoggerOptions): LogSink {
+export function winstonSink(options: LoggerOptions): LogSink {
   const stream = new Writable({
     decodeStrings: false,
     write(line: string, _encoding, done) {
-      to.write(line);
+      options.to.write(line);
       done();
     },
   });
   const logger = winston.createLogger({
-    level,
+    level: options.level,
     format: winston.format.printf(({ level: severity, message, ...fields }) =>
-      formatLogLine({ name, format }, severity as LogLevel, String(message), fields as LogFields),
+      formatLogLine(options, severity as LogLevel, String(message), fields as LogFields),
     ),
     transports: [new winston.transports.Stream({ stream, eol: '\n' })],
   });
