@@ -103,8 +103,8 @@ repeatable option such as --set, the variable holds a single value, except
 that the variable of --tag holds a comma-separated list. With --ignore-env, a
 node reads only --output and --log-level from the environment.
 
-Two variables for tests have no option. PEERSTER_DEFAULT_SEED is the seed of
-every network that specifies none. PEERSTER_EXIT_ON_STDIN_CLOSE=1 stops a node
+Two variables for tests have no option. PEERSTER_DEFAULT_SEED replaces the
+randomly chosen seed of a network. PEERSTER_EXIT_ON_STDIN_CLOSE=1 stops a node
 or a server when its standard input closes, even with --ignore-env.
 
 Exit status: 0 success, 1 failure, 2 usage error.
