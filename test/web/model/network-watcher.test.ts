@@ -7,6 +7,7 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import {
+  ListFaultsResponseSchema,
   ListNetworksResponseSchema,
   type NetworkEventSchema,
   type NetworkLinkSchema,
@@ -344,6 +345,26 @@ describe('NetworkWatcher', () => {
       send(server, 3);
       await page.settle();
       expect([page.state, page.datagrams]).toEqual([{ kind: 'replaced' }, []]);
+    });
+  });
+
+  test('NetworkWatcher describes a fault that has ended, and a fault that reuses its ID despite a failed call', async () => {
+    const server = new FakeServer();
+    const addFault = (active: boolean, description: string): void => {
+      server.network?.add('', { case: 'fault', value: { id: 'cut', active, description } });
+      server.notify();
+    };
+    await withWatcher(server, async (page) => {
+      addFault(true, 'first');
+      addFault(false, 'first');
+      await page.settle();
+      expect(page.model.faultsIn(page.model.changes.at(0))).toMatchObject([{ description: 'first' }]);
+      vi.spyOn(server.api.networks, 'listFaults')
+        .mockRejectedValueOnce(new ConnectError('refused', Code.Unavailable))
+        .mockResolvedValue(create(ListFaultsResponseSchema, { faults: [{ id: 'cut', description: 'second' }] }));
+      addFault(true, 'second');
+      await page.settle();
+      expect(page.model.faultsIn(page.model.changes.at(2))).toMatchObject([{ description: 'second' }]);
     });
   });
 

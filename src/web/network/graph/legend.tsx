@@ -23,7 +23,8 @@ export function Legend({ session }: { readonly session: NetworkSession }) {
   const delivered = displayedRumor?.countReplicas(states, time) ?? 0;
   const up = states.filter((state) => state === 'up').length;
   const hasStoppedNodes = states.some((state) => state === 'down' || state === 'paused');
-  const isCut = [...faults].map((id) => dropsAllPackets(model.faultsById.get(id)));
+  const drawnFaults = [...faults].map((id) => model.faultsById.get(id)).filter((fault) => fault?.kind.case);
+  const isCut = drawnFaults.map(dropsAllPackets);
   const hasRumorEntries = displayedRumor !== undefined || !session.cluster.isEnabled;
   return (
     <ul class="legend" aria-label="Legend">

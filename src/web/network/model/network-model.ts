@@ -4,12 +4,14 @@
 // which changes at most every 100 ms. Updates are queued by `enqueueUpdate` and applied together with a version change,
 // so all components render the same state.
 
+import { create } from '@bufbuild/protobuf';
 import { batch, signal } from '@preact/signals';
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
 import {
   NodeChange as ApiChange,
   NodeState as ApiState,
   type Fault,
+  FaultSchema,
   type GetNetworkResponse,
   type MemberEvent,
   type Network,
@@ -88,7 +90,10 @@ export class NetworkModel {
   readonly playback = new Playback();
   /** Network-wide properties such as the engine, time and speed. Undefined until first received. */
   readonly info = signal<Network | undefined>(undefined);
-  /** Descriptions of all known faults, including healed faults. */
+  /**
+   * The latest fault with each ID, including healed faults. The server lists only active faults, so a fault that ended
+   * before it could be fetched has only a description and selects no links.
+   */
   readonly faultsById = new Map<string, Fault>();
   /** The link properties that the network was created with. Active faults apply in addition to them. */
   baseline: readonly Fault[] = [];
@@ -220,6 +225,8 @@ export class NetworkModel {
     else if (payload.case === 'member') this.addMemberChange(at, node, payload.value);
     else if (payload.case === 'fault') {
       const { id, active, description } = payload.value;
+      if (!this.faultsById.has(id))
+        this.faultsById.set(id, create(FaultSchema, { id, description, selection: { senders: {} } }));
       this.changes.add({ kind: 'fault', at, id, isActive: active, description });
     }
   }

@@ -177,7 +177,8 @@ export class NetworkWatcher {
   private async handleEvents(events: readonly NetworkEvent[]): Promise<void> {
     const { model } = this;
     if (events.length > 0) this.receivedAt = fromDuration(events.at(-1)?.time);
-    if (events.some(({ payload }) => payload.case === 'fault' && !model.faultsById.has(payload.value.id))) {
+    // A known ID does not imply a known fault, because the ID of a healed fault can be reused.
+    if (events.some(({ payload }) => payload.case === 'fault' && payload.value.active)) {
       const faults = await this.readFaults();
       void model.enqueueUpdate(() => model.setFaults(faults));
     }
