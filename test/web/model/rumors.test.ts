@@ -81,7 +81,8 @@ describe('RumorTracker', () => {
   test('RumorTracker evicts the oldest rumors but keeps the pinned rumor', () => {
     const rumors = new RumorTracker();
     rumors.pinnedKey = rumorKey('A', 1);
-    for (let id = 1; id <= MAX_RETAINED_RUMORS + 10; id++) rumors.accept({ origin: 'A', id }, 0, id, -1);
+    for (const id of [100, ...Array.from({ length: MAX_RETAINED_RUMORS + 10 }, (_, index) => index + 1)])
+      rumors.accept({ origin: 'A', id }, 0, id, -1);
     const ids = rumors.newest.map(({ id }) => id);
     expect(ids).toHaveLength(MAX_RETAINED_RUMORS);
     expect(ids.slice(-2)).toEqual([12, 1]);

@@ -208,11 +208,12 @@ export class RumorTracker {
     return record;
   }
 
+  /** Evicts by publication time, because older rumors can be fetched after the events of newer rumors. */
   private evict(): void {
-    for (const key of this.byKey.keys())
-      if (key !== this.pinnedKey) {
-        this.byKey.delete(key);
-        return;
-      }
+    const pinned = this.byKey.get(this.pinnedKey ?? '');
+    let oldest: TrackedRumor | undefined;
+    for (const rumor of this.byKey.values())
+      if (rumor !== pinned && (oldest === undefined || rumor.publishedAt < oldest.publishedAt)) oldest = rumor;
+    if (oldest !== undefined) this.byKey.delete(oldest.key);
   }
 }
