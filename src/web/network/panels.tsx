@@ -25,7 +25,7 @@ import type { TrackedRumor } from './model/rumors.js';
 import { ReportPanel } from './report-panel.js';
 import { LinkQualityForm, NODE_STATE_LABELS, NodeStateBadge, SelectionPanel } from './selection-panel.js';
 import { type NetworkSession } from './session.js';
-import { RumorPanel } from './spread-panel.js';
+import { RumorPanel, useArrivals } from './spread-panel.js';
 
 /** Renders all side panels of the network view. */
 export function Panels({ session }: { readonly session: NetworkSession }) {
@@ -46,6 +46,7 @@ export function Panels({ session }: { readonly session: NetworkSession }) {
 
 /** Lists the messages next to the graph while the side panels are closed. Narrow screens hide the list. */
 export function MessageSidebar({ session }: { readonly session: NetworkSession }) {
+  useArrivals(session, session.displayedRumor?.isComplete === false ? session.displayedRumor : undefined);
   return (
     <div class="panels message-sidebar">
       <MessagePanel session={session} />
@@ -71,7 +72,7 @@ function SendForm({ session }: { readonly session: NetworkSession }) {
   const { model, selection } = session;
   const text = useSignal('');
   void model.version.value;
-  const { states } = model.displayedTopology;
+  const { states } = model.changes;
   const selected = selection.node.value ?? -1;
   const node = states[selected] === 'up' ? selected : states.indexOf('up');
   const sender = node < 0 ? undefined : model.nodes.nameOf(node);

@@ -113,7 +113,7 @@ function describeArrival({ model, displayedRumor: rumor }: NetworkSession, node:
   if (rumor?.isStoredAt(node, model.now) !== true) return '';
   if (node === rumor.source) return `Published ${rumor.label}.`;
   const from = rumor.senders[node] ?? -1;
-  return `Received ${rumor.label} ${from < 0 ? '' : `from ${model.nodes.nameOf(from)} `}after ${formatNumber(rumor.arrivalAt(node) - rumor.publishedAt)} ms.`;
+  return `Received ${rumor.label} ${from < 0 ? '' : `from ${model.nodes.nameOf(from)} `}after ${formatNumber(rumor.arrivalAt(node, model.now) - rumor.publishedAt)} ms.`;
 }
 
 interface AddLinkFormProps extends SelectedNodeProps {
@@ -236,7 +236,8 @@ function LinkCommands({
 
 /** Buttons for the lifecycle commands that are available in the node's current state. */
 function NodeButtons({ session, node }: SelectedNodeProps) {
-  const { states } = session.model.displayedTopology;
+  void session.model.version.value;
+  const { states } = session.model.changes;
   const possible = NODE_COMMANDS.filter(({ allowedStates }) => allowedStates.includes(states[node] ?? 'removed'));
   const { group, isPressed } = useFocusRestore(possible.map(({ name }) => name).join());
   return (

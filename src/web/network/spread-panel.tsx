@@ -23,7 +23,7 @@ export function RumorPanel({ session }: { readonly session: NetworkSession }) {
   const { model } = session;
   const rumor = session.displayedRumor;
   const time = model.now;
-  useLowerBounds(session, rumor);
+  useArrivals(session, rumor);
   if (rumor === undefined) return null;
   const coverage = coverageOf(rumor, model.displayedTopology.states);
   const age = time - rumor.publishedAt;
@@ -50,10 +50,10 @@ export function RumorPanel({ session }: { readonly session: NetworkSession }) {
 }
 
 /**
- * Fetches the lower bounds of a rumor's arrival times and refreshes them when the topology changes. Fetches only while
- * connected, because a restarted server may no longer have the rumor.
+ * Fetches a rumor's arrival times and their lower bounds, and refreshes them when the topology changes. Fetches only
+ * while connected, because a restarted server may no longer have the rumor.
  */
-function useLowerBounds({ model, watcher }: NetworkSession, rumor: TrackedRumor | undefined): void {
+export function useArrivals({ model, watcher }: NetworkSession, rumor: TrackedRumor | undefined): void {
   const version = useSampled(model.version, REFRESH_INTERVAL_MS);
   const revision = useMemo(() => model.changes.revision, [model, version]);
   const isLive = watcher.state.value.kind === 'live';

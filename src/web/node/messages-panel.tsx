@@ -171,7 +171,7 @@ function MessageList({ session, conversation }: MessageListProps) {
         <Messages session={session} conversation={conversation} />
       </div>
       <Announcement newest={conversation.messages.at(-1)} />
-      {!isAtEnd && (
+      {(!isAtEnd || isBehind) && (
         <button type="button" class="newest" onClick={() => void showNewest()}>
           {unread > 0 ? `${unread} new` : 'Jump to latest'} ↓
         </button>
