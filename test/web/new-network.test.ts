@@ -39,6 +39,13 @@ describe('network file draft', () => {
       expect(parse(addFiles(DEFAULT_DRAFT, files)).nodes.map(({ name }) => name)).toEqual(['a', 'b', 'c']);
   });
 
+  test('toFileRequest does not confuse a file with another file whose name ends with its name', () => {
+    const [used, other] = [Uint8Array.of(1), Uint8Array.of(2)];
+    const referencedFiles = new Map(Object.entries({ 'new-links.csv': used, 'links.csv': other }));
+    const { files } = toFileRequest({ text: 'topology: { file: maps/new-links.csv }', referencedFiles });
+    expect(files).toEqual({ 'new-links.csv': used, 'maps/new-links.csv': used, 'links.csv': other });
+  });
+
   test('addFiles combines files from separate uploads', () => {
     expect(parse(addFiles(addFiles(DEFAULT_DRAFT, [NETWORK]), [GRAPH])).nodes).toHaveLength(3);
   });

@@ -93,7 +93,7 @@ export function toFileRequest({ text, referencedFiles }: FileDraft): NetworkRequ
 function pathsTo(text: string, name: string): readonly string[] {
   const escaped = name.replaceAll(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`);
   const paths = text.match(new RegExp(`[^\\s"'\\[{,:]*${escaped}`, 'g')) ?? [];
-  return [...new Set([name, ...paths])];
+  return [...new Set([name, ...paths.filter((path) => /[/\\]/.test(path.at(-name.length - 1) ?? ''))])];
 }
 
 /** An error in a network file. Lines and columns start at 1. */

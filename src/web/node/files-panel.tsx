@@ -51,7 +51,7 @@ export function FilesPanel({ session }: { readonly session: NodeSession }) {
   }, [shared]);
   const files = list.response.value ?? [];
   const rows = toFileRows(files, downloads.all.value);
-  const names = new Set(files.map((file) => file.name));
+  const names = new Set(rows.map((row) => row.name));
   return (
     <div class="node-split">
       <Card title="Files on this node" icon={FolderOpen}>

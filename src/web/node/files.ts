@@ -174,7 +174,8 @@ export class Uploads {
    * @param names Names of the node's existing files.
    */
   add(files: Iterable<File>, names: ReadonlySet<string>): void {
-    const taken = new Set(names);
+    const pending = this.entries.value.filter(({ state }) => state.value.kind !== 'failed');
+    const taken = new Set([...names, ...pending.map(({ file }) => file.name)]);
     const added = Array.from(files, (original) => {
       const name = uniqueName(original.name, taken);
       taken.add(name);

@@ -131,8 +131,9 @@ describe('Uploads', () => {
     const sent: string[] = [];
     const uploads = uploadsWith(async ({ name }) => void sent.push(name));
     uploads.add([new File(['a'], 'notes.txt'), new File(['b'], 'notes.txt')], new Set(['notes.txt']));
-    await expect.poll(() => uploads.completedCount.value).toBe(2);
-    expect(sent).toEqual(['notes (2).txt', 'notes (3).txt']);
+    uploads.add([new File(['c'], 'notes.txt')], new Set(['notes.txt']));
+    await expect.poll(() => uploads.completedCount.value).toBe(3);
+    expect(sent).toEqual(['notes (2).txt', 'notes (3).txt', 'notes (4).txt']);
   });
 
   test('Uploads starts the next file after an upload is canceled', async () => {
