@@ -63,6 +63,14 @@ test('a strategy that learns a spanning tree for each publisher passes the chall
   expect((await evaluateStrategy({ default: tree }, efficient)).diagnosis).toBeUndefined();
 });
 
+test('a strategy that exceeds the packet limit fails even if it sends no redundant rumor', {
+  tags: ['slow'],
+}, async () => {
+  const file = 'nodes: 2\ntopology: line\nworkload: { from: n1, once: 1 s }\ntimeout: 2 s';
+  const challenge = { ...efficient, file, limits: { datagrams: 0.5, time: 450 } };
+  expect((await evaluateStrategy({ default: flood }, challenge)).diagnosis?.text).toContain('too many packets');
+});
+
 test('evaluateStrategy rejects forwarding loops, async callbacks and calls to connect', {
   tags: ['slow'],
 }, async () => {

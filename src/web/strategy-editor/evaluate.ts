@@ -197,7 +197,9 @@ function diagnose(
   if (report.residue > 0) return first((spread) => spread.findGap(Number.POSITIVE_INFINITY));
   if (limits === undefined) return undefined;
   if ((report.coverage.at(-1)?.ms ?? 0) > limits.time) return first((spread) => spread.findGap(LATE_THRESHOLD_MS));
-  return packetsPerMessage(report) > limits.datagrams ? first((spread) => spread.findRedundantPacket()) : undefined;
+  if (packetsPerMessage(report) <= limits.datagrams) return undefined;
+  const text = 'The strategy sent too many packets. Repeated rumors and calls to node.sendMessage also count.';
+  return first((spread) => spread.findRedundantPacket()) ?? { text, datagrams: [] };
 }
 
 /** Maximum number of packets to list in a diagnosis. */
