@@ -112,9 +112,10 @@ function LessonView({ api, name }: { readonly api: Api; readonly name: string })
   }, [api, command, lesson, seed]);
   const start = useCallback(async () => (isOpen.value = await open()), [isOpen, open]);
   useLayoutEffect(() => {
-    if (seed === undefined) redirect(linkTo(lessonNetworkName(lesson, randomSeed())));
+    const created = lessonNetworkName(lesson, seed ?? randomSeed());
+    if (created !== name) redirect(linkTo(created));
     else void start();
-  }, [lesson, seed, start]);
+  }, [lesson, name, seed, start]);
   if (isOpen.value) return <NetworkView api={api} name={name} lesson={lesson} onEnded={() => void open()} />;
   if (command.error.value === '') return <LoadingState>Starting the lesson…</LoadingState>;
   return (

@@ -26,6 +26,12 @@ test('the header marks the current destination, and the breadcrumbs lead from a 
   await expect.poll(current).toEqual(['Lessons']);
 });
 
+test('a link to a lesson can have a seed with leading zeros', async ({ server, page }) => {
+  await page.goto(`${server.url}#/lesson-cut-07`);
+  await page.getByRole('region', { name: 'Survive a partition' }).waitFor();
+  expect(page.url()).toMatch(/lesson-cut-7$/);
+});
+
 test('the web UI reports a slow or unreachable server, a stale list and a missing network', async ({
   page,
   pages,
