@@ -25,7 +25,7 @@ export function RumorPanel({ session }: { readonly session: NetworkSession }) {
   const time = model.now;
   useArrivals(session, rumor);
   if (rumor === undefined) return null;
-  const coverage = coverageOf(rumor, model.displayedTopology.states);
+  const coverage = coverageOf(rumor, model.displayedTopology.states, time);
   const age = time - rumor.publishedAt;
   const replay = (): void => {
     session.selectRumor(rumor.key);
@@ -88,10 +88,10 @@ export interface RumorCoverage {
   readonly bound: ArrivalCurve | undefined;
 }
 
-export function coverageOf(
-  { arrivals, earliest, publishedAt }: TrackedRumor,
-  states: readonly NodeLifecycleState[],
-): RumorCoverage {
+/** @param at The displayed time, which selects the arrival at a node that has lost its state. */
+export function coverageOf(rumor: TrackedRumor, states: readonly NodeLifecycleState[], at?: number): RumorCoverage {
+  const { earliest, publishedAt } = rumor;
+  const arrivals = rumor.arrivals.map((_, node) => rumor.arrivalAt(node, at));
   const up = states.flatMap((state, node) => (state === 'up' ? [node] : []));
   const curve = (times: Float64Array): ArrivalCurve => {
     const ages = up.map((node) => (times[node] ?? Number.NaN) - publishedAt).filter((age) => !Number.isNaN(age));

@@ -364,7 +364,7 @@ describe('NetworkWatcher', () => {
         .mockResolvedValue(create(ListFaultsResponseSchema, { faults: [{ id: 'cut', description: 'second' }] }));
       addFault(true, 'second');
       await page.settle();
-      expect(page.model.faultsIn(page.model.changes.at(2))).toMatchObject([{ description: 'second' }]);
+      expect(page.model.faultsById.get('cut')?.description).toBe('second');
     });
   });
 
