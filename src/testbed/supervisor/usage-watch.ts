@@ -42,20 +42,25 @@ const MIN_GROWTH_BYTES = 16 * 2 ** 20;
  * usage has grown by half of the directories' remaining quota.
  */
 class DiskWatch {
-  private nextMeasurement: number;
+  /** The lowest usage of the file system since the last scan, in bytes. Other programs may have freed space. */
+  private baseline: number;
+  private remaining: number;
 
   constructor(
     private readonly directories: readonly string[],
     private readonly limit: number,
   ) {
-    this.nextMeasurement = this.diskUsage() + growthFor(limit);
+    this.baseline = this.diskUsage();
+    this.remaining = limit;
   }
 
   isExceeded(): boolean {
     const use = this.diskUsage();
-    if (use < this.nextMeasurement) return false;
+    this.baseline = Math.min(this.baseline, use);
+    if (use - this.baseline < Math.max(MIN_GROWTH_BYTES, this.remaining / 2)) return false;
     const size = this.directories.reduce((sum, directory) => sum + measureDirectory(directory, this.limit - sum), 0);
-    this.nextMeasurement = use + growthFor(this.limit - size);
+    this.baseline = use;
+    this.remaining = this.limit - size;
     return size > this.limit;
   }
 
@@ -71,10 +76,6 @@ class DiskWatch {
       return 0;
     }
   }
-}
-
-function growthFor(remaining: number): number {
-  return Math.max(MIN_GROWTH_BYTES, remaining / 2);
 }
 
 /**
