@@ -53,6 +53,9 @@ const SYSTEM_DIRECTORIES = ['/usr', '/bin', '/sbin', '/lib', '/lib32', '/lib64',
 const SYSTEM_FILES =
   /^(alternatives|ca-certificates|crypto-policies|host\.conf|hosts|java.*|ld\.so\..*|localtime|mime\.types|nsswitch\.conf|pki|protocols|resolv\.conf|services|ssl)$/;
 
+/** The files that Debian's Maven needs to start. Its settings.xml can contain passwords, so it stays hidden. */
+const MAVEN_FILES = ['/etc/maven/m2.conf', '/etc/maven/logging'];
+
 /** Default limit on the number of files that a sandboxed program can have open. */
 const DEFAULT_OPEN_FILES = 4_096;
 
@@ -121,8 +124,9 @@ function readOnlyMounts(readable: readonly string[]): readonly string[] {
   // Some sites have home directories such as /usr/home/alice. Those of service accounts, such as /usr/sbin, must stay.
   const hidden = listHomeDirectories().filter((home) => dirname(home).startsWith('/usr/'));
   const isMissing = (path: string): boolean => !isWithin(path, SYSTEM_DIRECTORIES) || isWithin(path, hidden);
+  const wanted = [...systemFiles, ...MAVEN_FILES, ...readable];
   // A toolchain can be inside another one, as the JDK of a conda environment is.
-  const paths = [...systemFiles, ...readable].filter((path) => isMissing(path) && !isWithin(dirname(path), readable));
+  const paths = wanted.filter((path) => isMissing(path) && !isWithin(dirname(path), readable));
   return [
     ...ancestorDirectories(SYSTEM_DIRECTORIES).flatMap(createDirectory),
     ...SYSTEM_DIRECTORIES.flatMap((path) => ['--ro-bind-try', path, path]),
