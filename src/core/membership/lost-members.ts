@@ -42,12 +42,13 @@ export class LostMembers {
     private readonly onExpired: (address: RejoinAddress) => void,
   ) {}
 
-  /** Adds an address as the most recent loss. `member` is unset if no member has ever responded at the address. */
+  /** Adds an address as the most recent loss. Without `member`, the address keeps any member that was lost there. */
   add(contact: Contact, member?: Identity, seenAt = this.context.wallTime): void {
     const { now, wallTime, settings, outbox } = this.context;
     const { address } = contact;
-    const { name, epoch } = member ?? {};
-    const isStored = member !== undefined;
+    const previous = this.lost.get(address);
+    const { name, epoch } = member ?? previous ?? {};
+    const isStored = member !== undefined || previous?.isStored === true;
     const expiresAt = now + settings.lostAddressExpiry - Math.max(0, wallTime - seenAt);
     this.removeExpired();
     this.lost.delete(address);

@@ -48,6 +48,15 @@ describe('LostMembers', () => {
     expect(countAttempts(60)).toBe(0);
   });
 
+  test("keeps a lost member's identity after a failed join of its address", () => {
+    const { lost, lose, next } = start();
+    lose('a');
+    lost.add(contactAt('a'));
+    expect(lost.listForNextRun([])).toMatchObject([member('a')]);
+    lost.onDeparted(member('a').epoch);
+    expect(next()).toBeUndefined();
+  });
+
   test('drops an address when its name is alive elsewhere, or when its member departs', () => {
     const { lost, lose, next } = start();
     lose('a');
