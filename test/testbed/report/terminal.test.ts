@@ -12,6 +12,7 @@ import {
   fitToWidth,
   type Line,
   plainText,
+  type RumorRow,
   type Style,
   span,
   wrapToWidth,
@@ -20,6 +21,7 @@ import {
   ENTER_ALTERNATE_SCREEN,
   LEAVE_ALTERNATE_SCREEN,
   liveDisplay,
+  plainDisplay,
   repaint,
   terminalScreen,
 } from '../../../src/testbed/report/terminal/display.js';
@@ -52,6 +54,14 @@ const trimmed = (frame: Frame) => frame.map((line) => plainText(line).trimEnd())
 const withoutEmptyEnd = (lines: readonly string[]) => lines.slice(0, lines.findLastIndex((line) => line !== '') + 1);
 
 describe('terminal output', () => {
+  test('the plain display prints a message with control characters on one line', () => {
+    const board = new DeliveryBoard(['a', 'b']);
+    const out = vi.fn<(text: string) => void>();
+    const row = board.record(0, { origin: 'a', id: 1, text: 'one\ntwo\u001b[2J' }, 0) as RumorRow;
+    plainDisplay(board, () => 0, out).onDelivery(0, row);
+    expect(out.mock.calls).toEqual([['  0.00 s  a:1 "one·two·[2J"\n']]);
+  });
+
   test('incremental repainting produces the same screen as a full redraw', () => {
     fc.assert(
       fc.property(frames, (sequence) => {

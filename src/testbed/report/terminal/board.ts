@@ -279,7 +279,7 @@ function clip(line: Line, columns: number): Line {
 /** Characters that move the cursor or are invisible, except the zero-width joiner, which emoji sequences need. */
 const CONTROL_CHARACTERS = /(?!\u200d)[\p{C}\p{Zl}\p{Zp}]/gu;
 
-function withoutControls(text: string): string {
+export function withoutControls(text: string): string {
   return text.replace(CONTROL_CHARACTERS, '·');
 }
 

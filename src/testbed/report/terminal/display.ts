@@ -10,6 +10,7 @@ import {
   type RumorRow,
   type ScreenSize,
   type Style,
+  withoutControls,
 } from './board.js';
 
 /** Displays the progress of the demo. No method blocks. */
@@ -62,7 +63,7 @@ export function plainDisplay({ names }: DeliveryBoard, clock: () => number, out:
     explain: (sentence) => line(`-- ${sentence}`),
     onDelivery: (node, row) => {
       const name = row.label;
-      if (row.reachedCount === 1) line(`${name} "${row.text}"`);
+      if (row.reachedCount === 1) line(`${name} "${withoutControls(row.text)}"`);
       const side = sides && names.flatMap((_, other) => (sides?.[other] === sides?.[node] ? [other] : []));
       if (row.completedAt !== undefined)
         line(`${name} reached all ${names.length} nodes in ${formatSeconds(row.completedAt - row.firstSeenAt, 2)}`);
