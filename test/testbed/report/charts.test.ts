@@ -143,6 +143,11 @@ describe('value axis', () => {
     const chart = customMetricChart('variance', { times: [0, 1, 2], mean: [1, 1e-15, 1e-30] });
     expect(tickLabels(chart, 'y')).toEqual(['1e-30', '1e-25', '1e-20', '1e-15', '1e-10', '1e-5', '1']);
   });
+
+  test('a metric that decays until it underflows still has an axis', () => {
+    const chart = customMetricChart('error', { times: [0, 1, 2], mean: [1, Number.MIN_VALUE, 0] });
+    expect(tickLabels(chart, 'y')).toEqual(['0', '1e-120', '1e-100', '1e-80', '1e-60', '1e-40', '1e-20', '1']);
+  });
 });
 
 describe('histogramChart', () => {

@@ -12,6 +12,8 @@ const MIN_LOG_VALUE_RATIO = 100;
  */
 export const MIN_LOG_PARAMETER_RATIO = 10;
 const MAX_LOG_TICKS = 6;
+/** Maximum span of a log axis. Smaller values are drawn at zero, because the scale would overflow. */
+const MAX_DECADES = 120;
 /** Minimum space between two tick labels. */
 const LABEL_GAP_PX = 4;
 
@@ -36,13 +38,14 @@ export function valueAxis(
   if (min < 0 || positiveRatio(values) < minLogRatio)
     return { type: 'linear', label, domain: [min, max > min ? max : 1], ticks: 5 };
 
-  const lowest = Math.floor(Math.log10(Math.min(...all.filter((value) => value > 0))));
   const highest = Math.ceil(Math.log10(max));
+  const lowest = Math.max(highest - MAX_DECADES, Math.floor(Math.log10(Math.min(...all.filter((each) => each > 0)))));
   const step = Math.ceil((highest - lowest) / MAX_LOG_TICKS);
   const ticks: number[] = [];
   for (let exponent = highest; exponent >= lowest; exponent -= step) ticks.unshift(powerOfTen(exponent));
   const axis = { label: logLabel(label), ticks };
-  if (!all.includes(0)) return { ...axis, type: 'log', domain: [powerOfTen(lowest), powerOfTen(highest)] };
+  if (Math.log10(Math.min(...all)) >= lowest)
+    return { ...axis, type: 'log', domain: [powerOfTen(lowest), powerOfTen(highest)] };
   // This constant puts zero about one tick interval below the smallest power of ten.
   const constant = powerOfTen(lowest - step);
   return { ...axis, type: 'symlog', constant, domain: [0, powerOfTen(highest)], ticks: [0, ...ticks] };
