@@ -109,8 +109,8 @@ function readTime(row: TextRow, unit: string | undefined, advice: string): numbe
 /**
  * Parses a churn trace into timeline entries. Each line contains a time, a node and `up` or `down`, in time order.
  *
- * A node whose first line is `up` is down from time 0. All other nodes are running until their first line. Restarted
- * nodes keep their in-memory state.
+ * A node whose first line is `up` at a time after 0 is down from time 0. All other nodes are running until their first
+ * line. Restarted nodes keep their in-memory state.
  *
  * @throws INVALID_REQUEST with the line number if the text is invalid.
  */
@@ -146,7 +146,8 @@ function toEntries(row: TraceRow, states: Map<string, TextRow>): TimelineEntry[]
   const crash = (ms: number): TimelineEntry => ({ at: ms, action: { do: 'crash', nodes } });
   if (state === 'down') return [crash(at)];
   const restart: TimelineEntry = { at, action: { do: 'restart', nodes, memory: 'kept' } };
-  return last === undefined ? [crash(0), restart] : [restart];
+  if (last !== undefined) return [restart];
+  return at === 0 ? [] : [crash(0), restart];
 }
 
 /**

@@ -125,7 +125,8 @@ function checkPositive(name: string, value: number, unit: string): void {
 function sampleDuration(durations: DurationDistribution, random: Random): number {
   if (durations.distribution === 'constant') return durations.ms;
   if (durations.distribution === 'exponential') return samplePoissonInterval(durations.mean, random);
-  return durations.min * exp(-ln(samplePositiveFraction(random)) / durations.shape);
+  // The time that `exp` takes grows with its argument, and e^700 ms already outlasts any run.
+  return durations.min * exp(Math.min(700, -ln(samplePositiveFraction(random)) / durations.shape));
 }
 
 /** Returns a uniform random number in the interval (0, 1]. */

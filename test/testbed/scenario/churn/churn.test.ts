@@ -84,6 +84,10 @@ describe('churn durations', () => {
       expect(Math.abs(fractionAbove(heavy, 1_000 * times) - times ** -1.5)).toBeLessThan(0.005);
   });
 
+  test('sampleDurationMs returns at once for a Pareto distribution with a tiny shape', () => {
+    expect(sampleDurationMs({ distribution: 'pareto', min: 1, shape: 1e-300 }, random)).toBeGreaterThan(2 ** 53);
+  });
+
   test('samplePoissonInterval produces event counts whose variance equals their mean', () => {
     const numbers = Array.from({ length: 2_000 }, () => {
       let events = -1;
@@ -203,6 +207,10 @@ describe('churn traces', () => {
         'times (60 to 3600) are interpreted as milliseconds; if the times are in seconds, add the header line "time_s node state"',
       ],
     });
+  });
+
+  test('parseChurnTrace does not restart a node that is up at time 0', () => {
+    expect(parseChurnTrace('0 n1 up\n5 n1 down')).toEqual([{ at: 5, action: { do: 'crash', nodes: ['n1'] } }]);
   });
 
   test('planChurn rejects a trace that refers to an unknown node', () => {
