@@ -90,6 +90,12 @@ describe('planTimeline', () => {
     expect(planned(2)).not.toEqual(planned(1));
   });
 
+  test('a percentage in a link selector does not select removed nodes', () => {
+    const loss: LinkFault = { ...LOSS, on: { links: 'of', groups: [['50%']] } };
+    const planned = planTimeline([on(1, 'remove', 'n*'), entry(2, { do: 'fault', fault: loss })], START);
+    expect(planned[1]?.action).toMatchObject({ fault: { on: { groups: [['m1']] } } });
+  });
+
   test('planTimeline gives every fault an ID and schedules it to be healed at the end of its duration', () => {
     const planned = planTimeline(
       [fault(10, undefined, 5), fault(15, 'again', 5), heal(16, 'again'), fault(17, 'again')],

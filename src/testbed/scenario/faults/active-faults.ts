@@ -88,12 +88,13 @@ export class ActiveFaults {
   /**
    * Activates a fault and returns its ID.
    *
+   * @param eligible Names of the nodes that a percentage can select.
    * @throws INVALID_SETTING if a parameter is out of range.
    * @throws UNKNOWN_NODE if the selector names an unknown node.
    * @throws INVALID_REQUEST if the selector is invalid or there are too many faults.
    * @throws NAME_IN_USE if a fault with the same ID is already active.
    */
-  add(linkFault: LinkFault, isBase = false): string {
+  add(linkFault: LinkFault, isBase = false, eligible: readonly string[] = this.names): string {
     const { fault } = linkFault;
     if (linkFault.id !== undefined && this.isActive(linkFault.id))
       throw new PeersterError(
@@ -105,7 +106,7 @@ export class ActiveFaults {
         `too many faults (${this.faults.length + 1}) for ${this.names.length} nodes; heal some faults, or select several links in one fault`,
       );
     const sequence = linkFault.sequence ?? userChosenId(linkFault) ?? this.generateSequence(linkFault);
-    const on = resolveSelectorPercentages(linkFault.on, this.names, this.random.fork(`nodes of ${sequence}`));
+    const on = resolveSelectorPercentages(linkFault.on, eligible, this.random.fork(`nodes of ${sequence}`));
     checkSelector(on, this.names);
     checkFault(linkFault);
     // Generate the ID after validation so that a rejected fault does not consume an ID.

@@ -179,7 +179,8 @@ class DryRun {
   }
 
   private beginFault(action: TimelineAction & { do: 'fault' }, index: number): TimelineAction {
-    const id = this.faults.add(action.fault);
+    const isRandom = action.fault.on.links !== 'all' && hasPercentages(action.fault.on.groups);
+    const id = this.faults.add(action.fault, false, isRandom ? this.nodes.present() : []);
     const { sequence, on } = this.faults.list().at(-1) as ActiveFault;
     this.idsByIndex.set(index, id);
     this.indexesById.set(id, index);
