@@ -404,14 +404,16 @@ function* conflictProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const moving = (scenario.mobility?.movements ?? []).flatMap((each) =>
     each.kind === 'scripted' ? each.paths.map(({ node }) => node) : each.nodes,
   );
+  // Churn and mobility select only initial nodes, even if their patterns match a node that is added later.
+  const added = new Set(addedNodes(scenario).map(({ name }) => name));
   for (const where of scenario.timeline) {
-    if (stateChanges(where.action).some((name) => matchesPatterns(churned, name)))
+    if (stateChanges(where.action).some((name) => !added.has(name) && matchesPatterns(churned, name)))
       yield {
         where,
         message:
           'this timeline entry refers to a node that is subject to churn; remove the node from the entry or from "churn"',
       };
-    else if (linkChanges(where.action).some((name) => matchesPatterns(moving, name)))
+    else if (linkChanges(where.action).some((name) => !added.has(name) && matchesPatterns(moving, name)))
       yield {
         where,
         message:

@@ -13,6 +13,14 @@ describe('network file syntax errors', () => {
     ]);
   });
 
+  test.each([
+    'churn: {sessions: {uptime: 5 s, downtime: 1 s}, until: 9 s}',
+    'mobility: {range: 5, until: 1 s, move: {randomWaypoint: {width: 9, height: 9, speed: 1}}}',
+  ])('the timeline can control a node that it has added, because this applies only to initial nodes: %s', (model) => {
+    const network = model.startsWith('churn') ? SMALL : 'nodes: 2\n';
+    expect(problemsOf(`${network}${model}\ntimeline: [{at: 0, add: {name: x}}, {at: 1 s, remove: x}]`)).toEqual([]);
+  });
+
   test('all problems in a network file are reported together, each with its line number', () => {
     const lines = linesOf(`nodes: -4
 topology: ring
