@@ -72,7 +72,11 @@ function setLinkFault(contents: YAMLMap, path: readonly string[], value: Node, c
     const places = entries.flatMap((each, at) => (having.includes(each) ? [`links.${at}.${path.join('.')}`] : []));
     context.addProblem(value, `"${path[0]}" appears in more than one entry of "links"; specify ${places.join(' or ')}`);
   } else if (entry !== undefined) setAt(entry, path, value, context);
-  else {
+  else if (path[0] === 'on' || path[0] === 'id') {
+    // These keys have no effect in a new entry, because that entry has no fault.
+    if (entries.length === 1) setAt(entries[0] as Node, path, value, context);
+    else context.addProblem(value, `"links" does not have exactly one entry; add a fault or use links.N.${path[0]}`);
+  } else {
     const list = withPositionOf(new YAMLSeq<Node>(), value);
     list.items = [...entries, withPositionOf(new YAMLMap(), value)];
     setChild(contents, 'links', list);

@@ -38,6 +38,14 @@ describe('parseNetworkFileWithOverrides', () => {
     expect(read('nodes: 3\ntopology: ring', ['loss', '5%']).links).toHaveLength(1);
   });
 
+  test('an override of links.on applies to the only entry, and is rejected if there is no such entry', () => {
+    const text = 'nodes: 3\ntopology: ring\n';
+    const { links } = read(`${text}links: { loss: 5% }`, ['links.on', 'n1']);
+    expect(links).toMatchObject([{ on: { links: 'of', groups: [['n1']] } }]);
+    for (const rest of ['', 'links: [{ loss: 5% }, { delay: 1 ms }]'])
+      expect(() => read(text + rest, ['links.on', 'n1'])).toThrow('"links" does not have exactly one entry');
+  });
+
   test('an override with a dotted name changes a nested value', () => {
     const changed = read(FILE, ['workload.messages', '7'], ['burstLoss.goodToBad', '4%']);
     expect(changed.workload[0]).toMatchObject({ messages: 7 });
