@@ -166,7 +166,9 @@ function toFileField(field: FieldDefinition): Field<unknown> {
 export function writeKind(fields: FieldDefinitions, value: object): unknown {
   const [first, ...others] = Object.entries(fields);
   if (first === undefined) return 'all';
-  return others.length === 0 ? writeValue(first[1].unit, value[first[0] as never]) : writeFields(fields, value);
+  const written = writeFields(fields, value);
+  const isShorthand = others.length === 0 || Object.values(written).every((each) => each === undefined);
+  return isShorthand ? writeValue(first[1].unit, value[first[0] as never]) : written;
 }
 
 /**

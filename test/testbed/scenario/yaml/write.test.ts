@@ -51,6 +51,7 @@ describe('formatNetworkFile', () => {
     'timeline: [{at: 1 s, partition: [ann, "*"], for: 2 s, id: wall}, {at: 1500 ms, heal: wall}, {at: 2 s, oneWayPartition: [[ann, bob], eve]}]',
     'timeline: [{at: 1 s, partition: [ann, "*", bob]}, {at: 2 s, partition: [ann, bob, [eve, "*"]]}, {at: 3 s, partition: ann}]',
     'timeline: [{at: 1 s, publish: {from: ann, text: "a\\nb"}}]',
+    'links: {slow: 0}\ntimeline: {at: 1 s, slow: 0}',
     'pcap: captures\nname: "true"\nseed: 0\nwarmUp: 0\nend: 2.5 s',
     'assert: [delivered, inOrder]',
     'assert: [{delivered: {to: ann, fraction: 90%, within: 61.001 s}}, {coverage: {at: 1 s, atMost: 0.5}}, {residue: {atLeast: 1%}}, {packetsLost: {atMost: 7}}]',
