@@ -27,5 +27,6 @@ export function detectEncoding(bytes: Uint8Array): string {
   if ((first === 0xff && second === 0xfe) || (second === 0 && first !== 0)) return 'utf-16le';
   if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return 'utf-16be';
   const head = String.fromCharCode(...bytes.subarray(0, HEAD_BYTES));
-  return /^<\?xml[^>]*\sencoding=["']([\w.:-]+)["']/.exec(head)?.[1] ?? 'utf-8';
+  // The file cannot be UTF-16 at this point, although .NET often declares that encoding in UTF-8 files.
+  return /^<\?xml[^>]*\sencoding=["'](?!utf-16)([\w.:-]+)["']/i.exec(head)?.[1] ?? 'utf-8';
 }

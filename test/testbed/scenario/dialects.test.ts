@@ -186,3 +186,8 @@ describe.each([
     expect(misread, replayHint(seed)).toEqual([]);
   });
 });
+
+test('decodeText ignores a UTF-16 declaration in a file that is encoded as UTF-8', () => {
+  const text = '<?xml version="1.0" encoding="utf-16"?><graphml/> ';
+  expect(decodeText(Buffer.from(text))).toBe(text);
+});
