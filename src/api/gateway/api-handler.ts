@@ -365,7 +365,8 @@ async function sendFile(
     const file = await findFile(node, metahash.toLowerCase());
     response.writeHead(200, {
       'content-type': 'application/octet-stream',
-      'content-length': String(file.sizeBytes),
+      // The size is unknown if a download has fetched all chunks but has not saved the file.
+      ...(file.sizeBytes > 0n && { 'content-length': String(file.sizeBytes) }),
       'content-disposition': `attachment; filename*=UTF-8''${encodeFilename(name ?? file.name)}`,
       'x-content-type-options': 'nosniff',
     });

@@ -1,13 +1,15 @@
 // Tests file uploads and downloads through the HTTP gateway.
 
 import { once } from 'node:events';
+import { mkdirSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { isEqual, seededBytes } from '../../support/bytes.js';
+import { toArray } from '../../support/messages.js';
 import { newDirectory } from '../../support/test-directory.js';
-import { startUdpNode } from '../embedded-node/test-nodes.js';
+import { startNode, startUdpNode } from '../embedded-node/test-nodes.js';
 import { sendRequest, startWebServer } from './test-web-server.js';
 
 let node: UdpNode;
@@ -110,4 +112,20 @@ test('a HEAD request releases the file, so that its chunks can be freed', async 
   const release = vi.spyOn(content, 'return');
   await sendRequest(`${web.url}/files/${metahash}`, { method: 'HEAD' });
   await expect.poll(() => release).toHaveBeenCalled();
+});
+
+test('GET returns the whole file after a download that could not be saved', { tags: ['slow'] }, async () => {
+  const downloads = newDirectory();
+  mkdirSync(join(downloads, 'film'));
+  const source = await startNode('bob', { settings: { drainTimeout: 100 } });
+  const peers = [source.gossipAddress];
+  const { client, web } = await startWebServer(await startUdpNode('eve', { directories: { downloads }, peers }));
+  const bytes = seededBytes(20_000);
+  const { metahash } = await source.files.shareBytes('film', bytes);
+  await source.send('hello');
+  await client.awaitRumors({ versionVector: [{ origin: 'bob', lastId: 1 }] });
+  await expect(toArray(client.downloadFile({ metahash, name: 'film', sources: ['bob'] }))).rejects.toThrow(
+    'cannot save',
+  );
+  expect(isEqual((await sendRequest(`${web.url}/files/${metahash}`)).body, bytes)).toBe(true);
 });
