@@ -3,7 +3,12 @@
 
 import { formatObject, INSPECT } from '../../clients/typescript/src/inspect.js';
 import type { NodeOrAddress } from '../../clients/typescript/src/node.js';
-import { rejectUnknownOptions, requirePayload, requireTimeout } from '../../clients/typescript/src/options.js';
+import {
+  rejectUnknownOptions,
+  requireInteger,
+  requirePayload,
+  requireTimeout,
+} from '../../clients/typescript/src/options.js';
 import { fromVersionVector, toVersionVector, type VersionVector } from '../../clients/typescript/src/values.js';
 import type { BUILT_IN_STRATEGIES } from '../core/dissemination/built-in-strategies.js';
 import type { StrategyFactory } from '../core/dissemination/strategy.js';
@@ -448,7 +453,10 @@ export class EmbeddedNode implements AsyncDisposable {
    *   `TIMED_OUT` or `CLOSED`. After a timeout, the node keeps trying in the background.
    */
   join(seeds: NodeOrAddress | readonly NodeOrAddress[], options?: EmbeddedWaitOptions): Promise<readonly string[]> {
-    return withPublicErrors(() => this.udp.join([seeds].flat().map(addressOf), options));
+    return withPublicErrors(async () => {
+      if (options?.timeout !== undefined) requireTimeout('timeout', options.timeout);
+      return this.udp.join([seeds].flat().map(addressOf), options);
+    });
   }
 
   /**
@@ -542,9 +550,13 @@ export class EmbeddedNode implements AsyncDisposable {
     timeout: number,
     signal?: AbortSignal,
   ): Promise<void> {
-    return withPublicErrors(async () =>
-      awaitVersionVector(this.udp, this.notifier, entries, { timeout: requireTimeout('timeout', timeout), signal }),
-    );
+    return withPublicErrors(async () => {
+      for (const { lastId } of entries) requireInteger('message ID', lastId, LIMITS.maxRumorId);
+      await awaitVersionVector(this.udp, this.notifier, entries, {
+        timeout: requireTimeout('timeout', timeout),
+        signal,
+      });
+    });
   }
 
   private async savePeers(): Promise<void> {
@@ -614,12 +626,11 @@ export class EmbeddedNode implements AsyncDisposable {
     };
   }
 
-  private async serve(
-    port: number,
-    { uiHost: host = '127.0.0.1', insecure = false, tls, tokenFile, maxConnections }: EmbeddedNodeOptions,
-  ): Promise<void> {
+  private async serve(port: number, options: EmbeddedNodeOptions): Promise<void> {
+    const { uiHost: host = '127.0.0.1', insecure = false, tls, tokenFile, maxConnections, onDiagnostic } = options;
+    const access = { tls, tokenFile, onNotice: (notice: string) => onDiagnostic?.('warn', notice) };
     const { serveNode } = await import('./serve-node.js'); // gRPC is slow to load, so load it only when needed.
-    this.server = await serveNode(this.udp, { host, port, insecure, tls, tokenFile, maxConnections, version: VERSION });
+    this.server = await serveNode(this.udp, { host, port, insecure, ...access, maxConnections, version: VERSION });
     this.udp.info.uiAddress = this.server.address;
   }
 }

@@ -294,6 +294,22 @@ test.each([0, 1.5, Number.NaN, 'start'])('watch rejects the start position %s', 
   expect((await rejectionOf(node.watch({ from: from as number }).next())).reason).toBe('INVALID_REQUEST');
 });
 
+test('waits reject an invalid ID or timeout instead of returning at once', async () => {
+  const node = await startNode('alice', { cluster: 'test' });
+  for (const wait of [
+    () => node.awaitRumors({ bob: Number.NaN }),
+    () => node.awaitMessage({ origin: 'bob' } as never),
+    () => node.join('127.0.0.1:9', { timeout: Number.NaN }),
+  ])
+    expect((await rejectionOf(wait())).reason).toBe('INVALID_REQUEST');
+});
+
+test('onDiagnostic receives the notices of a protected API', { tags: ['slow'] }, async () => {
+  const notices: string[] = [];
+  await startNode('alice', { uiPort: 0, tls: newDirectory(), onDiagnostic: (_, text) => void notices.push(text) });
+  expect(notices).toContainEqual(expect.stringContaining('created certificates'));
+});
+
 test('close ends a connection that has sent nothing to a protected API', async () => {
   const node = await startNode('alice', { uiPort: 0, tokenFile: join(newDirectory(), 'tokens') });
   const open = () =>
