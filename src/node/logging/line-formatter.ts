@@ -119,11 +119,11 @@ export function escapeUnprintable(text: string): string {
 /**
  * Matches invisible characters: control and format characters, non-ASCII spaces, line separators and trailing spaces.
  */
-const INVISIBLE = /[^\P{Cc}\t]|\p{Cf}|[^\P{Zs} ]|[\u2028\u2029]| (?= *$)/gu;
+const INVISIBLE = /[^\P{Cc}\t]|\p{Cf}|[^\P{Zs} ]|[\u2028\u2029]|(?<! ) +$/gu;
 
 /** Escapes invisible characters so that a user can spot them in an error message. */
 export function escapeInvisible(text: string): string {
-  return text.replace(INVISIBLE, escapeCharacter);
+  return text.replace(INVISIBLE, (match) => Array.from(match, escapeCharacter).join(''));
 }
 
 function formatVector(status: Status): string {

@@ -173,5 +173,8 @@ describe('parseLine', () => {
       'RECONSTRUCTED file',
     ])
       readAll(`${start}${blanks}x\n${`${start} a from at chunk `.repeat(10_000)}`);
+    const startedAt = process.cpuUsage();
+    expect(readAll(`PEERS ${'[127.0.0.1]:5000,'.repeat(24)} and more`)).toEqual([]);
+    expect(process.cpuUsage(startedAt).user).toBeLessThan(1_000_000);
   });
 });

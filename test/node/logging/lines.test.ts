@@ -10,7 +10,12 @@ import { COURSE_MODE } from '../../../src/core/protocol/node-mode.js';
 import { privateMessage, routeRumor, rumor, simple, status, want } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
-import { escapeUnprintable, LineFormatter, PRINTED_EVENT_KINDS } from '../../../src/node/logging/line-formatter.js';
+import {
+  escapeInvisible,
+  escapeUnprintable,
+  LineFormatter,
+  PRINTED_EVENT_KINDS,
+} from '../../../src/node/logging/line-formatter.js';
 import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 import { openSimulator } from '../../support/simulator.js';
 
@@ -177,4 +182,11 @@ function printedByThird(): string {
 test('the output of a node in a ring matches the golden file byte for byte', () => {
   const recorded = new URL('ring-lines.txt', import.meta.url);
   expect(printedByThird()).toBe(readFileSync(recorded, 'utf8'));
+});
+
+test('escapeInvisible escapes only trailing spaces, in linear time', () => {
+  const text = `${' '.repeat(100_000)}x`;
+  const startedAt = process.cpuUsage();
+  expect(escapeInvisible(`${text}  `)).toBe(`${text}\\u0020\\u0020`);
+  expect(process.cpuUsage(startedAt).user).toBeLessThan(1_000_000);
 });
