@@ -45,14 +45,13 @@ export function addLimitMetrics(metrics: MetricRegistry, limits: LimitMonitor | 
 }
 
 function addIdentity(metrics: MetricRegistry, control: NodeControl): void {
-  const { name, incarnation } = control.info;
   metrics.gauge(
     {
       name: 'peerster_node_info',
       help: 'Information about the node. The value is always 1, and the labels contain the node name and the log incarnation.',
       labelNames: ['name', 'incarnation'],
     },
-    () => [{ labels: { name, incarnation }, value: 1 }],
+    () => [{ labels: { name: control.info.name, incarnation: control.info.incarnation }, value: 1 }],
   );
   metrics.gauge(
     {

@@ -84,6 +84,8 @@ describe('node metrics', () => {
     );
     expect(valueOf(there, 'peerster_node_info', { name: 'ann', incarnation: ann.node.info.incarnation })).toBe(1);
     expect(valueOf(there, 'nodejs_heap_size_used_bytes')).toBeGreaterThan(1e6);
+    ann.node.info.incarnation = 'renewed';
+    expect(valueOf(await ann.scrape(), 'peerster_node_info', { name: 'ann', incarnation: 'renewed' })).toBe(1);
   });
 
   test('the metrics contain no message text, and forged origins or peers do not create new time series', async () => {
