@@ -53,8 +53,8 @@ const PROGRESS_INTERVAL_MS = 250;
 const END_EVENTS: ReadonlySet<EventKind> = new Set<EventKind>(['reconstructed', 'download-failed']);
 
 /**
- * Yields the progress of a download periodically until the download ends or `signal` is aborted. The last snapshot is
- * taken after the download has ended. Throws CLOSED if the node closes.
+ * Yields the progress of a download periodically until the download ends or `signal` is aborted. A slow reader can miss
+ * the final state. Throws CLOSED if the node closes.
  */
 export async function* followDownload(
   control: Pick<NodeControl, 'onEvent' | 'clock' | 'files'>,
