@@ -229,7 +229,7 @@ function joinDownload({ spec, scheduler }: Download, name: string, from: readonl
       'INVALID_STATE',
       `this file is already being downloaded as ${spec.name}; wait for that download to finish, or cancel it`,
     );
-  if (from.length > 0) scheduler.updateSources(from);
+  scheduler.updateSources(from);
 }
 
 /** Serves blocks from the block store to other nodes, including the chunks of incomplete downloads. */

@@ -189,20 +189,21 @@ export class RequestScheduler {
     return index < 0 ? undefined : this.queue.splice(index, 1)[0];
   }
 
+  /** The eligible sources take turns, so that a source that never replies cannot take every retry. */
   private mayRetryAt(source: Source, request: BlockRequest): boolean {
-    const chunk = request.chunk;
-    if (chunk !== undefined && !this.mayRequestFrom(source, chunk)) return false;
-    if (!request.wasSentTo(source.name)) return true;
+    const { chunk } = request;
+    if (!this.mayRequestFrom(source, chunk)) return false;
+    const turn = request.lastTurnOf(source.name);
     return !this.sources.some(
-      (other) => other.isUsable && !request.wasSentTo(other.name) && this.sourceHas(other, chunk),
+      (other) => other.hasRoute && request.lastTurnOf(other.name) < turn && this.mayRequestFrom(other, chunk),
     );
   }
 
   /**
-   * Returns whether `source` may be asked for a chunk. An unresponsive source is used only if no usable source has
-   * the chunk.
+   * Returns whether `source` may be asked for a chunk, or for a metafile or tree block if `chunk` is undefined. An
+   * unresponsive source is used only if no usable source has the block.
    */
-  private mayRequestFrom(source: Source, chunk: number): boolean {
+  private mayRequestFrom(source: Source, chunk: number | undefined): boolean {
     if (!this.sourceHas(source, chunk)) return false;
     return !source.isUnresponsive || !this.sources.some((other) => other.isUsable && this.sourceHas(other, chunk));
   }
@@ -225,7 +226,7 @@ export class RequestScheduler {
       return false;
     }
     for (const request of requests) {
-      if (!request.wasSentTo(source.name)) this.emitDownloading(request, source);
+      if (request.lastTurnOf(source.name) < 0) this.emitDownloading(request, source);
       source.onSent(request, context.now);
     }
     return true;
@@ -350,7 +351,11 @@ class Source {
 
   /** Whether requests can be left to this source. A source without a route gets no requests, so it has no timeouts. */
   get isUsable(): boolean {
-    return !this.isUnresponsive && this.noRouteUntil === Number.NEGATIVE_INFINITY;
+    return !this.isUnresponsive && this.hasRoute;
+  }
+
+  get hasRoute(): boolean {
+    return this.noRouteUntil === Number.NEGATIVE_INFINITY;
   }
 
   /** Time until which requests are suspended because no route to the source was found, in monotonic milliseconds. */
@@ -562,9 +567,9 @@ export class BlockRequest {
     return part === undefined ? undefined : part.firstChunk + index;
   }
 
-  /** Returns whether this request has ever been sent to `source`. */
-  wasSentTo(source: string): boolean {
-    return this.triedSources.includes(source);
+  /** Returns the position of `source` in the order of the attempts, or -1 if the request was never sent to it. */
+  lastTurnOf(source: string): number {
+    return this.triedSources.lastIndexOf(source);
   }
 
   /** Returns how many of the most recent consecutive attempts went to `source`. */

@@ -21,6 +21,13 @@ function startDownload(bytes: Uint8Array, from: readonly string[] = ['Bob'], har
   return { harness, bob, metahash, download: harness.files.download(metahash, 'copy', from) };
 }
 
+/** Runs a download to its end, and drops the requests to all sources except Bob. */
+function answerOnlyFromBob({ harness, bob, download }: ReturnType<typeof startDownload>): void {
+  for (; !download.hasEnded; harness.wait(10))
+    for (const { destination, hashValue } of harness.takeRequests())
+      if (destination === 'Bob') harness.replyFrom(bob, hashValue);
+}
+
 describe('downloads', () => {
   test.each([1, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 2 * CHUNK_BYTES, 2 * MiB, 2 * MiB + 1])(
     'a download of %i bytes reproduces the file exactly',
@@ -268,11 +275,36 @@ describe('downloads', () => {
     },
   );
 
-  test('a repeated request adds its sources to the running download', () => {
+  test.each([
+    ['one lost reply', 600, ['Absent', 'Bob']],
+    ['an outage', 20_000, ['Absent', 'Bob']],
+    ['an outage', 20_000, ['Absent', 'Gone', 'Bob']],
+  ])('a download recovers from %s in the first %i ms if only the last of %j replies', (_, outageMs, from) => {
+    const started = startDownload(seededBytes(1), from);
+    started.harness.wait(outageMs);
+    started.harness.takeRequests();
+    answerOnlyFromBob(started);
+    expect(started.download.state).toBe('done');
+  });
+
+  test('a large download does not wait for an unresponsive source once per part', () => {
+    const bytes = new Uint8Array(12 * MiB);
+    for (let part = 0; part < 6; part++) bytes[part * 2 * MiB] = part;
+    const started = startDownload(bytes, ['Absent', 'Bob']);
+    answerOnlyFromBob(started);
+    expect(started.download.state).toBe('done');
+    expect(started.harness.now).toBeLessThan(10_000);
+  });
+
+  test.each([
+    ['its sources', ['Bob']],
+    ['the sources that searches have found', []],
+  ])('a repeated request adds %s to the running download', (_, from) => {
     const harness = new FilesHarness();
     harness.unreachable.add('Typo');
     const { bob, metahash, download } = startDownload(seededBytes(1), ['Typo'], harness);
-    expect(harness.files.download(metahash, 'copy', ['Bob'])).toBe(download);
+    if (from.length === 0) harness.holders = [{ node: 'Bob', chunks: [1] }];
+    expect(harness.files.download(metahash, 'copy', from)).toBe(download);
     transferAll(harness, bob);
     expect(download.state).toBe('done');
   });
