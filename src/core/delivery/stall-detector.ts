@@ -186,7 +186,7 @@ export class StallDetector {
 
   /** Records the node's progress, and discards the lags that have ended or that the peer no longer confirms. */
   private update(now: number): void {
-    const { peers, settings } = this.parts;
+    const { peers, rumors, settings } = this.parts;
     this.updatedAt = now;
     if (this.lags === undefined) return;
     // A peer with as many peers as this node sends it a Status about once every `peers.count` periods.
@@ -198,7 +198,8 @@ export class StallDetector {
           if (now - lag.startedAt >= STALL_TIMEOUT_MS / 2) lags.caughtUpAt = now;
           Object.assign(lag, { nextId, progressedAt: now, cause: undefined });
         }
-        if (nextId >= Math.min(lag.targetId, lag.peerNextId) || now - lag.confirmedAt > lifetime)
+        const isDeclined = rumors.find(origin) === undefined && rumors.declines(origin, lag.peerNextId);
+        if (isDeclined || nextId >= Math.min(lag.targetId, lag.peerNextId) || now - lag.confirmedAt > lifetime)
           lags.byOrigin.delete(origin);
       }
       const isIdle = lags.byOrigin.size === 0 && now - lags.caughtUpAt >= STALL_TIMEOUT_MS;
