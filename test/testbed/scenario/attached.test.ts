@@ -84,6 +84,7 @@ nodes:
   const twice = 'nodes: [{ name: n1, api: "a:1", gossip: "b:1" }, { name: n1, api: "a:1", gossip: "b:1" }]';
   for (const text of ['', '[]', 'n1'])
     expect(() => parseNodeList(text), text).toThrow(/:1:.*a node list must be a YAML map/);
+  expect(() => parseNodeList('nodes: []')).toThrow(/:1:.*the node list is empty/);
   expect(() => parseNodeList(twice)).toThrow(
     /duplicate name value "n1"(.|\n)*duplicate api value "a:1"(.|\n)*duplicate gossip value "b:1"/,
   );

@@ -82,6 +82,7 @@ function readList(contents: Node, context: ParseContext): readonly AttachedNode[
     context.addProblemAt(0, 'a node list must be a YAML map with a "nodes" key; see docs/guides/attached-nodes.md');
   const list = isMap(contents) ? nodeList.read(contents, context) : undefined;
   if (list === undefined) return undefined;
+  if (list.nodes.length === 0) context.addProblemAt(0, 'the node list is empty; add at least one node to "nodes"');
   const nodes = list.nodes.map((node) => ({
     ...node,
     tls: node.tls ?? list.tls,
