@@ -77,6 +77,15 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
   expect(internalErrors).toEqual([]);
 });
 
+test("a network file uses the server's attached nodes unless it specifies an engine", async () => {
+  const attached = [{ name: 'n1', api: 'n1:1', gossip: 'n1:2' }];
+  const { networks } = await startTestServer({ programs: { allowsPrograms: false, attached } });
+  const create = (keys: string) =>
+    networks.createNetwork({ shape: { $case: 'networkFile', value: `nodes: 2\ntopology: line\n${keys}` } });
+  await expect(create('')).rejects.toThrow('the list of attached nodes (1 in total) does not include n2');
+  expect((await create('engine: emulated')).network?.engine).toBe(NetworkEngine.NETWORK_ENGINE_EMULATED);
+});
+
 test.each<[string, Partial<Fault>, string, string]>([
   [
     'a fault without a kind',

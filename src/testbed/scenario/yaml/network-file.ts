@@ -30,7 +30,7 @@ export function* parseNetworkFileIncrementally(
   text: string,
   file: string,
   load: (path: string) => string = rejectIncludes,
-  admit?: (scenario: Scenario) => void,
+  admit?: (scenario: Scenario, hasEngineKey: boolean) => void,
 ): Incremental<Scenario> {
   const { value, notes } = yield* readYamlFile(text, file, load, (contents, context) =>
     readNetwork(contents, context, {}, admit),
@@ -46,7 +46,7 @@ export function* readNetwork(
   contents: unknown,
   context: ParseContext,
   replacements: ScenarioReplacements = {},
-  admit?: (scenario: Scenario) => void,
+  admit?: (scenario: Scenario, hasEngineKey: boolean) => void,
 ): Incremental<Scenario | undefined> {
   if (!isMap(contents)) {
     context.addProblemAt(
@@ -60,7 +60,7 @@ export function* readNetwork(
   const isTopologyAdvisory = replacements.isTopologyAdvisory || courseOfNetwork(parsed.programs).isTopologyAdvisory;
   const usesDefaultGrid = isTopologyAdvisory === true && !contents.has('topology') && parsed.mobility === undefined;
   const scenario = usesDefaultGrid ? { ...parsed, topology: 'grid' } : parsed;
-  admit?.(scenario);
+  admit?.(scenario, contents.has('engine'));
   const problems = yield* checkScenario(scenario, (note) => context.notes.push(note), replacements);
   for (const { where, message } of problems) context.addProblemOf(where, message);
   return scenario;

@@ -338,7 +338,7 @@ function* scenarioFromFile(
     throw invalidRequest(
       'a network file can be combined only with name, engine, seed, strategy, course and cluster; omit the other options',
     );
-  const scenario = yield* parseWithinBudget(request, text, memory);
+  const scenario = yield* parseWithinBudget(request, text, memory, policy);
   const strategy = readStrategy(request.strategy, policy) ?? scenario.strategy;
   for (const each of strategiesOf({ ...scenario, strategy })) checkStrategyAllowed(each, policy);
   if (scenario.programs.length > 0) checkProgramsAllowed(policy);
@@ -350,31 +350,35 @@ function* scenarioFromFile(
   for (const { program: each } of scenario.programs) checkDirectory(each);
   if (scenario.attached.length > 0) checkAttachAllowed(scenario.attached, policy);
   const seed = readSeed(request.seed) ?? scenario.seed ?? readSeed(request.defaultSeed) ?? chooseDefaultSeed();
-  const engine = readEngine(request.engine) ?? (request.attached.length > 0 ? 'attached' : scenario.engine);
-  checkSize(engine, scenario.nodes.length);
   return {
     ...scenario,
     attached: scenario.attached.length > 0 ? scenario.attached : readAttached(request, policy),
     name: memory.network,
-    engine,
     seed,
     mode: overrideMode(scenario.mode, request),
     strategy,
     storage: scenario.storage ?? (request.storage ? RELIABLE_DISK : undefined),
-    programs: [...programChoices(engine, defaultProgramFor(engine, policy)), ...scenario.programs],
+    programs: [...programChoices(scenario.engine, defaultProgramFor(scenario.engine, policy)), ...scenario.programs],
   };
 }
 
-/** Parses a network file, and reserves the network's memory before validation starts to build parts of it. */
-function* parseWithinBudget(request: CreateNetworkRequest, text: string, memory: MemoryAccount): Incremental<Scenario> {
+/** Parses a network file, chooses its engine, and reserves its memory before validation starts to build parts of it. */
+function* parseWithinBudget(
+  request: CreateNetworkRequest,
+  text: string,
+  memory: MemoryAccount,
+  { attached = [] }: ProgramPolicy,
+): Incremental<Scenario> {
   const releases = [memory.reserve([estimateYaml(text)])];
   const load = (path: string): string => {
     const content = readSentFile(request, path);
     releases.push(memory.reserve([estimateParsing(content.length)])); // Aliases can load the same file many times.
     return content;
   };
-  return yield* parseNetworkFileIncrementally(text, 'file', load, (scenario) => {
-    const engine = readEngine(request.engine) ?? scenario.engine;
+  let engine = readEngine(request.engine);
+  const parsed = yield* parseNetworkFileIncrementally(text, 'file', load, (scenario, hasEngineKey) => {
+    const usesServerNodes = attached.length > 0 && !hasEngineKey && scenario.programs.length === 0;
+    engine ??= request.attached.length > 0 || usesServerNodes ? 'attached' : scenario.engine;
     checkSize(engine, scenario.nodes.length);
     const problem = complexityProblem(scenario);
     if (problem !== undefined) throw invalidRequest(problem);
@@ -383,6 +387,7 @@ function* parseWithinBudget(request: CreateNetworkRequest, text: string, memory:
     memory.reserve(estimateNetwork({ ...scenario, engine }));
     memory.check(estimateTimeline(engine, scenario.nodes.length, scenario.timeline));
   });
+  return { ...parsed, engine: engine as EngineKind };
 }
 
 /** Returns the contents of a file that the network file refers to. Throws if the request does not include the file. */
