@@ -50,6 +50,14 @@ test('a fault on all nodes of an empty network is refused', async () => {
   expect(await networks.resumeNodes(all)).toEqual({ names: [] });
 });
 
+test('RunUntil does not report a delivery while no node is up', async () => {
+  const { networks } = await startTestNetwork('line', 2);
+  await networks.crashNodes(select('n1'));
+  await networks.pauseNodes(select('n2'));
+  const condition = { $case: 'delivered' as const, value: { versionVector: [{ origin: 'n1', lastId: 1 }] } };
+  expect((await networks.runUntil({ condition, timeout: { seconds: 1n } })).conditionMet).toBe(false);
+});
+
 test('AwaitConverged times out while all nodes are down', async () => {
   const { networks } = await startTestNetwork('line', 2);
   await networks.crashNodes(select('*'));

@@ -208,8 +208,11 @@ function vectorCondition(
     const resolved = versionVector.map((each) => ({ ...each, ...splitOrigin(latestOrigins.resolve(each)) }));
     return !hasUnsavedRumors(saving, resolved);
   };
+  const holdsAtAll = createTrueForAllIndexesCheck(() => selected?.length ?? engine.names.length, holdsAt);
   return {
-    holds: createTrueForAllIndexesCheck(() => selected?.length ?? engine.names.length, holdsAt),
+    // If no node is up, the default selection is empty, and even a rumor that was never published would count.
+    holds: () =>
+      holdsAtAll() && (selected !== undefined || engine.names.some((_, node) => engine.state(node) === 'up')),
     scope: { nodes: selected, versionVector },
   };
 }
