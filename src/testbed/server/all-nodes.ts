@@ -165,7 +165,7 @@ function parseEntries(text: string): [node: string, text: string][] {
     const entries = text.startsWith('*{')
       ? Object.entries(JSON.parse(text.slice(1)) as Record<string, string>)
       : undefined;
-    if (entries?.every(([, token]) => ENTRY_PATTERN.test(token)) === true) return entries;
+    if (entries?.every(([, token]) => typeof token === 'string' && ENTRY_PATTERN.test(token)) === true) return entries;
   } catch {
     // Malformed JSON is reported below.
   }

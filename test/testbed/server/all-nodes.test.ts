@@ -269,7 +269,8 @@ test('the wildcard node name "*" cannot be used with SendMessage or with a resum
     await expect(node('*').sendMessage({ text: 'a', destination })).rejects.toThrow(
       'SendMessage requires a single node; specify a node name (only WatchRumors accepts "*")',
     );
-  await expect(read(node('*'), 1, { resumeToken: '12.x.y' })).rejects.toThrow(
-    'invalid resume_token: the token was not returned by a watch of all nodes',
-  );
+  for (const resumeToken of ['12.x.y', '*{"n1":[]}'])
+    await expect(read(node('*'), 1, { resumeToken })).rejects.toThrow(
+      'invalid resume_token: the token was not returned by a watch of all nodes',
+    );
 });
