@@ -197,8 +197,11 @@ class DisjointSets {
   private readonly parents = new Map<string, string>();
 
   find(node: string): string {
-    const parent = this.parents.get(node);
-    return parent === undefined ? node : this.find(parent);
+    const path: string[] = [];
+    let root = node;
+    for (; this.parents.has(root); root = this.parents.get(root) as string) path.push(root);
+    for (const each of path) this.parents.set(each, root); // A path can be as long as the network is large.
+    return root;
   }
 
   union(a: string, b: string): void {

@@ -392,6 +392,12 @@ describe('node removal', () => {
     expect(reconnectAroundRemovedNodes([...line, ['a', 'd']], new Set(['b', 'c']))).toEqual([['a', 'd']]);
   });
 
+  test('reconnectAroundRemovedNodes handles a long line', () => {
+    const line = Array.from({ length: 30_000 }, (_, at) => [`n${at}`, `n${at + 1}`] as const);
+    const removed = new Set(line.slice(1).map(([name]) => name));
+    expect(reconnectAroundRemovedNodes(line, removed)).toEqual([['n0', 'n30000']]);
+  });
+
   test('withoutNodes removes the links, workloads and timeline entries of removed nodes', () => {
     const scenario = read(`
 nodes: [ann, bob, eve]
