@@ -186,7 +186,7 @@ function serveParser(io: Io): Parser {
   const parser = new ShortHelpParser('serve', commonOptions)
     .summary('serve the API that creates and controls networks')
     .description(
-      'Serves the NetworkService API and the NodeService API of every node on a single port. Clients in any language can create and control networks that run in virtual time, on real sockets or as separate processes. Ctrl-C stops all networks.',
+      'Serves the NetworkService API and the NodeService API of every node on a single port. Clients in any language can create and control networks that run in virtual time, on real sockets or as separate processes. The program of --node runs only in networks that select its engine: emulated for a stdio node, and processes otherwise. Ctrl-C stops all networks.',
     )
     .option('--port <port>', 'port to listen on; 0 picks a free port', integerParser(0, 65_535), DEFAULT_PORTS.apiPort)
     .option('--host <address>', 'address to listen on', hostParser('--port'), '127.0.0.1')
