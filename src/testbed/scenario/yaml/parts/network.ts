@@ -467,7 +467,8 @@ const fields = record('a network definition', {
   },
   overrides: {
     shape: overrides,
-    description: 'Per-node settings that override the network-wide settings. Later entries take precedence.',
+    description:
+      'Settings of individual initial nodes, which override the network-wide settings. Later entries take precedence. Nodes that join later are not affected.',
   },
   programs: {
     shape: programs,
