@@ -258,6 +258,8 @@ describe('the failure of a test', () => {
     '3 failed writes\n==== 2 failed, 1 passed in 1s ====',
     ' Test Files  1 failed\n      Tests  2 failed (2)',
     'ℹ fail 2',
+    'ℹ fail 3\ntest at a.mjs:2:35\n✖ child\ntest at a.mjs:9:1\n✖ other',
+    "    failureType: 'testCodeFailure'\n  failureType: 'subtestsFailed'\n  failureType: 'testCodeFailure'\n# fail 3",
     'FAIL: test_a (m.T.test_a) (n=1)\nFAIL: test_a (m.T.test_a) (n=2)\nERROR: test_b (m.T.test_b)',
     '--- FAIL: A\n    --- FAIL: A/b\n--- FAIL: B',
   ])('countFailedTests finds two failed tests in %j', (output) => expect(countFailedTests(output)).toBe(2));

@@ -163,6 +163,9 @@ function withoutNumbers(message: string): string {
 
 /** Returns the number of failed tests according to the summary of pytest, unittest, Vitest, node:test or `go test`. */
 export function countFailedTests(output: string): number {
+  // The summary of node:test also counts the parents of a failed subtest.
+  const leaves = output.match(/^ +failureType: '(?!subtestsFailed|cancelledByParent)|^test at .+:\d+:\d+$/gm);
+  if (leaves !== null) return leaves.length;
   const summary = /^(?:(?:=+ )?(?=.* in [\d.]+s\b)| +Tests +)(\d+) failed\b|^[#ℹ] fail (\d+)$/m.exec(output);
   if (summary !== null) return Number(summary[1] ?? summary[2]);
   // A unittest test has one heading for each failed subtest, and another heading if its cleanup fails.
