@@ -31,7 +31,8 @@ function reportError(name: string, error: unknown, io: Io): number {
     return 2;
   }
   const message = error instanceof Error ? error.message : String(error);
-  io.err(`peerster ${name}: ${toOneLine(message)}\n`);
+  const isInterrupted = error instanceof Error && error.name === 'AbortError';
+  io.err(`peerster ${name}: ${isInterrupted ? 'interrupted' : toOneLine(message)}\n`);
   if (error instanceof ErrorWithHint && error.explanation !== '') io.err(`${error.explanation}\n`);
   if (!(error instanceof PeersterError) && io.env.PEERSTER_DEBUG !== undefined && error instanceof Error)
     io.err(`${error.stack}\n`);

@@ -284,6 +284,7 @@ describe('network server commands', () => {
     ['a duration without a unit', ['advance', '2'], /invalid duration value "2": must be a duration with a unit/],
     ['an unknown condition', ['run-until', 'sunset'], /invalid condition: expected "converged" or "rumor ORIGIN ID"/],
     ['--at without a rumor', ['run-until', 'converged', '--at', 'n1'], /--at applies only to "rumor ORIGIN ID"/],
+    ['an ID above 32 bits', ['run-until', 'rumor', 'n1', '4294967296'], /invalid condition/],
     ['a node after the rumor', ['run-until', 'rumor', 'n1', '1', 'n2'], /invalid condition/],
     ['incomplete explain arguments', ['explain', 'n1'], /explain alice 1 n7/],
     [

@@ -413,9 +413,9 @@ export function resolveRunFlags(flags: RunFlags, scenario: Scenario): ResolvedRu
 
 /** Formats the command line that reproduces all runs. */
 export function formatCommand(file: string, flags: ResolvedRunFlags): string {
-  const { seed, runs, sameSeed } = flags;
-  const repetitions = formatOptions({ seed, [sameSeed ? 'repeat' : 'runs']: runs });
-  return `peerster network run ${formatShellWord(file)}${repetitions}${formatScenarioFlags(flags)}`;
+  const { seed, runs, sameSeed, invariants } = flags;
+  const options = formatOptions({ seed, [sameSeed ? 'repeat' : 'runs']: runs, invariants });
+  return `peerster network run ${formatShellWord(file)}${options}${formatScenarioFlags(flags)}`;
 }
 
 /**

@@ -246,10 +246,12 @@ type Condition =
       };
     };
 
+const isRumorId = (word: string): boolean => /^[1-9]\d*$/.test(word) && Number(word) < 2 ** 32;
+
 function readCondition([kind, origin, id = '', extra]: readonly string[], at: string | undefined): Condition {
   if (kind !== 'rumor' && at !== undefined) throw new UsageError('--at applies only to "rumor ORIGIN ID"');
   if (kind === 'converged' && origin === undefined) return { $case: 'converged', value: {} };
-  if (kind !== 'rumor' || origin === undefined || extra !== undefined || !/^[1-9]\d{0,9}$/.test(id))
+  if (kind !== 'rumor' || origin === undefined || extra !== undefined || !isRumorId(id))
     throw new UsageError(
       'invalid condition: expected "converged" or "rumor ORIGIN ID", for example "run-until rumor alice 1"',
     );
@@ -415,8 +417,7 @@ export async function explain({ networks, network }: HandlerContext, words: read
 function parseExplainSubject(words: readonly string[]): api.DeepPartial<api.ExplainRequest> {
   const [first = '', second = '', third = ''] = words;
   if (words.length === 0) return {};
-  if (words.length === 3 && /^[1-9]\d{0,9}$/.test(second))
-    return { rumor: { origin: first, id: Number(second), node: third } };
+  if (words.length === 3 && isRumorId(second)) return { rumor: { origin: first, id: Number(second), node: third } };
   if (first === 'private' && words.length <= 3) return { privateMessage: { origin: second, destination: third } };
   if (first === 'download' && second !== '' && words.length <= 3)
     return { download: { node: second, metahash: third } };
