@@ -113,7 +113,7 @@ function checkOrStoreCluster(store: LogStore, { mode, directory }: NodeStorageOp
   const stored = store.metadata.get(CLUSTER_KEY);
   if (stored === cluster) return;
   if (stored === undefined && !store.metadata.has(NAME_KEY)) return store.setMetadata(CLUSTER_KEY, cluster);
-  store.close(() => {});
+  store.discard();
   const storedMode = decodeClusterName(stored);
   const problem = `was created in ${describeMode(storedMode)} and cannot be used in ${describeMode(mode)}; start the node ${describeModeChange(mode, storedMode)}`;
   throw new PeersterError('INVALID_SETTING', `data directory ${directory} ${problem}, or use a different directory`);
@@ -126,7 +126,7 @@ function checkOrStoreCluster(store: LogStore, { mode, directory }: NodeStorageOp
 function loadOrStoreName(store: LogStore, { name, defaultName, directory }: NodeStorageOptions): string {
   const stored = store.metadata.get(NAME_KEY);
   if (stored !== undefined && name !== undefined && stored !== name) {
-    store.close(() => {});
+    store.discard();
     throw new PeersterError(
       'INVALID_NAME',
       `data directory ${directory} belongs to node "${stored}", not "${name}"; start the node as "${stored}", or use a different directory`,

@@ -1,8 +1,9 @@
-// Tests that the log has the same entries, positions and size before and after a restart.
+// Tests that the log has the same entries, positions and size before and after a restart, and when retention runs.
 
 import { expect, test } from 'vitest';
 import { createContent } from '../../../src/core/protocol/content.js';
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
+import { COURSE_MODE } from '../../../src/core/protocol/node-mode.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
 import { peer } from '../../core/node-harness.js';
@@ -65,3 +66,37 @@ test.each(['private', 'simple'] as const)('an empty %s message keeps its positio
   expect(before.end).toBe(3);
   expect(logOf(new StorageHarness(disk, { seed: 2 }))).toEqual(before);
 });
+
+test('a node that is refused the log of another mode neither deletes nor writes anything', () => {
+  const disk = new TestLogDisk();
+  const first = new StorageHarness(disk, { seed: 1 });
+  for (let count = 0; count < 30; count++) publishLarge(first);
+  first.close();
+  const before = listFiles(disk);
+  expect(() => new StorageHarness(disk, { seed: 2, mode: COURSE_MODE, retentionBytes: 10_000 })).toThrow('was created');
+  disk.run();
+  expect(listFiles(disk)).toEqual(before);
+});
+
+test('a log beyond its size limit reports that it is closed only after its last write', () => {
+  for (let count = 60; count < 70; count++) {
+    const disk = new TestLogDisk();
+    const harness = new StorageHarness(disk, { seed: 1 });
+    for (let saved = 0; saved < count; saved++) publishLarge(harness);
+    harness.node.node.publish('x'.repeat(1_000));
+    let filesWhenClosed: unknown;
+    harness.storage.close(() => void (filesWhenClosed = listFiles(disk)));
+    disk.run();
+    expect(filesWhenClosed, `after ${count} messages`).toEqual(listFiles(disk));
+  }
+});
+
+function publishLarge(harness: StorageHarness): void {
+  harness.node.node.publish('x'.repeat(1_000));
+  harness.save();
+}
+
+/** Returns the name and the size of each committed file. */
+function listFiles(disk: TestLogDisk) {
+  return disk.list().map((name) => [name, disk.files.get(name)?.bytes.length]);
+}

@@ -121,7 +121,7 @@ class LogCopy implements LogVisitor {
         store.append({ kind: 'route', rumor: routeRumor(origin, nextId - 1), receivedFrom: undefined, at: this.time });
     for (const origin of written.keys()) if (!nextIds.has(origin)) store.forgetOrigin(origin);
     for (const [key, value] of metadata) if (key !== SHUTDOWN_STATE_KEY) store.setMetadata(key, value);
-    store.flush();
+    await this.save(); // A store that is closing no longer applies the size limit.
     await new Promise<void>((resolve, reject) =>
       store.close((error) => (error === undefined ? resolve() : reject(error)), dataLossReason),
     );

@@ -331,6 +331,11 @@ export class LogStore {
     this.flush(true);
   }
 
+  /** Closes the files without writing anything. Call this method only before the first `flush`. */
+  discard(): void {
+    while (this.groups.length > 0) this.dropFirst();
+  }
+
   /** Prepares to append at the end of an existing log. */
   private resume({ state, last, syncedPosition, trailingBytes, dataLossReason }: LogContents): void {
     if (last === undefined) return;
@@ -457,7 +462,7 @@ export class LogStore {
     this.savedEnd = this.readableEnd = group.endPosition;
     this.segments.lastSaved = { number: group.segment.number, end: group.end };
     this.dropFirst();
-    this.removeOld();
+    if (!this.isClosing) this.removeOld(); // The reader of the log has closed, and a deletion needs another write.
     for (const { onSaved } of group.waiters) onSaved(undefined);
     this.flush();
     this.indexWriter.onSaved(this.savedEnd);
