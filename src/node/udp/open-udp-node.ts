@@ -344,6 +344,7 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
   const { memory, configured, report } = options;
   checkDataVersion(directory); // Locking can create a file, so check first.
   const volume = await openDataDirectory(directory);
+  let storage: NodeStorage | undefined;
   try {
     // Import lazily because most nodes have no data directory.
     const { openLogDirectory } = await import('../storage/log/directory-disk.js');
@@ -390,12 +391,13 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
           directory,
         }),
     };
-    let storage: NodeStorage | undefined;
     await new Promise<void>((resolve, reject) => {
       storage = openNodeStorage(logDisk, storageOptions, (error) => (error === undefined ? resolve() : reject(error)));
     });
     return { storedFiles, storage, logDisk };
   } catch (error) {
+    // After a full disk, the log would otherwise keep retrying its write without the lock.
+    await new Promise<void>((resolve) => (storage === undefined ? resolve() : storage.close(resolve)));
     closeVolume(volume);
     throw error;
   }

@@ -231,10 +231,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.flushScheduler.stop();
     this.socket.close();
     const { fileStore, storage } = this;
-    this.closed = Promise.all([
-      fileStore.close(),
-      storage && new Promise<void>((resolve) => storage.close(resolve)),
-    ]).then(() => {});
+    this.closed = fileStore.close(storage && new Promise<void>((resolve) => storage.close(resolve)));
     this.configuredPeers.stop(); // Stop only after the storage has recorded the peers under their host names.
     this.markClosed(this.failure && `the node has stopped: ${this.failure.message}`);
   }

@@ -2,11 +2,13 @@
 
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { nodeNameOf } from '../../../src/core/protocol/epoch.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import { SyncMode } from '../../../src/gen/peerster/v1/node.js';
 import { compactLog } from '../../../src/node/storage/log/compact-log.js';
+import { DirectoryDisk } from '../../../src/node/storage/log/directory-disk.js';
+import { LogStore } from '../../../src/node/storage/log/log-store.js';
 import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { encode } from '../../../src/wire/codec.js';
@@ -391,4 +393,30 @@ test('the stored addresses of members keep their age across restarts, and expire
   await expect.poll(Date.now, { timeout: 3_000 }).toBeGreaterThan(stoppedAt + 1_100);
   await close(second);
   expect(listStored(await startMember(1_000))).toEqual([]);
+});
+
+test('a node keeps its data directory locked until the last write to its log has finished', async () => {
+  const node = await start();
+  let finishClosing = (): void => {};
+  const closeLog = vi.spyOn(LogStore.prototype, 'close').mockImplementationOnce(function (this: LogStore, onClosed) {
+    finishClosing = () => this.close(onClosed);
+  });
+  onTestFinished(() => closeLog.mockRestore());
+  node.close();
+  const { message } = await captureAsyncError(start()).finally(finishClosing);
+  expect(message).toContain('is in use by another node');
+  await node.closed;
+  await start();
+});
+
+test('a node that cannot start on a full disk does not retry its write afterward', async () => {
+  const full = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+  const commit = vi.spyOn(DirectoryDisk.prototype, 'commit').mockImplementation((_name, onDone) => onDone(full));
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => {
+    commit.mockRestore();
+    vi.useRealTimers();
+  });
+  expect((await captureAsyncError(start())).message).toContain('the disk is full');
+  expect(vi.getTimerCount()).toBe(0);
 });

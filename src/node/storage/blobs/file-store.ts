@@ -155,11 +155,12 @@ export class FileStore implements FileHost, FileControl {
       );
   }
 
-  /** Discards unfinished downloads and closes the block store, which releases the lock on the data directory. */
-  async close(): Promise<void> {
+  /** Discards unfinished downloads. After `logClosed`, closes the block store, which unlocks the data directory. */
+  async close(logClosed?: Promise<void>): Promise<void> {
     this.isClosed = true;
     for (const id of this.writers.keys()) this.abandon(id);
     await this.list.save().catch(() => {}); // The node is closing, so a failed write cannot be reported.
+    await logClosed;
     await this.openedStore?.close();
   }
 
