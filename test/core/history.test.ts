@@ -330,6 +330,13 @@ describe('history in the course mode only', () => {
     expect(bob.log).toEqual(['Ann 11 second', 'Ann 12 first', 'Ann 13 second']);
   });
 
+  test('a node keeps running if a gap in its own IDs leaves no ID for republishing', () => {
+    const endId = LIMITS.maxRumorId + 1;
+    const ann = new Network(COURSE).start(a, { name: 'Ann', peers: [b] }).wait(200);
+    claimStart(ann.publish('first'), b, rangeIn(COURSE, endId, endId));
+    expect(idsOf(ann)).toEqual([1, `2-${LIMITS.maxRumorId} unavailable`]);
+  });
+
   test('a node that has lost its log assigns no ID while a configured peer offers its earlier rumors', () => {
     const ann = new Network(COURSE).start(a, { name: 'Ann', peers: [b] });
     for (let second = 0; second < 20; second++)

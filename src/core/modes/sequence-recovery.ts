@@ -18,6 +18,7 @@ import type { NodeComponents } from '../delivery/components.js';
 import { historyRequest, sendHistory } from '../delivery/statuses.js';
 import type { IdRecovery } from '../mode.js';
 import type { Content } from '../protocol/content.js';
+import { LIMITS } from '../protocol/limits.js';
 import {
   Capability,
   status as createStatus,
@@ -365,7 +366,8 @@ export class SequenceRecovery implements IdRecovery, Timer {
     const messages = issued.filter(({ id }) => id <= unconfirmedTo && isTaken(id) && earlierIds?.has(id) !== true);
     this.conflictingIds = this.displaced = undefined;
     this.confirm();
-    for (const { content } of messages) this.publisher.publish([content]);
+    // A gap may have used up the remaining IDs.
+    for (const { content } of messages) if (this.nextId <= LIMITS.maxRumorId) this.publisher.publish([content]);
   }
 }
 
