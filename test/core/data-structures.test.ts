@@ -129,6 +129,7 @@ describe('settings', () => {
     expect(values).toEqual([true, true, false, false]);
     for (const extensions of [0.5, 2]) expect(() => settings({ extensions })).toThrow('must be true or false');
     expect(() => settings({ fanOut: true })).toThrow('invalid fanOut value true: must be an integer');
+    expect(() => settings({ fanOut: 2n as never })).toThrow('invalid fanOut value 2n: must be an integer');
     expect(() => settings({ coin: '1' as never })).toThrow('invalid coin value "1": must be a fraction');
   });
 

@@ -253,7 +253,8 @@ export const SETTING_DEFINITIONS = {
       'The node then skips to the oldest rumor on offer and reports a gap. ' +
       'It does not wait if all neighbors have discarded the rumor. ' +
       'It never skips a rumor that a live member or a reachable configured peer offers. ' +
-      'It waits up to 12 times as long for a live member or neighbor that does not reply. ' +
+      'It waits for the reply of a linked member for as long as the link works. ' +
+      'It waits up to 12 times this value for any other live member or neighbor that does not reply. ' +
       'Higher values avoid gaps during short outages of a neighbor, but delay the messages that follow a gap.',
     default: 5_000,
     min: 100,
@@ -510,12 +511,16 @@ export function checkSettings(changes: UncheckedSettings): Partial<Settings> {
     const definition = SETTING_DEFINITIONS[name as SettingName];
     const value = toSettingValue(definition, given);
     if (value === undefined) {
-      const shown = typeof given === 'number' ? given : JSON.stringify(given);
-      throw invalidSetting(`invalid ${name} value ${shown}: must be ${describeValidValues(definition)}`);
+      throw invalidSetting(`invalid ${name} value ${formatValue(given)}: must be ${describeValidValues(definition)}`);
     }
     checked[name] = value;
   }
   return checked;
+}
+
+function formatValue(value: unknown): string {
+  if (typeof value === 'bigint') return `${value}n`;
+  return typeof value === 'number' ? String(value) : JSON.stringify(value);
 }
 
 /** Returns `value` with the type of a setting, or undefined if it has the wrong type or is out of range. */
