@@ -24,7 +24,7 @@ const never = time.Duration(math.MaxInt64)
 
 // EventLoop runs your application on the nodes of a network or on a standalone node. Create a loop with [NewEventLoop],
 // add the application with [StartApplication], and call [EventLoop.RunFor], [EventLoop.RunUntil] or [EventLoop.Run].
-// Other goroutines may only create timers, cancel timers, and cancel the context of the run.
+// Other goroutines may only create timers, cancel timers, and cancel the context of the run. EventLoop is experimental.
 //
 // In virtual time, [Network.Advance], [Network.AwaitConverged] and [Network.RunUntil] would skip the applications. From
 // [StartApplication] until [EventLoop.Close], they therefore fail with reason INVALID_STATE, unless a handler calls them.

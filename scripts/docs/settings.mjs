@@ -130,7 +130,8 @@ export async function settingsReference() {
 ## Settings
 
 Settings are the protocol parameters that you can change, with \`peerster node --set=NAME=VALUE\` or under \`settings\` in a
-network file. The GetNode RPC returns the values that a node uses.
+network file. The GetNode RPC returns the values that a node uses. The names of settings are
+[experimental](../../CHANGELOG.md#experimental-features) and may change in a minor release.
 
 | Type | Values |
 | --- | --- |

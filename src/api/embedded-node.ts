@@ -189,6 +189,7 @@ export interface RouteSummary {
 
 /**
  * A gossip node that runs in this process. To control a node in another process, use `Node`.
+ * This class is experimental and may change in a minor release.
  *
  * @example
  * ```ts

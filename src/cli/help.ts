@@ -84,9 +84,11 @@ Examples:
 
 Run "peerster COMMAND --help" for examples and common options, or
 "peerster help COMMAND" for all options. Every option accepts one or two dashes.
-If a quantity or a directory is given twice, the last value wins. The same rule
-applies to all single-valued options of node, client, course and network serve.
-The other commands reject a second value unless the option is repeatable.
+A second value for an option is an error, unless the option is repeatable. The
+last value wins instead for directories, for most numbers and durations, and for
+all single-valued options of node, client, course and network serve.
+
+The network, conform and grade commands are experimental (see CHANGELOG.md).
 
 Environment variables:
   PEERSTER_ADDRESS  address of the node or network server to connect to
