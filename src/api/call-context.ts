@@ -60,12 +60,3 @@ export function createCallContext({ headers, signal, timeout = Number.POSITIVE_I
 function toAscii(value: string): string {
   return /^[ -~]*$/.test(value) ? value : encodeURIComponent(Buffer.from(value, 'latin1').toString());
 }
-
-/** Decodes a percent-encoded header value, such as a non-ASCII node name. Returns malformed input unchanged. */
-export function decodePercentEncoding(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
-}

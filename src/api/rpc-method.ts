@@ -196,3 +196,8 @@ export function instrumentMethod(
     },
   };
 }
+
+/** Returns the method name in a gRPC path such as `/peerster.v1.NodeService/SendMessage`. */
+export function methodName(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1);
+}

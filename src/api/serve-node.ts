@@ -6,7 +6,6 @@ import { PeersterError } from '../core/protocol/errors.js';
 import { NodeServiceDefinition } from '../gen/peerster/v1/node.js';
 import type { NodeControl } from '../node/control/node-control.js';
 import { listMethodPaths } from './access/method-scopes.js';
-import { decodePercentEncoding } from './call-context.js';
 import { createNodeMethods, NODE_METADATA_KEY } from './node-route.js';
 import { createNodeService } from './node-service.js';
 import type { InstrumentationOptions, RpcMethod } from './rpc-method.js';
@@ -17,6 +16,8 @@ import { ServiceContext } from './service-context.js';
 import { closedError } from './status.js';
 
 export type { GrpcServer } from './server/listen.js';
+
+import { decodePercentEncoding } from '../text/percent-encoding.js';
 
 export interface ServeNodeOptions extends BindOptions, InstrumentationOptions {
   /** Program version that GetNode reports. */

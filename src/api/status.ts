@@ -5,6 +5,7 @@ import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { type CallContext, ServerError, Status } from 'nice-grpc-common';
 import { ErrorInfo, RetryInfo } from 'nice-grpc-error-details';
 import { PeersterError } from '../core/protocol/errors.js';
+import { ellipsize } from '../text/format.js';
 import { GRPC_STATUS_CODES } from './status-codes.js';
 
 /** Trailer key for the encoded google.rpc.Status of a failed call. */
@@ -90,8 +91,7 @@ function encodeStatus(code: Status, message: string, details: ReadonlyMap<string
 
 /** Truncates a string and replaces unpaired surrogates, which would make the transport's percent-encoding throw. */
 function truncate(text: string, maxLength: number): string {
-  const cut = text.length <= maxLength ? text : `${text.slice(0, maxLength)}…`;
-  return cut.replace(/\p{Surrogate}/gu, '\uFFFD');
+  return ellipsize(text, maxLength).replace(/\p{Surrogate}/gu, '\uFFFD');
 }
 
 /** Returns the error with which calls fail when the server shuts down. */

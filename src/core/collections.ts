@@ -31,3 +31,14 @@ export function setBounded<K, V>(map: Map<K, V>, key: K, value: V, maxSize: numb
   map.set(key, value);
   if (map.size > maxSize) map.delete(map.keys().next().value as K);
 }
+
+/** Copies byte sequences into one new array. */
+export function concatenate(parts: readonly ArrayLike<number>[]): Uint8Array {
+  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let offset = 0;
+  for (const part of parts) {
+    whole.set(part, offset);
+    offset += part.length;
+  }
+  return whole;
+}

@@ -37,3 +37,8 @@ export function formatNumber(value: number): string {
 export function formatCount(number: number, noun: string, plural = `${noun}s`): string {
   return `${formatNumber(number)} ${number === 1 ? noun : plural}`;
 }
+
+/** Cuts a text after `maxLength` UTF-16 code units, and appends an ellipsis if anything was removed. */
+export function ellipsize(text: string, maxLength: number): string {
+  return text.length > maxLength ? `${text.slice(0, maxLength)}…` : text;
+}

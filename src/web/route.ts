@@ -1,6 +1,7 @@
 // Client-side routing based on the URL fragment, and tracking of tab visibility.
 
 import { signal } from '@preact/signals';
+import { decodePercentEncoding } from '../text/percent-encoding.js';
 import type { NodeRef } from './api/api.js';
 
 /** The parsed URL fragment, which determines the current view. */
@@ -56,14 +57,6 @@ export function linkToTab(name: NodeRef | undefined, tab: string): string {
 /** Parses a URL fragment. Malformed percent-encoding is kept as is instead of causing an error. */
 export function parseRoute(hash: string): PageRoute {
   if (/^#[^/]/.test(hash)) return { network: undefined, node: undefined, page: hash.slice(1) };
-  const [network, node] = hash.slice(2).split('/').map(decode);
+  const [network, node] = hash.slice(2).split('/').map(decodePercentEncoding);
   return { network: network || undefined, node: node || undefined, page: undefined };
-}
-
-function decode(name: string): string {
-  try {
-    return decodeURIComponent(name);
-  } catch {
-    return name;
-  }
 }

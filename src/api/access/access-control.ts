@@ -10,6 +10,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import { methodName } from '../rpc-method.js';
 import { getSubjectField } from './certificate-subject.js';
 import { getRequiredScope } from './method-scopes.js';
 import {
@@ -225,10 +226,6 @@ export function authorizeRequest(
   const scope = access === undefined ? requested : limitScope(granted, requested);
   if (scope === undefined) delete headers[SCOPE_METADATA_KEY];
   else headers[SCOPE_METADATA_KEY] = scope;
-}
-
-function methodName(path: string): string {
-  return path.slice(path.lastIndexOf('/') + 1);
 }
 
 function readCredentials({ socket, headers }: IncomingMessage): Credentials {

@@ -11,6 +11,7 @@ import {
   ScalarType,
 } from '@bufbuild/protobuf';
 import { invalidRequest } from '../../core/protocol/errors.js';
+import { ellipsize } from '../../text/format.js';
 import { API_REGISTRY } from '../registry.js';
 
 /**
@@ -110,9 +111,7 @@ function isReadable({ parent, jsonName }: DescField, json: JsonValue): boolean {
 
 function rejectValue(path: string, json: JsonValue, expected: string): never {
   const shown = JSON.stringify(json);
-  throw invalidRequest(
-    `${formatPath(path)}invalid value ${shown.length > 40 ? `${shown.slice(0, 40)}…` : shown}: must be ${expected}`,
-  );
+  throw invalidRequest(`${formatPath(path)}invalid value ${ellipsize(shown, 40)}: must be ${expected}`);
 }
 
 /** Formats a field path as the prefix of an error message, for example `filter.` as `filter: `. */

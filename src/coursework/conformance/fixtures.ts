@@ -1,6 +1,7 @@
 // Test data for conformance checks: shared files and hand-encoded protobuf fields. The chunking and encoding here are
 // independent of Peerster's own, so that a bug in Peerster cannot make another node fail a check.
 
+import { bytesEqual } from '../../core/hashing/hash.js';
 import { sha256 } from '../../core/hashing/sha256.js';
 import { Random } from '../../core/protocol/random.js';
 
@@ -73,10 +74,6 @@ export const SHARED_FILES = Object.fromEntries(
     'reading-list.txt': UNALIGNED_FILE,
   }).map(([name, { bytes }]) => [`_SharedFiles/${name}`, Buffer.from(bytes).toString('latin1')]),
 );
-
-export function bytesEqual(one: Uint8Array, other: Uint8Array): boolean {
-  return Buffer.compare(one, other) === 0;
-}
 
 // The following helpers encode protobuf fields by hand, to build datagrams that the codec would never produce. Lengths
 // and varint values must be less than 128.

@@ -24,7 +24,7 @@ import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { ensureDurableDirectory, hasAccess, syncDirectoryIfSupported } from './ensure-directory.js';
+import { ensureDurableDirectory, hasAccess, syncDirectoryIfSupported, tryListDirectory } from './ensure-directory.js';
 
 let hostId: string | undefined;
 /**
@@ -105,7 +105,7 @@ export function requireExecutableTemporaryDirectory(): void {
 
 function removeOrphans(directory: string): void {
   // Some systems allow users to create temporary files but not to list them.
-  for (const name of hasAccess(directory, constants.R_OK) ? readdirSync(directory) : []) {
+  for (const name of tryListDirectory(directory)) {
     const [, host, pid] = TEMPORARY_NAME.exec(name) ?? [];
     if (host !== identifyHost() || isAlive(Number(pid))) continue;
     try {

@@ -3,6 +3,8 @@
 // Each runtime has a `CrashFormat`, which recognizes its crash report and lists the stack frames, innermost first. The
 // location of a crash is the first frame that belongs to neither the runtime nor a third-party library.
 // cspell:ignore gaierror kotlinx fasterxml
+
+import { ellipsize } from '../../text/format.js';
 import type { OutputLine } from './protocol.js';
 
 /** A piece of information from a crash report, with the index of the line that contains it. */
@@ -136,7 +138,7 @@ function parseCrash(format: CrashFormat, lines: readonly string[], start: number
   // Go prints the function above its location, and Python prints the source line below it.
   const context = frame === undefined ? [] : [frame.index, frame.index + (format.isReversed === true ? 1 : -1)];
   return {
-    summary: `${truncate(cause.text, MAX_CAUSE_CHARS)}${frame === undefined ? '' : ` at ${frame.text}`}`,
+    summary: `${ellipsize(cause.text, MAX_CAUSE_CHARS)}${frame === undefined ? '' : ` at ${frame.text}`}`,
     keyLines: [start, ...[cause.index, ...context].map((index) => start + Math.max(0, index))],
   };
 }
@@ -202,7 +204,7 @@ export const MAX_EXCERPT_LINES = 12;
  * the last lines. Omitted lines and truncated lines are marked.
  */
 export function excerptOutput(output: readonly OutputLine[], maxLineChars: number): readonly string[] {
-  const lines = output.map(({ text }) => truncate(text, maxLineChars));
+  const lines = output.map(({ text }) => ellipsize(text, maxLineChars));
   if (lines.length <= MAX_EXCERPT_LINES) return lines;
   const { keyLines = [] } = findCrash(output) ?? {};
   const [start = lines.length - MAX_EXCERPT_LINES + 1] = keyLines;
@@ -214,8 +216,4 @@ export function excerptOutput(output: readonly OutputLine[], maxLineChars: numbe
     });
     if (excerpt.length <= MAX_EXCERPT_LINES) return excerpt;
   }
-}
-
-function truncate(text: string, maxChars: number): string {
-  return text.length > maxChars ? `${text.slice(0, maxChars)}…` : text;
 }

@@ -6,9 +6,10 @@
 // Invariant: no mounted path is a home directory, an ancestor of a home directory or a `.local` directory.
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, delimiter, dirname, isAbsolute, join } from 'node:path';
+import { tryListDirectory } from '../../node/storage/ensure-directory.js';
 
 export interface Toolchains {
   /** The directories for the sandbox's PATH, except /usr/bin, which must come last so that it hides no toolchain. */
@@ -87,17 +88,9 @@ function prefixOf(program: string | undefined): string | undefined {
 function select(prefix: string, selection: Selection): string[] {
   return Object.entries(selection).flatMap(([relative, pattern]) => {
     const directory = join(prefix, relative);
-    const paths = listNames(directory).flatMap((name) => (pattern.test(name) ? join(directory, name) : []));
+    const paths = tryListDirectory(directory).flatMap((name) => (pattern.test(name) ? join(directory, name) : []));
     return paths.filter(existsSync);
   });
-}
-
-function listNames(directory: string): string[] {
-  try {
-    return readdirSync(directory);
-  } catch {
-    return []; // The directory is missing or belongs to another user.
-  }
 }
 
 /** The lowest user ID that Linux distributions assign to people. */

@@ -3,6 +3,7 @@
 import { lstatSync, readdirSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readProcFile } from '../../node/proc-file.js';
+import { tryListDirectory } from '../../node/storage/ensure-directory.js';
 import type { LaunchOptions } from './protocol.js';
 
 /**
@@ -140,7 +141,7 @@ function countSandboxProcesses(pid: number): number {
   const [first] = readChildren(pid, [pid]);
   // Until the program has started, the sandbox is still being set up and its /proc lists all processes of the host.
   if (first === undefined || readChildren(first, [first]).length === 0) return 0;
-  return 1 + listDirectory(`/proc/${first}/root/proc`).filter((name) => /^\d/.test(name)).length;
+  return 1 + tryListDirectory(`/proc/${first}/root/proc`).filter((name) => /^\d/.test(name)).length;
 }
 
 function readNumber(status: string, name: string): number {
@@ -156,13 +157,5 @@ export function readChildren(pid: number, threads: readonly number[]): readonly 
 
 /** Returns the thread IDs of a process, or an empty list if the process has exited. */
 export function listThreads(pid: number): readonly number[] {
-  return listDirectory(`/proc/${pid}/task`).map(Number);
-}
-
-function listDirectory(path: string): readonly string[] {
-  try {
-    return readdirSync(path);
-  } catch {
-    return []; // The process has exited.
-  }
+  return tryListDirectory(`/proc/${pid}/task`).map(Number);
 }

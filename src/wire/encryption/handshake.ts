@@ -14,6 +14,7 @@
 // - The responder verifies that MAC before it does any other work for a hello or a confirmation.
 // - A cookie creates at most one session. A second session would have the same keys and reuse its counters.
 
+import { concatenate } from '../../core/collections.js';
 import { toHex } from '../../core/hashing/hash.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { VERSION_NOTICE_TYPE } from '../../core/protocol/cluster.js';
@@ -80,8 +81,8 @@ export class Handshaker {
   createHello(key: ClusterKey): Hello {
     const nonce = this.createNonce();
     const padding = new Uint8Array(HELLO_BODY_BYTES - NONCE_BYTES - TAG_BYTES);
-    const body = concatenate(this.createHeader(EncryptedFormat.hello), nonce, padding);
-    return { key, nonce, datagram: concatenate(body, this.crypto.mac(key.helloKey, body)) };
+    const body = concatenate([this.createHeader(EncryptedFormat.hello), nonce, padding]);
+    return { key, nonce, datagram: concatenate([body, this.crypto.mac(key.helloKey, body)]) };
   }
 
   /** Returns the reply to a hello, or the reason for dropping the hello. */
@@ -94,13 +95,13 @@ export class Handshaker {
     if (!this.hellos.allows(toHex(theirs.subarray(0, FRESH_BYTES)), source, now)) return 'replayed';
     const from = formatAddress(source);
     const ours = this.createNonce();
-    const body = concatenate(
+    const body = concatenate([
       [CLUSTER_MARKER, EncryptedFormat.helloReply],
       ours,
-      this.cookieFor(concatenate(ours, theirs), from, now),
+      this.cookieFor(concatenate([ours, theirs]), from, now),
       this.digestOf(from, key, theirs),
-    );
-    return concatenate(body, this.crypto.mac(key.helloKey, concatenate(body, theirs)));
+    ]);
+    return concatenate([body, this.crypto.mac(key.helloKey, concatenate([body, theirs]))]);
   }
 
   /** Returns the version notice for a hello of another protocol version, or the reason for not replying (N9). */
@@ -112,7 +113,7 @@ export class Handshaker {
     if (key === undefined) return 'wrong-key';
     const nonce = hello.subarray(nonceAt, nonceAt + NONCE_BYTES);
     if (!this.hellos.allows(toHex(nonce.subarray(0, FRESH_BYTES)), source, now)) return 'replayed';
-    return concatenate(notice, this.crypto.mac(key.helloKey, concatenate(notice, nonce)));
+    return concatenate([notice, this.crypto.mac(key.helloKey, concatenate([notice, nonce]))]);
   }
 
   /** Returns whether a version notice is an authentic reply to `hello`. */
@@ -139,13 +140,13 @@ export class Handshaker {
     const session = this.createSession(hello.key, hello.nonce, reply.nonce, 'initiator', now);
     session.isRecovery = isRecovery;
     const prefix = [CLUSTER_MARKER, EncryptedFormat.confirmation];
-    return { session, header: concatenate(prefix, reply.nonce, hello.nonce, reply.cookie, [Number(isRecovery)]) };
+    return { session, header: concatenate([prefix, reply.nonce, hello.nonce, reply.cookie, [Number(isRecovery)]]) };
   }
 
   /** Returns the next confirmation. Each has a new counter, so the responder can tell a retransmission from a replay. */
   sealConfirmation({ session, header }: Confirmation): Uint8Array {
     const body = session.seal(new Uint8Array(0), header);
-    return concatenate(body, this.crypto.mac(session.parameters.key.helloKey, body));
+    return concatenate([body, this.crypto.mac(session.parameters.key.helloKey, body)]);
   }
 
   /** Opens a confirmation for an existing session. Returns its empty plaintext, or the reason for dropping it. */
@@ -191,13 +192,13 @@ export class Handshaker {
     role: 'initiator' | 'responder',
     now: number,
   ): EncryptedSession {
-    const salt = role === 'initiator' ? concatenate(ours, theirs) : concatenate(theirs, ours);
+    const salt = role === 'initiator' ? concatenate([ours, theirs]) : concatenate([theirs, ours]);
     const peerRole = role === 'initiator' ? 'responder' : 'initiator';
     const parameters = {
       id: readUint32(ours, 0),
       key,
       peerProcess: toHex(theirs.subarray(FRESH_BYTES)),
-      dataHeader: concatenate([CLUSTER_MARKER, EncryptedFormat.data], theirs.subarray(0, 4)),
+      dataHeader: concatenate([[CLUSTER_MARKER, EncryptedFormat.data], theirs.subarray(0, 4)]),
       sender: this.crypto.createAead(this.deriveKey(key.secret, salt, role)),
       receiver: this.crypto.createAead(this.deriveKey(key.secret, salt, peerRole)),
     };
@@ -209,27 +210,27 @@ export class Handshaker {
   }
 
   private createHeader(format: number): Uint8Array {
-    return concatenate([CLUSTER_MARKER, format, this.cluster.length], encoder.encode(this.cluster));
+    return concatenate([[CLUSTER_MARKER, format, this.cluster.length], encoder.encode(this.cluster)]);
   }
 
   private createNonce(): Uint8Array {
-    return concatenate(this.crypto.randomBytes(FRESH_BYTES), this.processId);
+    return concatenate([this.crypto.randomBytes(FRESH_BYTES), this.processId]);
   }
 
   private cookieFor(nonces: Uint8Array, address: string, now: number): Uint8Array {
     const context = encoder.encode(`${Math.floor(now / COOKIE_PERIOD_MS)} ${address}`);
-    return this.crypto.mac(this.cookieSecret, concatenate(nonces, context));
+    return this.crypto.mac(this.cookieSecret, concatenate([nonces, context]));
   }
 
   /** The leading zero distinguishes the message from a datagram, which the same key authenticates. */
   private digestOf(address: string, { helloKey }: ClusterKey, nonce: Uint8Array): Uint8Array {
-    const message = concatenate([0], nonce, encoder.encode(address));
+    const message = concatenate([[0], nonce, encoder.encode(address)]);
     return this.crypto.mac(helloKey, message).subarray(0, ADDRESS_DIGEST_BYTES);
   }
 
   /** Returns whether a datagram ends with the MAC of its other bytes followed by `suffix`. */
   private hasValidMac(datagram: Uint8Array, { helloKey }: ClusterKey, suffix: ArrayLike<number>): boolean {
-    const expected = this.crypto.mac(helloKey, concatenate(datagram.subarray(0, -TAG_BYTES), suffix));
+    const expected = this.crypto.mac(helloKey, concatenate([datagram.subarray(0, -TAG_BYTES), suffix]));
     return isSameSecret(datagram.subarray(-TAG_BYTES), expected);
   }
 }
@@ -245,16 +246,6 @@ function openWithoutMac(confirmation: Uint8Array, session: EncryptedSession): Ui
 }
 
 const encoder = new TextEncoder();
-
-function concatenate(...parts: readonly ArrayLike<number>[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  let offset = 0;
-  for (const part of parts) {
-    whole.set(part, offset);
-    offset += part.length;
-  }
-  return whole;
-}
 
 /** Compares two byte strings in a time that does not depend on where they differ. */
 function isSameSecret(a: Uint8Array, b: Uint8Array): boolean {

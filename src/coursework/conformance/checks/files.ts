@@ -4,8 +4,9 @@
 // that a violation of another requirement neither fails the check nor hides its subject.
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { bytesEqual } from '../../../core/hashing/hash.js';
 import { type DataReply, dataReply, dataRequest, rumor } from '../../../core/protocol/packet.js';
-import { ALIGNED_FILE, bytesEqual, type ChunkedFile, SHORT_FILE, UNALIGNED_FILE } from '../fixtures.js';
+import { ALIGNED_FILE, type ChunkedFile, SHORT_FILE, UNALIGNED_FILE } from '../fixtures.js';
 import { type Check, expectLine, type Harness, type ScriptedPeer, SETTLE_TIME_MS } from '../harness/harness.js';
 import { InconclusiveError, type Requirement, timingViolation, ViolationError } from '../requirement.js';
 

@@ -4,6 +4,8 @@
 //
 // The hop limits of these packets have their own requirements (F19 and Q23). A node for an earlier assignment meets M2
 // and M3 without supporting the packets, and a wrong hop limit must not cost the points for serving or searching.
+
+import { bytesEqual } from '../../../core/hashing/hash.js';
 import {
   type DataReply,
   type DataRequest,
@@ -15,7 +17,7 @@ import {
   searchResult,
 } from '../../../core/protocol/packet.js';
 import { encode } from '../../../wire/codec.js';
-import { bytesEqual, UNALIGNED_FILE } from '../fixtures.js';
+import { UNALIGNED_FILE } from '../fixtures.js';
 import { type Check, type Harness, SETTLE_TIME_MS } from '../harness/harness.js';
 import { type Requirement, ViolationError } from '../requirement.js';
 import { announceAnn } from './files.js';

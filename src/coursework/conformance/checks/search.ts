@@ -2,6 +2,8 @@
 //
 // As in files.ts, a requirement that carries points in the default grade is tested before any other requirement of the
 // same check, so that another violation cannot hide it.
+
+import { bytesEqual } from '../../../core/hashing/hash.js';
 import {
   dataReply,
   dataRequest,
@@ -16,7 +18,7 @@ import {
 import { stripLoggerFormat } from '../../../node/logging/line-reader.js';
 import { keepCourseFields } from '../../../wire/course-fields.js';
 import { explain } from '../../../wire/explain.js';
-import { ALIGNED_FILE, bytesEqual, type ChunkedFile, UNALIGNED_FILE } from '../fixtures.js';
+import { ALIGNED_FILE, type ChunkedFile, UNALIGNED_FILE } from '../fixtures.js';
 import { type Check, expectLine, type Harness, type ScriptedPeer, SETTLE_TIME_MS } from '../harness/harness.js';
 import { InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
 import { announceAnn, isServed, ScriptedDownload } from './files.js';

@@ -5,8 +5,7 @@
 // or link changes. `Violations` stores the first violation of each requirement by each node, and counts later
 // occurrences.
 
-import { isSameContent } from '../../../core/protocol/content.js';
-import type { Packet, Rumor, Status } from '../../../core/protocol/packet.js';
+import { isSameRumor, type Packet, type Rumor, type Status } from '../../../core/protocol/packet.js';
 import type { Settings } from '../../../core/protocol/settings.js';
 import { formatNumber } from '../../../text/format.js';
 import { OriginFormatter } from '../../../text/origin.js';
@@ -260,7 +259,7 @@ class NodeHistory {
     if (known === undefined) {
       if (this.received.size >= MAX_TRACKED_RUMORS) return TRACKING_LIMITS.rumors;
       this.received.set(`${rumor.id} ${rumor.origin}`, { first, rumor, others: [] });
-    } else if (!hasSameContent(known.rumor, rumor) && !known.others.some((other) => hasSameContent(other, rumor))) {
+    } else if (!isSameRumor(known.rumor, rumor) && !known.others.some((other) => isSameRumor(other, rumor))) {
       if (1 + known.others.length >= MAX_TRACKED_TEXTS) return TRACKING_LIMITS.texts;
       known.others = [...known.others, rumor];
     }
@@ -381,9 +380,4 @@ export class Violations {
       (a, b) => a.at - b.at || order.indexOf(a.requirement) - order.indexOf(b.requirement),
     );
   }
-}
-
-/** Returns whether two rumors carry the same message, or are both route rumors. */
-export function hasSameContent({ content: one }: Rumor, { content: other }: Rumor): boolean {
-  return one === undefined || other === undefined ? one === other : isSameContent(one, other);
 }

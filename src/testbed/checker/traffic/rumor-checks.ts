@@ -7,11 +7,10 @@
 
 import { hasEpoch, nodeNameOf } from '../../../core/protocol/epoch.js';
 import type { Rumor, Status, Want } from '../../../core/protocol/packet.js';
-import { isRumor } from '../../../core/protocol/packet.js';
+import { isRumor, isSameRumor } from '../../../core/protocol/packet.js';
 import {
   BaseTrafficCheck,
   CheckStateTable,
-  hasSameContent,
   KEEP_RECORD,
   type ObservedPacket,
   reportedNextId,
@@ -265,7 +264,7 @@ function resetMissing(own: OwnRumorRecord, missing: number): void {
  * rumor for its next message.
  */
 function isSameText(one: Rumor, other: Rumor): boolean {
-  return one.kind === 'routeRumor' || other.kind === 'routeRumor' || hasSameContent(one, other);
+  return one.kind === 'routeRumor' || other.kind === 'routeRumor' || isSameRumor(one, other);
 }
 
 /** Checks that a node forwards only rumors that it has received (R6), without changing their text (I6). */
@@ -285,7 +284,7 @@ export class ForwardedRumorCheck extends BaseTrafficCheck implements TrafficChec
         [seen],
       );
     violations.countPassed('R6');
-    if ([received.rumor, ...received.others].some((other) => hasSameContent(other, packet)))
+    if ([received.rumor, ...received.others].some((other) => isSameRumor(other, packet)))
       return violations.countPassed('I6');
     const what = `changed the text of rumor ${packet.id} from ${this.state.origins.format(packet.origin)} before forwarding it`;
     violations.add('I6', from, at, what, [received.first, seen]);

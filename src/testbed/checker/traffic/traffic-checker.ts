@@ -12,6 +12,7 @@ import type { Packet } from '../../../core/protocol/packet.js';
 import { isRumor } from '../../../core/protocol/packet.js';
 import { validatePacket } from '../../../core/protocol/validation.js';
 import { escapeInvisible, LineFormatter, PRINTED_EVENT_KINDS } from '../../../node/logging/line-formatter.js';
+import { ellipsize } from '../../../text/format.js';
 import { withoutStatusExtensions } from '../../../wire/status-message.js';
 import type { Engine, PrintedLine } from '../../engines/engine.js';
 import type {
@@ -222,7 +223,5 @@ export class RecentOutput {
 
 /** Truncates a line to the maximum length and escapes its nonprintable characters. */
 function truncateLine(text: string): string {
-  return escapeInvisible(
-    text.length > EXCERPT_LIMITS.characters ? `${text.slice(0, EXCERPT_LIMITS.characters)}…` : text,
-  );
+  return escapeInvisible(ellipsize(text, EXCERPT_LIMITS.characters));
 }

@@ -4,6 +4,7 @@
 // example for the disk. Second, virtual time pauses after any change that a caller may be waiting for, so that the
 // caller's next command runs at the time of that change.
 
+import { concatenate } from '../../../core/collections.js';
 import { sanitizeFileName } from '../../../core/files/base-name.js';
 import type { LocalFile } from '../../../core/files/catalog.js';
 import type { Node } from '../../../core/node.js';
@@ -25,7 +26,7 @@ import type { PacketCounters } from '../../../wire/packet-counters.js';
 import type { NodeState } from '../../scenario/scenario-node.js';
 import { checkNewPeer } from '../engine.js';
 import type { LogDisks } from './log-disks.js';
-import { concatenate, type MemoryDisk } from './memory-disk.js';
+import { type MemoryDisk } from './memory-disk.js';
 import type { VirtualTime } from './virtual-time.js';
 
 /** The part of the emulated engine that `EmulatedNodeControl` uses. */

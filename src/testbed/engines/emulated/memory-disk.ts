@@ -1,6 +1,7 @@
 // In-memory storage for the shared and downloaded files of an emulated node. The disks that store message logs are in
 // log-disks.ts.
 
+import { concatenate } from '../../../core/collections.js';
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import type { LocalFile } from '../../../core/files/catalog.js';
 import type { AssemblyRequest, FileHost } from '../../../core/files/file-host.js';
@@ -142,13 +143,3 @@ export class MemoryDisk implements FileHost {
 
 const defaultSha256 = sha256;
 const EMPTY_BYTES = new Uint8Array(0);
-
-export function concatenate(pieces: readonly Uint8Array[]): Uint8Array {
-  const all = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const group of pieces) {
-    all.set(group, at);
-    at += group.length;
-  }
-  return all;
-}

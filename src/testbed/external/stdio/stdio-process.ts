@@ -7,6 +7,7 @@ import { closeSync, constants, openSync, readSync, rmSync, writeSync } from 'nod
 import { StringDecoder } from 'node:string_decoder';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { escapeInvisible } from '../../../node/logging/line-formatter.js';
+import { ellipsize } from '../../../text/format.js';
 import type {
   ProgramAction,
   ProgramEvent,
@@ -304,5 +305,5 @@ const MAX_QUOTED_CHARS = 300;
 
 /** Truncates a line for an error message and escapes its nonprintable characters. */
 export function truncateLine(line: string): string {
-  return escapeInvisible(line.length > MAX_QUOTED_CHARS ? `${line.slice(0, MAX_QUOTED_CHARS)}…` : line);
+  return escapeInvisible(ellipsize(line, MAX_QUOTED_CHARS));
 }

@@ -5,16 +5,17 @@ import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { WATCH_METADATA_KEY, WATCH_READY_TRAILER_KEY } from '../../../../clients/typescript/src/watch-metadata.js';
 import { getRequiredScope } from '../../../api/access/method-scopes.js';
 import { requireScope } from '../../../api/access/scope.js';
-import { DEADLINE_METADATA_KEY, decodePercentEncoding } from '../../../api/call-context.js';
+import { DEADLINE_METADATA_KEY } from '../../../api/call-context.js';
 import { toMilliseconds } from '../../../api/messages/durations.js';
 import { NETWORK_METADATA_KEY, NODE_METADATA_KEY } from '../../../api/node-route.js';
-import type { RpcMethod } from '../../../api/rpc-method.js';
+import { methodName, type RpcMethod } from '../../../api/rpc-method.js';
 import { emitWarning, STATUS_DETAILS_KEY, toServerError } from '../../../api/status.js';
 import { createContent } from '../../../core/protocol/content.js';
 import { invalidRequest } from '../../../core/protocol/errors.js';
 import { NodeServiceDefinition, SendMessageRequest } from '../../../gen/peerster/v1/node.js';
 import type { BestEffortSend, CallError, CallResult, HandlerCall } from '../../../gen/peerster/v1alpha/network.js';
 import type { NodeControl } from '../../../node/control/node-control.js';
+import { decodePercentEncoding } from '../../../text/percent-encoding.js';
 import type { NodeState } from '../../scenario/scenario-node.js';
 import type { PrivateSend } from '../failure-report/trace.js';
 import { describeError } from '../failure-report/traced-sends.js';
@@ -36,12 +37,8 @@ const SEND_TIMEOUT_MS = 1_000;
 const NODE_UNAVAILABLE: ReadonlySet<unknown> = new Set([Status.UNAVAILABLE, Status.DEADLINE_EXCEEDED]);
 const SEND_MESSAGE = `/${NodeServiceDefinition.fullName}/SendMessage`;
 
-export function nameOf(path: string): string {
-  return path.slice(path.lastIndexOf('/') + 1);
-}
-
 function endsByItself({ path, requestStream, responseStream }: RpcMethod): boolean {
-  return !requestStream && (!responseStream || FINITE_STREAMS.has(nameOf(path)));
+  return !requestStream && (!responseStream || FINITE_STREAMS.has(methodName(path)));
 }
 
 /**
@@ -51,7 +48,7 @@ function endsByItself({ path, requestStream, responseStream }: RpcMethod): boole
 export function canWait(method: RpcMethod): boolean {
   return method.path.startsWith(`/${NodeServiceDefinition.fullName}/`)
     ? endsByItself(method)
-    : WAITING_NETWORK_METHODS.has(nameOf(method.path));
+    : WAITING_NETWORK_METHODS.has(methodName(method.path));
 }
 
 export class HandlerCalls {
@@ -69,7 +66,7 @@ export class HandlerCalls {
   canSuspend({ method: path }: HandlerCall): boolean {
     const method = this.methods.get(path);
     if (method === undefined) return false;
-    return this.hosted.engine.time.isVirtual ? canWait(method) : !STOPPING_METHODS.has(nameOf(path));
+    return this.hosted.engine.time.isVirtual ? canWait(method) : !STOPPING_METHODS.has(methodName(path));
   }
 
   /** Runs a call without letting it advance virtual time. Never rejects, because the result contains the error. */
@@ -167,7 +164,7 @@ export class HandlerCalls {
     const [method, scope] = [this.methods.get(path), getRequiredScope(path)];
     if (method === undefined || scope === undefined || !endsByItself(method))
       throw invalidRequest(`invalid method "${path}": must be a unary method, a file download or a file search`);
-    if (scope !== 'public') requireScope(this.stream, scope, nameOf(path));
+    if (scope !== 'public') requireScope(this.stream, scope, methodName(path));
     return method;
   }
 

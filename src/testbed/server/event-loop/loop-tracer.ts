@@ -4,13 +4,13 @@
 // node or advances the clock, that report arrives late. In virtual time, the reported events are therefore backdated to
 // the response that offered them.
 
+import { methodName } from '../../../api/rpc-method.js';
 import { setBounded } from '../../../core/collections.js';
 import type { CallResult, HandlerCall, LogLine } from '../../../gen/peerster/v1alpha/network.js';
 import { formatSeconds } from '../../checker/format.js';
 import type { Time } from '../../engines/time.js';
 import type { Stamp, Trace } from '../failure-report/trace.js';
 import type { EventPayload } from './application-feeds.js';
-import { nameOf } from './handler-calls.js';
 import type { LoopTask } from './scheduler.js';
 
 /** Number of recent applications whose log lines can be attributed to their nodes even after they have stopped. */
@@ -63,7 +63,7 @@ export class LoopTracer {
   }
 
   onSuspended(task: LoopTask, { method: path, handler }: HandlerCall): void {
-    const [stamp, method] = [this.trace.stamp(), nameOf(path)];
+    const [stamp, method] = [this.trace.stamp(), methodName(path)];
     this.waits.set(task, { at: stamp.at, method });
     this.trace.recordNote(stamp, 'wait', task.node, `${handler || 'a handler'} waits for ${method}`);
   }

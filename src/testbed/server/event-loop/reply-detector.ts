@@ -4,12 +4,12 @@
 //
 // Replies are reported at the end of a round, so that a run does not depend on the size of the client's batches.
 
+import { methodName } from '../../../api/rpc-method.js';
 import { SendMessageRequest } from '../../../gen/peerster/v1/node.js';
 import type { HandlerCall } from '../../../gen/peerster/v1alpha/network.js';
 import type { HostedNetwork } from '../hosted-network.js';
 import { tryDecode } from '../methods/explain.js';
 import type { EventPayload } from './application-feeds.js';
-import { nameOf } from './handler-calls.js';
 import type { LoopTask } from './scheduler.js';
 
 interface Handler {
@@ -54,8 +54,8 @@ export class ReplyDetector {
 
   onCall(task: LoopTask, { method, request }: HandlerCall): void {
     if (!this.current.has(task)) return;
-    if (nameOf(method) === 'BatchSendMessages') this.onSend(task, ALL_NODES);
-    else if (nameOf(method) === 'SendMessage')
+    if (methodName(method) === 'BatchSendMessages') this.onSend(task, ALL_NODES);
+    else if (methodName(method) === 'SendMessage')
       this.onSend(task, tryDecode(SendMessageRequest, request)?.destination ?? ALL_NODES);
   }
 

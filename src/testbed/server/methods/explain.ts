@@ -25,6 +25,7 @@ import {
 } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { timeoutSignal } from '../../../node/udp/system-clock.js';
+import { ellipsize } from '../../../text/format.js';
 import { formatPayload } from '../../../text/payload.js';
 import { DeliveryObstacleFinder } from '../../checker/missing-rumors.js';
 import { describeConflicts } from '../../checker/reused-ids.js';
@@ -174,7 +175,7 @@ function descriptionOf({ description }: api.Delivery): string {
 }
 
 function quote(text: string): string {
-  return JSON.stringify(text.length <= MAX_QUOTED_CHARACTERS ? text : `${text.slice(0, MAX_QUOTED_CHARACTERS)}…`);
+  return JSON.stringify(ellipsize(text, MAX_QUOTED_CHARACTERS));
 }
 
 /** Returns the name of the node that a user means, or `name` itself if there is no such node. */

@@ -9,10 +9,9 @@ import type { Peer } from '../../../../core/protocol/context.js';
 import { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import { UdpSocket } from '../../../../node/udp/udp-socket.js';
 import type { SocketAddress } from '../../../scenario/external/courses/course.js';
-import { COURSE_2018 } from '../../../scenario/external/courses/peerster.js';
 import type { DatagramObserver } from '../../network-observer.js';
 import { LinkEmulator } from './link-emulator.js';
-import type { UdpProxyOptions } from './udp-proxy.js';
+import { reportPacket, type UdpProxyOptions } from './udp-proxy.js';
 
 const HOST = '127.0.0.1';
 
@@ -98,18 +97,7 @@ export class SwitchProxy {
   }
 
   private onSent(now: number, from: number, to: number, bytes: Uint8Array, delay: number): void {
-    const { networkObservers, format = COURSE_2018.datagrams } = this.options;
-    if (networkObservers?.wantsPackets)
-      networkObservers.onPacket(
-        now,
-        from,
-        to,
-        format.kindOf(bytes),
-        bytes.length,
-        delay,
-        format.messagesIn(bytes),
-        bytes,
-      );
+    reportPacket(this.options, now, from, to, bytes, delay);
     for (const observer of this.observers) observer.sent?.(now, from, to, bytes);
   }
 

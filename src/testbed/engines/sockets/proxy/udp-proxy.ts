@@ -185,20 +185,8 @@ export class UdpProxy {
   }
 
   private onSent(now: number, ingress: ProxyPort, bytes: Uint8Array, delay: number): void {
-    const { networkObservers } = this.options;
     const { seenBy: from, node: to } = ingress;
-    const { format } = this;
-    if (networkObservers?.wantsPackets)
-      networkObservers.onPacket(
-        now,
-        from,
-        to,
-        format.kindOf(bytes),
-        bytes.length,
-        delay,
-        format.messagesIn(bytes),
-        bytes,
-      );
+    reportPacket(this.options, now, from, to, bytes, delay);
     for (const observer of this.observers) observer.sent?.(now, from, to, bytes);
   }
 
@@ -213,4 +201,17 @@ export class UdpProxy {
     for (const observer of this.observers)
       observer.arrived?.(now, ingress.seenBy, ingress.node, arriving, sent, bytes !== sent);
   }
+}
+
+/** Reports a sent datagram to the network observers. `delay` is the transit time in milliseconds, or DROP. */
+export function reportPacket(
+  { networkObservers: observers, format = COURSE_2018.datagrams }: UdpProxyOptions,
+  now: number,
+  from: number,
+  to: number,
+  bytes: Uint8Array,
+  delay: number,
+): void {
+  if (observers?.wantsPackets)
+    observers.onPacket(now, from, to, format.kindOf(bytes), bytes.length, delay, format.messagesIn(bytes), bytes);
 }

@@ -3,6 +3,7 @@
 import type { Node, Scalar } from 'yaml';
 import { escapeInvisibleCharacters } from '../../../../core/protocol/names.js';
 import { suggestSpelling } from '../../../../core/protocol/spelling.js';
+import { ellipsize } from '../../../../text/format.js';
 import type { AddNote, TraceTimeOrigin } from '../../text-rows.js';
 import type { JsonSchema, ParseContext, YamlSchema } from './shape.js';
 
@@ -89,7 +90,7 @@ export function invalidValueMessage(node: Node, expected: string): string {
 }
 
 export function abbreviate(text: string): string {
-  return text.length > 40 ? `${text.slice(0, 40)}…` : text;
+  return ellipsize(text, 40);
 }
 
 export const text: YamlSchema<string> = scalar(
