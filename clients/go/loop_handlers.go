@@ -309,7 +309,8 @@ func (t *tunnel) SendMsg(request any) (err error) {
 	}
 	if call.Request, err = proto.Marshal(request.(proto.Message)); err != nil {
 		return err
-	} else if t.ctx.Err() != nil && !isDone(h.killed) {
+	}
+	if t.ctx.Err() != nil && !isDone(h.killed) {
 		return contextError(t.ctx)
 	}
 	h.callMutex.Lock()

@@ -1,5 +1,5 @@
-// Validates the options of `EmbeddedNode.open` as the flag parser of `peerster node` validates flags. The checks that
-// both have in common are in open-udp-node.ts.
+// Validates the options of `EmbeddedNode.open`. The checks that also apply to the flags of `peerster node` are in
+// open-udp-node.ts.
 
 import { inspect } from 'node:util';
 import { rejectUnknownOptions, requireArray, requireTags } from '../../clients/typescript/src/options.js';

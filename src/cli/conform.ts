@@ -292,10 +292,11 @@ export function parseRequirements(text: string): ReadonlySet<Requirement> {
  */
 export function parseProfile(text: string): CourseProfile {
   if (text === '2018' || text === '2019') return getCourseProfile(Number(text) as CourseYear);
+  const isUnknownYear = /^20\d\d$/.test(text);
   const times = { ack: 1_000, 'anti-entropy': 1_000 };
   for (const part of /^\d/.test(text) ? [`ack=${text}`, `anti-entropy=${text}`] : text.split(',')) {
     const [, name, seconds] = /^ *(ack|anti-entropy)=(\d+(?:\.\d+)?) *$/.exec(part) ?? [];
-    if (!(Number(seconds) > 0 && Number(seconds) <= 3_600) || /^20\d\d$/.test(text))
+    if (isUnknownYear || !(Number(seconds) > 0 && Number(seconds) <= 3_600))
       throw new InvalidArgumentError(
         'must be 2018, 2019, a number of seconds up to 3600, or a list such as ack=1,anti-entropy=10',
       );

@@ -167,7 +167,7 @@ function exitOnWriteError({ code, message }: NodeJS.ErrnoException): void {
   process.exit(1);
 }
 
-/** Waits until standard output has taken all text. Without this wait, a stream fills memory if the reader is slow. */
+/** Waits until all buffered output has been written. Without this wait, a stream fills memory if the reader is slow. */
 export function flushOutput(io: Pick<Io, 'onFlushed'>): Promise<void> {
   return new Promise((resolve) => (io.onFlushed === undefined ? resolve() : io.onFlushed(resolve)));
 }

@@ -209,7 +209,8 @@ export class MessageSender {
     if (requestId === '') return this.publish(submission, wait, wait.signal);
     // The separator is an unpaired surrogate, which a valid message cannot contain.
     const text = messages.map(contentKey).join('\uD800');
-    // A rumor with a NUL character could pass for a private message, so it gets another seed. Disks have these hashes.
+    // A rumor with a NUL character gets another seed, because it could otherwise have the hash of a private message.
+    // All other hashes must not change, because they are stored in logs.
     const isAmbiguous = messages.some(({ payload }) => typeof payload === 'string' && payload.includes('\0'));
     const hash = destination === '' ? fingerprint(text, Number(isAmbiguous)) : fingerprint(`${destination}\0${text}`);
     // Retries share the result of the first call, so canceling that call must not cancel the publication. Use the

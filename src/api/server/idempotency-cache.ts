@@ -14,9 +14,8 @@ interface CacheEntry<Result> {
 export function fitRequestId(id: string): string {
   const max = LIMITS.requestIdLength;
   if (id.length <= max || id.length > 2 * max || Array.from(id).length > max) return id;
-  return `${Array.from(id)
-    .slice(0, max / 4)
-    .join('')}…${fingerprint(id).toString(36)}`;
+  const prefix = Array.from(id).slice(0, max / 4);
+  return `${prefix.join('')}…${fingerprint(id).toString(36)}`;
 }
 
 /**

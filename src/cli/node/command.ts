@@ -50,6 +50,7 @@ async function run(options: NodeArguments, io: Io): Promise<void> {
   const format: LogFormatter = (...entry) => formatLogLine(logOptions, ...entry);
   const daemon = new Daemon(io, format, options.level !== 'error', options.settings.drainTimeout);
   const { stop, out: lineWriter, err: logWriter, limits } = daemon;
+  // The logger must share `logOptions` instead of copying it, because the name can change when the node starts.
   const logger = new Logger(Object.assign(logOptions, { to: logWriter }));
   if (options.format === 'json') logProcessErrorsAsJson(options.name, logWriter);
   let stopRequestedAt = performance.now();
@@ -372,7 +373,7 @@ interface Outputs {
   /** Writer for standard error, which `logger` also writes to. */
   readonly logWriter: LineWriter;
   readonly logger: Logger;
-  /** The node name in log lines. It is provisional until the node has read its data directory. */
+  /** The options of all log lines. The name is provisional until the node has read its data directory. */
   readonly logOptions: { name: string };
   /** Whether standard error is a terminal. Hints for human users are printed only to a terminal. */
   readonly isInteractive: boolean;

@@ -316,7 +316,7 @@ function formatStored(stored: StoredEntry, position: number): string {
   return formatMessageJson({ ...message, receivedFrom: entry.receivedFrom ?? '' });
 }
 
-/** Reads the log as it is now, even if a node is writing to it, and awaits `onStep` regularly. */
+/** Reads a snapshot of the log, which is safe while a node writes to the log. Awaits `onStep` after each step. */
 async function readSnapshot(
   directory: string,
   visitor: LogVisitor,

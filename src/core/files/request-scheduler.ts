@@ -189,7 +189,7 @@ export class RequestScheduler {
     return index < 0 ? undefined : this.queue.splice(index, 1)[0];
   }
 
-  /** The eligible sources take turns, so that a source that never replies cannot take every retry. */
+  /** Returns whether `source` is next. Retries go round-robin, so that an unresponsive source cannot get all of them. */
   private mayRetryAt(source: Source, request: BlockRequest): boolean {
     const { chunk } = request;
     if (!this.mayRequestFrom(source, chunk)) return false;
@@ -567,7 +567,7 @@ export class BlockRequest {
     return part === undefined ? undefined : part.firstChunk + index;
   }
 
-  /** Returns the position of `source` in the order of the attempts, or -1 if the request was never sent to it. */
+  /** Returns the index of the last attempt at `source`, or -1 if the request was never sent to that source. */
   lastTurnOf(source: string): number {
     return this.triedSources.lastIndexOf(source);
   }

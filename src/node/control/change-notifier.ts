@@ -203,14 +203,12 @@ function missingRumorsError(missing: readonly MissingRange[], origins: OriginFor
   const ranges = missing.map((range) => JSON.stringify({ ...range, ...splitOrigin(range.origin) }));
   const list = joinWithin(ranges, ',', MAX_ERROR_BYTES.metadata - '[]'.length);
   const rest = missing.length - summary.count;
-  return new PeersterError(
-    'TIMED_OUT',
-    `timed out waiting for rumors: ${summary.text || 'the node has received them, but has not written them to its disk yet'}${rest > 0 ? `, and rumors from ${rest} more origins` : ''}`,
-    {
-      missing: `[${list.text}]`,
-      missingOriginCount: String(missing.length),
-    },
-  );
+  const cause = summary.text || 'the node has received them, but has not written them to its disk yet';
+  const others = rest > 0 ? `, and rumors from ${rest} more origins` : '';
+  return new PeersterError('TIMED_OUT', `timed out waiting for rumors: ${cause}${others}`, {
+    missing: `[${list.text}]`,
+    missingOriginCount: String(missing.length),
+  });
 }
 
 function formatRange({ origin, firstId, lastId }: MissingRange, origins: OriginFormatter): string {

@@ -188,17 +188,19 @@ export function replaceFile(path: string, contents: Contents, mode = PRIVATE_MOD
  * file that is mounted into a container. Such a file cannot be replaced, so it is overwritten.
  */
 export async function moveIntoPlace(partial: string, path: string): Promise<void> {
-  const code = await rename(partial, path).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'EXDEV' || error.code === 'EBUSY') return error.code;
-    throw error;
-  });
-  if (code === undefined) return;
-  const copy = code === 'EBUSY' ? path : makePartialFilePath(dirname(path));
   try {
-    await pipeline(createReadStream(partial), createWriteStream(copy, { flush: true }));
-    if (copy !== path) await moveIntoPlace(copy, path);
-  } finally {
-    for (const each of [partial, copy]) if (each !== path) await rm(each, { force: true });
+    await rename(partial, path);
+  } catch (error) {
+    // EBUSY means that `path` is a mount point. EXDEV means that its directory is on another mount than `partial`.
+    const { code } = error as NodeJS.ErrnoException;
+    if (code !== 'EBUSY' && code !== 'EXDEV') throw error;
+    const copy = code === 'EBUSY' ? path : makePartialFilePath(dirname(path));
+    try {
+      await pipeline(createReadStream(partial), createWriteStream(copy, { flush: true }));
+      if (copy !== path) await moveIntoPlace(copy, path);
+    } finally {
+      for (const each of [partial, copy]) if (each !== path) await rm(each, { force: true });
+    }
   }
 }
 

@@ -55,7 +55,7 @@ export class CustomMetricCollector {
   readonly record = (node: string, name: string, value: number): void => {
     if (!Number.isFinite(value))
       throw new TypeError(`node.record: invalid value ${value} for metric "${name}": must be a finite number`);
-    const isColumn = /^[a-z]\w*$/i.test(name) && !SAMPLE_COLUMNS.includes(name) && !(name in {});
+    const isColumn = /^[a-z]\w*$/i.test(name) && !SAMPLE_COLUMNS.includes(name) && !(name in Object.prototype);
     if (!this.names.has(name) && (!isColumn || this.names.size === MAX_METRICS))
       throw new TypeError(
         `cannot record metric "${name}": invalid name or more than ${MAX_METRICS} metrics. Names must start with a letter and contain only letters, digits and underscores. These names are reserved: ${SAMPLE_COLUMNS.join(', ')} and the properties of Object.prototype`,

@@ -206,6 +206,7 @@ export class LogSnapshot extends DirectoryDisk {
 
   constructor(directory: string) {
     super(directory);
+    // Start again whenever the node has created or deleted a file while the files were being opened.
     for (let names = this.listCommitted(); names.join() !== this.names.join(); names = this.listCommitted()) {
       this.close();
       this.names = names;
@@ -215,7 +216,7 @@ export class LogSnapshot extends DirectoryDisk {
         try {
           this.files.set(name, new PinnedFile(path, openSync(path, constants.O_RDONLY), () => {}));
         } catch {
-          // If the file still exists, `open` repeats the error to a caller that can handle it.
+          // If the file still exists, `open` throws the same error to a caller that can handle it.
         }
       }
     }

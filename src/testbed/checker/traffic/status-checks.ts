@@ -34,7 +34,7 @@ export class StatusLoopCheck extends BaseTrafficCheck implements TrafficCheck {
    * the count, because queued packets then arrive in a burst.
    */
   readonly records = new CheckStateTable<StatusSeries>();
-  /** Number of rumors that each node has yet to acknowledge to each neighbor. A paused or slow node does so in a burst. */
+  /** Number of unacknowledged rumors for each node and neighbor. A paused or slow node acknowledges them in a burst. */
   private readonly owed = new CheckStateTable<number>();
 
   sent(seen: ObservedPacket): void {

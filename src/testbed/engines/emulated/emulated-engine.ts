@@ -129,7 +129,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   }
 
   async add(scenarioNode: ScenarioNode): Promise<number> {
-    checkClusterNode(scenarioNode, this.options);
+    this.checkNewNode(scenarioNode);
     if (scenarioNode.program !== undefined) await this.prepareProgram(scenarioNode.program);
     const index = this.nodes.add(scenarioNode, this.now);
     this.links.addNode();

@@ -114,7 +114,7 @@ export class StdioNodeDriver implements SimulatedCore {
   }
 
   removePeer(peer: Peer): void {
-    // The list does not have a neighbor that added this node with AddPeer, but the program may have discovered it.
+    // A neighbor that added this node with AddPeer is not in the list, but the program may have discovered it.
     if (this.neighbors.includes(peer)) this.neighbors.splice(this.neighbors.indexOf(peer), 1);
     this.runStep({ event: 'peer', now: this.now, remove: this.host.addresses.format(peer.port) });
   }

@@ -165,7 +165,7 @@ export abstract class RemoteInstance implements NodeInstance {
 
   /** Replaces the event subscription. Resolves when the node confirms the subscription or the attempt times out. */
   async subscribe(kinds: ReadonlySet<EventKind>): Promise<void> {
-    // Keep an equal stream, because a new one would miss the datagrams that a node reads as soon as it resumes.
+    // Keep the stream if its kinds are unchanged. A new stream would miss the first datagrams that a resumed node reads.
     if ([...kinds].join() === this.watchedKinds) return;
     this.watching.abort();
     this.watchedKinds = [...kinds].join();

@@ -196,7 +196,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   async add(scenarioNode: ScenarioNode): Promise<number> {
     this.checkOpen();
-    checkClusterNode(scenarioNode, this.options);
+    this.checkNewNode(scenarioNode);
     const node = this.addSlot(scenarioNode);
     this.options.linkFaults?.faults.addNode(scenarioNode.name);
     try {

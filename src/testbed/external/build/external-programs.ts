@@ -186,7 +186,10 @@ export class ExternalPrograms {
   }
 
   private rootDirectory(): string {
-    if (this.root === undefined) this.supervisor.removeAtExit((this.root = makeTemporaryDirectory('network')));
+    if (this.root === undefined) {
+      this.root = makeTemporaryDirectory('network');
+      this.supervisor.removeAtExit(this.root);
+    }
     return this.root;
   }
 }

@@ -200,7 +200,7 @@ class DisjointSets {
     const path: string[] = [];
     let root = node;
     for (; this.parents.has(root); root = this.parents.get(root) as string) path.push(root);
-    for (const each of path) this.parents.set(each, root); // A path can be as long as the network is large.
+    for (const each of path) this.parents.set(each, root); // Path compression keeps later lookups short.
     return root;
   }
 

@@ -165,7 +165,7 @@ async function openHostedNetwork(
 async function startNetwork(hosted: HostedNetwork, policy: ProgramPolicy, signal: AbortSignal): Promise<void> {
   const { network, commands, request } = hosted;
   signal.throwIfAborted();
-  await addUnlinkedNodes(hosted, request as CreateNetworkRequest, policy);
+  await addRequestedNodes(hosted, request as CreateNetworkRequest, policy);
   signal.throwIfAborted();
   commands.begin(request as CreateNetworkRequest);
   const { engine, nodes, timeline, warmUp } = network.scenario;
@@ -496,8 +496,8 @@ function scenarioNodesFor(
   });
 }
 
-/** Adds the requested nodes that are not in the topology, and the neighbors of the nodes that are. */
-async function addUnlinkedNodes(
+/** Adds the requested nodes that are not in the topology, and links the other nodes to their requested neighbors. */
+async function addRequestedNodes(
   hosted: HostedNetwork,
   { nodes }: CreateNetworkRequest,
   policy: ProgramPolicy,

@@ -182,7 +182,9 @@ function chooseLabelSides(
       const edge = camera.toLayoutPosition({ x: area.x + (right * width) / 2, y: area.y + (down * height) / 2 });
       return { side, area, overlaps, cost, isClipped: !camera.isInViewport(edge) || overlap(area, zoom) };
     });
-    const [best] = free.sort((a, b) => +a.isClipped - +b.isClipped || a.overlaps - b.overlaps || a.cost - b.cost);
+    const [best] = free.sort(
+      (a, b) => Number(a.isClipped) - Number(b.isClipped) || a.overlaps - b.overlaps || a.cost - b.cost,
+    );
     if (best === undefined) continue;
     taken.push(best.area);
     sides.set(node, best.side as keyof typeof SIDES);

@@ -63,7 +63,7 @@ function formatFlow(value: unknown): string {
 
 /** Formats a scalar, quoting strings such as "*" and "7" that would otherwise be misread inside a list. */
 function formatScalar(value: unknown): string {
-  // The library would continue such a string on lines that are not indented enough for its place in the file.
+  // The YAML library would split a multiline string into lines that are not indented enough for their position.
   if (typeof value === 'string' && value.includes('\n')) return JSON.stringify(value);
   return stringify([value], { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 })
     .trim()
