@@ -306,8 +306,10 @@ describe.concurrent('in a container', requires('sandbox', 'unshare'), () => {
 
   describe.for(['missing', 'read-only', 'noexec'] as const)('with a %s temporary directory', (kind) => {
     for (const [name, { lines }] of Object.entries(SCRIPTS)) {
-      const isInCi = kind === 'noexec' && /external|conformance|grading/.test(name);
-      test(`${name}: a command that fails names the directory`, { tags: isInCi ? [] : ['extended'] }, async () => {
+      const runsByDefault = kind === 'noexec' && /external|conformance|grading/.test(name);
+      test(`${name}: a command that fails names the directory`, {
+        tags: runsByDefault ? [] : ['extended'],
+      }, async () => {
         const container = new Container(lines, kind);
         const failure = await runScript(container, lines);
         expect(failure ?? '').not.toMatch(/\bFAIL\b/);

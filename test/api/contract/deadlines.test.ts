@@ -3,7 +3,7 @@
 // a handler that is still waiting could change the node after the client has given up.
 
 import { type DescMethod, fromJson, type JsonObject, toBinary } from '@bufbuild/protobuf';
-import { Client, credentials } from '@grpc/grpc-js';
+import { Client, credentials, type ServiceError, status } from '@grpc/grpc-js';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { API_REGISTRY } from '../../../src/api/registry.js';
 import type { CallObserver } from '../../../src/api/rpc-method.js';
@@ -117,7 +117,7 @@ async function startNode({ options }: Condition) {
       const deadline = timeoutField === undefined ? Date.now() + DEADLINE_MS : Number.POSITIVE_INFINITY;
       const call = raw.makeBidiStreamRequest(`/${method.parent.typeName}/${method.name}`, asIs, asIs, { deadline });
       // On a busy machine, the deadline can pass before the call reaches a handler.
-      call.on('error', () => hasBegun || resolve(true)).resume();
+      call.on('error', ({ code }: ServiceError) => hasBegun || resolve(code === status.DEADLINE_EXCEEDED)).resume();
       call.write(Buffer.from(toBinary(method.input, request)));
       if (method.methodKind !== 'client_streaming') call.end();
     });
