@@ -4,7 +4,6 @@
 // Results are stored under a fingerprint of the submission and the grading setup. An interrupted command therefore
 // resumes where it stopped, and unchanged submissions are not graded again.
 
-import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
@@ -42,6 +41,7 @@ import {
 import { type InstructorOverlay, readOverlay } from '../coursework/grader/overlay.js';
 import { hashGradingInputs, ResultStore } from '../coursework/grader/result-store.js';
 import { escapeUnprintable } from '../node/logging/line-formatter.js';
+import { sha256Hex } from '../node/storage/blobs/sha256.js';
 import { ensureDirectory } from '../node/storage/ensure-directory.js';
 import { makeTemporaryDirectory, requireExecutableTemporaryDirectory } from '../node/storage/partial-files.js';
 import { alignLeft, truncate } from '../testbed/report/terminal/width.js';
@@ -447,7 +447,7 @@ async function findCandidates(
     throw new UsageError(
       `unknown submission "${unknown}"${suggestion === undefined ? '' : `; did you mean "${suggestion}"?`}`,
     );
-  const program = createHash('sha256').update(readFileSync(findBuiltProgram())).digest('hex');
+  const program = sha256Hex(readFileSync(findBuiltProgram()));
   const candidates: QueuedSubmission[] = [];
   for (const submission of submissions) {
     const fingerprint = await hashGradingInputs(submission, { grading, isSandboxed, program });

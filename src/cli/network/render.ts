@@ -3,11 +3,11 @@
 // Each file written to --output-dir ends with a comment that records the source file and a checksum. The command uses
 // that comment to avoid overwriting files that were edited or generated from another network.
 
-import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { ensureCertificates } from '../../api/tls/certificate-authority.js';
 import { CertificateDirectory } from '../../api/tls/certificate-directory.js';
+import { sha256Hex } from '../../node/storage/blobs/sha256.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { replaceFile } from '../../node/storage/partial-files.js';
 import { type PodAccess, renderKubernetes } from '../../testbed/deploy/kubernetes.js';
@@ -134,7 +134,7 @@ async function preparePodAccess({
  */
 function writeFiles(directory: string, files: Readonly<Record<string, string>>, from: NetworkFileText): void {
   // Standard input has no file name, so the network is identified by a hash of its text.
-  const source = from.file === '-' ? `standard input, ${hash(from.text)}` : relative(directory, from.file);
+  const source = from.file === '-' ? `standard input, ${sha256Hex(from.text)}` : relative(directory, from.file);
   const paths = Object.entries(files).map(([name, text]) => ({
     path: join(directory, name),
     text: appendSourceComment(text, source),
@@ -157,13 +157,9 @@ const SOURCE_PREFIX = '# Rendered from ';
 
 /** Appends a comment line with the source file and a checksum of the text, which reveals later edits. */
 function appendSourceComment(text: string, source: string): string {
-  return `${text}${SOURCE_PREFIX}${JSON.stringify(source)}; SHA-256 of the lines above: ${hash(text)}\n`;
+  return `${text}${SOURCE_PREFIX}${JSON.stringify(source)}; SHA-256 of the lines above: ${sha256Hex(text)}\n`;
 }
 
 function isRenderedFrom(source: string, text: string): boolean {
   return text === appendSourceComment(text.slice(0, Math.max(0, text.lastIndexOf(SOURCE_PREFIX))), source);
-}
-
-function hash(text: string): string {
-  return createHash('sha256').update(text).digest('hex');
 }

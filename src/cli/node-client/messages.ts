@@ -69,7 +69,7 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
     let emptyHint = formatEmptyHint(flags);
     for await (const message of node.messages(filter)) {
       origins.add(originOf(message));
-      if (flags.json) io.out(formatMessageJson(message));
+      if (flags.json) io.out(formatJsonMessage(NodeMessage, message));
       else if (message.kind === MessageKind.MESSAGE_KIND_TRUNCATED) {
         io.out(formatMessage(message, origins));
         emptyHint = 'no messages remain';
@@ -144,11 +144,6 @@ function messageCells(
     ...(hasTopics ? [message.topic || '-'] : []),
     formatText(message),
   ];
-}
-
-/** Formats a message as one line of proto3 JSON. */
-export function formatMessageJson(message: NodeMessage): string {
-  return `${JSON.stringify(NodeMessage.toJSON(message))}\n`;
 }
 
 interface SendFlags extends NodeClientFlags {
@@ -337,7 +332,7 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
     });
     const origins = new OriginFormatter();
     for await (const message of messages) {
-      io.out(flags.json ? formatMessageJson(message) : formatMessage(message, origins));
+      io.out(flags.json ? formatJsonMessage(NodeMessage, message) : formatMessage(message, origins));
       await flushOutput(io);
     }
   });

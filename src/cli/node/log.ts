@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { Command as Parser } from 'commander';
 import { toMessage } from '../../api/messages/log-messages.js';
 import { nodeNameOf } from '../../core/protocol/epoch.js';
+import { NodeMessage } from '../../gen/peerster/v1/node.js';
 import { toVisible } from '../../node/log-reader.js';
 import { checkDataVersion } from '../../node/storage/data-version.js';
 import { ensureDurableDirectory } from '../../node/storage/ensure-directory.js';
@@ -22,7 +23,7 @@ import { openAndLockFile } from '../../node/storage/open-locked.js';
 import { formatBytes, formatCount, formatNumber } from '../../text/format.js';
 import { commanderCommand } from '../commander-command.js';
 import { flushOutput, type Io } from '../io.js';
-import { formatMessageJson } from '../node-client/messages.js';
+import { formatJsonMessage } from '../output/format-values.js';
 import { formatTable } from '../output/table.js';
 import { parseRetention } from './flags.js';
 
@@ -313,7 +314,7 @@ function formatStored(stored: StoredEntry, position: number): string {
   const entry = stored.kind === 'route' ? undefined : toVisible(stored, position);
   if (entry === undefined) return '';
   const message = toMessage({ ...entry, receivedFrom: undefined }, (at) => at, '');
-  return formatMessageJson({ ...message, receivedFrom: entry.receivedFrom ?? '' });
+  return formatJsonMessage(NodeMessage, { ...message, receivedFrom: entry.receivedFrom ?? '' });
 }
 
 /** Reads a snapshot of the log, which is safe while a node writes to the log. Awaits `onStep` after each step. */

@@ -7,6 +7,7 @@
 import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve, sep } from 'node:path';
 import { parse } from 'yaml';
+import { groupBy } from '../../core/collections.js';
 import { isDirectory } from '../../node/storage/ensure-directory.js';
 import { copyDirectory, readSourceTree } from '../../testbed/external/build/build-program.js';
 import { definesClientFlags, definesNodeFlags } from '../../testbed/external/build/recipes/course-programs.js';
@@ -369,8 +370,7 @@ function describeContent(names: readonly string[]): string {
 function withUniqueNames(found: readonly Submission[]): readonly Submission[] {
   // Normalize to NFC because macOS stores accented letters in decomposed form.
   const submissions = found.map((each) => ({ ...each, name: each.name.normalize('NFC') }));
-  const byName = new Map<string, Submission[]>();
-  for (const each of submissions) byName.set(each.name, [...(byName.get(each.name) ?? []), each]);
+  const byName = groupBy(submissions, ({ name }) => name);
   const taken = new Set<string>();
   return submissions.map((each) => {
     const others = byName.get(each.name) as Submission[];

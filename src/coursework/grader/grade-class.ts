@@ -5,6 +5,7 @@
 // results. Anything that was not observed costs nothing, unless the node crashed, stayed silent or lacks the feature.
 // A submission that needs review is undecided and has no total, so no report can publish it as a grade.
 import { dirname } from 'node:path';
+import { groupBy } from '../../core/collections.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
 import { type EvidenceItem, listEvidence, type Violation } from '../../testbed/checker/result.js';
 import { findFailedAssertions, type ScenarioRun } from '../../testbed/report/results.js';
@@ -105,17 +106,11 @@ function computeGrade(given: GradingConfig, result: SubmissionResult): Omit<Grad
 function scoreRequirements(all: readonly RequirementGrade[]): readonly GradedPart[] {
   const requirements = all.filter(({ points }) => points > 0);
   if (requirements.length === 0) return [];
-  const explanation = groupBy(requirements, 'outcome')
+  const explanation = [...groupBy(requirements, ({ outcome }) => outcome)]
     .map(([outcome, group]) => `${OUTCOME_LABELS[outcome]}: ${joinIds(group)}`)
     .join('; ');
   const points = requirements.reduce((sum, each) => sum + each.points, 0);
   return [{ name: 'requirements', points, earned: points - sumCosts(requirements), explanation }];
-}
-
-/** Groups items by the value of one field, in order of first appearance. */
-export function groupBy<T, K extends keyof T>(items: readonly T[], key: K): readonly (readonly [T[K], readonly T[]])[] {
-  const values = new Set(items.map((item) => item[key]));
-  return [...values].map((value) => [value, items.filter((item) => item[key] === value)]);
 }
 
 /** Returns the IDs of the requirements as one string. */
@@ -153,7 +148,7 @@ function getReviewNotes(
   );
   return [
     ...networks.flatMap((network) => getNetworkReviewNote(network, result) ?? []),
-    ...groupBy(excused, 'note').map(([note, group]) => {
+    ...[...groupBy(excused, ({ note }) => note)].map(([note, group]) => {
       const isOverloaded = group.some(({ check }) => check?.reason?.kind === 'machine-busy');
       const advice = isOverloaded ? OVERLOAD_ADVICE : 'fix the cause or add them to "waive" in the grading file';
       return `the checks of ${joinIds(group)} are undecided: ${note}; ${advice}`;
@@ -222,7 +217,7 @@ export interface RequirementStats {
  */
 export function summarizeFailedRequirements({ grades }: ClassGrades): readonly RequirementStats[] {
   const all = grades.flatMap(({ requirements }) => requirements);
-  return groupBy(all, 'requirement')
+  return [...groupBy(all, ({ requirement }) => requirement)]
     .flatMap(([requirement, group]) => {
       const failed = group.filter(({ outcome }) => outcome === 'failed');
       const testedCount = failed.length + group.filter(({ outcome }) => outcome === 'passed').length;
@@ -351,7 +346,7 @@ function getPreventedFailures(
   requirements: readonly RequirementGrade[],
 ): readonly GradeFailure[] {
   const prevented = requirements.filter(({ outcome, cost }) => outcome === 'prevented' && cost > 0);
-  return groupBy(prevented, 'note').map(([note, group]) => ({
+  return [...groupBy(prevented, ({ note }) => note)].map(([note, group]) => ({
     title: `${note}; this prevented the checks of ${joinIds(group)}`,
     details: group.map(({ requirement, statement }) => `${requirement}: ${statement}`),
     evidence: [],

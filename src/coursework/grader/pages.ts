@@ -1,6 +1,7 @@
 // Renders the HTML reports for a graded class: an overview for the instructor, and a page for each student that lists
 // the problems to fix. Each page is a self-contained file.
 
+import { groupBy } from '../../core/collections.js';
 import { joinPath } from '../../testbed/external/build/recipes/source-tree.js';
 import { distribution } from '../../testbed/recording/statistics.js';
 import { histogramChart } from '../../testbed/report/charts/bars.js';
@@ -25,7 +26,6 @@ import {
   type Grade,
   type GradeFailure,
   getFirstFailureTitle,
-  groupBy,
   joinIds,
   type RequirementStats,
   summarizeFailedRequirements,
@@ -210,7 +210,7 @@ function pointsSection({ parts, total }: Grade): Section | undefined {
 function untestedSection({ requirements }: Grade): Section | undefined {
   const untested = requirements.filter(({ note, cost }) => note !== '' && cost === 0);
   if (untested.length === 0) return undefined;
-  const rows = groupBy(untested, 'note').map(([note, group]) => [joinIds(group), note]);
+  const rows = [...groupBy(untested, ({ note }) => note)].map(([note, group]) => [joinIds(group), note]);
   return {
     heading: 'Not tested',
     caption: 'These requirements could not be observed and cost no points.',

@@ -4,13 +4,14 @@
 // one blob store, in which the key is the hexadecimal SHA-256 hash of the contents. A naming store maps file names to
 // metahashes. The catalog records which nodes have each key, and is populated from search replies.
 
-import { createHash, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { EventEmitter, on, once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { RE2JS } from 're2js';
 import { setBounded } from '../../core/collections.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import { sha256Hex } from '../../node/storage/blobs/sha256.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { toLocalFileName } from '../../node/storage/partial-files.js';
 import { timeoutSignal } from '../../node/udp/system-clock.js';
@@ -202,7 +203,7 @@ export class DataSharingService {
   }
 
   private add(block: Uint8Array): string {
-    const key = hashBlock(block);
+    const key = sha256Hex(block);
     this.blobs.set(key, Buffer.from(block));
     return key;
   }
@@ -216,7 +217,7 @@ export class DataSharingService {
       throw new PeersterError('UNKNOWN_FILE', `no node is known to have ${key}; search for the file first`);
     // The request throws if there is no route to the source. Treat that as a missing response.
     const block = await this.request(key, source).catch(() => undefined);
-    if (block !== undefined && (hashBlock(block) === key || hashMetafile2021(block) === key)) {
+    if (block !== undefined && (sha256Hex(block) === key || hashMetafile2021(block) === key)) {
       this.blobs.set(key, block);
       return block;
     }
@@ -416,17 +417,13 @@ function processorTime(): number {
   return (user + system) / 1_000;
 }
 
-function hashBlock(block: Uint8Array): string {
-  return createHash('sha256').update(block).digest('hex');
-}
-
 /**
  * Returns the metahash as defined in 2021 and 2022, which is the hash of the concatenated binary chunk hashes. Returns
  * undefined if the block contains anything but chunk hashes, because the metahash would not cover that data.
  */
 function hashMetafile2021(block: Uint8Array): string | undefined {
   const keys = parseMetafile(block);
-  return keys.every((key) => /^[\da-f]{64}$/.test(key)) ? hashBlock(Buffer.from(keys.join(''), 'hex')) : undefined;
+  return keys.every((key) => /^[\da-f]{64}$/.test(key)) ? sha256Hex(Buffer.from(keys.join(''), 'hex')) : undefined;
 }
 
 function parseMetafile(metafile: Uint8Array): readonly string[] {

@@ -9,6 +9,7 @@
 // - A *false failure* is a report that a member has failed, although the two nodes were connected during all of the
 //   preceding 2 × (`linkTimeout` + `failureDelay`). This margin excuses late reports of outages that have just ended.
 
+import { groupBy } from '../../core/collections.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import type { MemberChangeReason } from '../../core/protocol/member.js';
 import { settings } from '../../core/protocol/settings.js';
@@ -224,19 +225,15 @@ export class MembershipMonitor implements NetworkObserver {
     const [before, after] = [this.components, findComponents(this.engine, this.faults)];
     // The nodes of one group were in the same component before the change, and still are. Comparing groups instead of
     // nodes avoids visiting all pairs of nodes for every crash.
-    const groups = new Map<string, number[]>();
-    for (const [node, component] of after.entries()) {
-      const key = `${before[node]} ${component}`;
-      if (groups.get(key)?.push(node) === undefined) groups.set(key, [node]);
-    }
-    const changed = [...groups.values()].filter(([first = 0]) => before[first] !== after[first]);
+    const groups = groupBy(after.keys(), (node) => `${before[node]} ${after[node]}`);
+    const changed = [...groups.values()].filter(([first]) => before[first] !== after[first]);
     if (changed.length === 0) return;
     this.history = this.history.filter(({ until }) => at - until <= this.marginMs);
     this.history.push({ until: at, components: before });
     this.components = after;
     for (const nodes of changed)
       for (const others of groups.values()) {
-        const [a = 0, b = 0] = [nodes[0], others[0]];
+        const [a, b] = [nodes[0], others[0]];
         const isUnchanged = !areApart(before, a, b) && !areApart(after, a, b);
         if (!isUnchanged) this.updateOutages(at, nodes, others);
       }

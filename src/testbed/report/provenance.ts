@@ -1,8 +1,8 @@
 // Provenance records how results were produced: the version, command line, settings and input files. Runs, comparisons
 // and sweeps all include it so that they can be reproduced.
-import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type Settings, settings } from '../../core/protocol/settings.js';
+import { sha256Hex } from '../../node/storage/blobs/sha256.js';
 import { COMMIT, formatVersion, VERSION } from '../../version.js';
 import { decodeText } from '../scenario/decode-text.js';
 import { modeOf, type Scenario } from '../scenario/scenario.js';
@@ -51,11 +51,7 @@ export function formatProvenance({ version, commit, nodeVersion, command }: Prov
 
 function describeProgram(): string {
   const program = findRunningProgram();
-  return program === undefined ? VERSION : `${VERSION}+${hashOf(readFileSync(program)).slice(0, 8)}`;
-}
-
-function hashOf(bytes: Uint8Array): string {
-  return createHash('sha256').update(bytes).digest('hex');
+  return program === undefined ? VERSION : `${VERSION}+${sha256Hex(readFileSync(program)).slice(0, 8)}`;
 }
 
 /** Maximum size of a file that is embedded in a report. Larger files are identified only by their hash. */
@@ -72,7 +68,7 @@ export interface SourceFile {
 }
 
 function describeSource(path: string, bytes: Uint8Array): SourceFile {
-  const file = { path, bytes: bytes.length, sha256: hashOf(bytes) };
+  const file = { path, bytes: bytes.length, sha256: sha256Hex(bytes) };
   try {
     return bytes.length <= MAX_EMBEDDED_FILE_BYTES ? { ...file, text: decodeText(bytes) } : file;
   } catch {

@@ -26,7 +26,7 @@ import type { PacketCounters } from '../../../wire/packet-counters.js';
 import type { NodeState } from '../../scenario/scenario-node.js';
 import { checkNewPeer } from '../engine.js';
 import type { LogDisks } from './log-disks.js';
-import { type MemoryDisk } from './memory-disk.js';
+import type { MemoryDisk } from './memory-disk.js';
 import type { VirtualTime } from './virtual-time.js';
 
 /** The part of the emulated engine that `EmulatedNodeControl` uses. */

@@ -3,6 +3,7 @@
 // The timeline is HTML rather than an SVG chart, so that its text keeps its size at any width. If there are too many
 // faults for a lane each, all faults of one kind share a lane, and a table lists their times.
 
+import { groupBy } from '../../../core/collections.js';
 import { formatCount, formatNumber } from '../../../text/format.js';
 import type { NetworkReport } from '../../recording/network-report.js';
 import {
@@ -172,14 +173,6 @@ function formatPeriod(start: number, end: number | undefined): string {
   return `${formatTime(start)} to ${end === undefined ? 'the end' : formatTime(end)}`;
 }
 
-/** Groups values by a key, in the order of each key's first occurrence. */
-function groupBy<T>(values: readonly T[], keyOf: (value: T) => string): [T, ...T[]][] {
-  const groups = new Map<string, [T, ...T[]]>();
-  for (const value of values)
-    if (groups.get(keyOf(value))?.push(value) === undefined) groups.set(keyOf(value), [value]);
-  return [...groups.values()];
-}
-
 /** A disruption that stands for `count` disruptions of the same kind and period, such as the crash of many nodes. */
 interface Fault extends Disruption {
   readonly count: number;
@@ -188,7 +181,8 @@ interface Fault extends Disruption {
 type Lane = readonly [Fault, ...Fault[]];
 
 function mergeSimultaneous(disruptions: readonly Disruption[]): Fault[] {
-  return groupBy(disruptions, ({ kind, start, end }) => `${kind} ${formatPeriod(start, end)}`).map((group) => ({
+  const groups = groupBy(disruptions, ({ kind, start, end }) => `${kind} ${formatPeriod(start, end)}`);
+  return [...groups.values()].map((group) => ({
     ...group[0],
     subject: formatNames(group.map(({ subject }) => subject)),
     count: group.length,
@@ -198,7 +192,7 @@ function mergeSimultaneous(disruptions: readonly Disruption[]): Fault[] {
 /** Gives each fault its own lane, except for the most frequent kinds if there would be too many lanes. */
 function assignLanes(faults: readonly Fault[]): Lane[] {
   let count = faults.length;
-  const kinds = groupBy(faults, ({ kind }) => kind).sort((a, b) => b.length - a.length);
+  const kinds = [...groupBy(faults, ({ kind }) => kind).values()].sort((a, b) => b.length - a.length);
   const lanes = kinds.flatMap((group): Lane[] => {
     // A lane for one or two faults would save little space and hide their times.
     if (count <= MAX_FAULT_LANES || group.length <= 2) return group.map((fault) => [fault]);

@@ -1,6 +1,7 @@
 // The HTML report of a sweep. For each metric, the page plots medians and confidence intervals against one parameter.
 // Sortable tables list all combinations.
 
+import { groupBy } from '../../../core/collections.js';
 import { formatCount, formatNumber } from '../../../text/format.js';
 import { formatNames } from '../../scenario/node-patterns.js';
 import { type MedianPoint, medianCharts } from '../charts/medians.js';
@@ -144,12 +145,7 @@ function panelsOf(
   { parameters, combinations }: SweepMedians,
   { panels }: ChartLayout,
 ): Map<string, CombinationMedians[]> {
-  const all = new Map<string, CombinationMedians[]>();
-  for (const combination of combinations) {
-    const title = describeValues(parameters, combination.values, panels);
-    all.set(title, [...(all.get(title) ?? []), combination]);
-  }
-  return all;
+  return groupBy(combinations, ({ values }) => describeValues(parameters, values, panels));
 }
 
 /** Formats the values of the parameters at the given indexes, for example `coin 0.5, loss 5%`. */

@@ -4,12 +4,13 @@
 // shards, which different machines can execute. The sweep directory contains provenance.json and one JSON Lines file
 // per shard, with a header line and one line per finished run. Shard files are replaced atomically, so an interrupted
 // sweep resumes from its last save. The results depend only on the saved runs.
-import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statfsSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { groupBy } from '../../../core/collections.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { SETTING_DEFINITIONS, settingUnit } from '../../../core/protocol/settings.js';
+import { sha256Hex } from '../../../node/storage/blobs/sha256.js';
 import { ensureDurableDirectory } from '../../../node/storage/ensure-directory.js';
 import { removeAbandonedFiles, replaceFile, WORLD_READABLE_MODE } from '../../../node/storage/partial-files.js';
 import { formatBytes } from '../../../text/format.js';
@@ -309,13 +310,7 @@ export function* yieldRunsUntilPrecise(
 
 /** Groups runs by combination, preserving their order. */
 export function groupByCombination(runs: readonly PlannedRun[]): readonly (readonly PlannedRun[])[] {
-  const all = new Map<number, PlannedRun[]>();
-  for (const run of runs) {
-    const list = all.get(run.combination);
-    if (list === undefined) all.set(run.combination, [run]);
-    else list.push(run);
-  }
-  return [...all.values()];
+  return [...groupBy(runs, ({ combination }) => combination).values()];
 }
 
 /** Results of finished runs, keyed by run number. */
@@ -446,7 +441,7 @@ const RESULT_INPUTS: readonly (readonly [what: string, valueOf: (sweep: SweepPro
 /** Returns a hash of the inputs that determine a sweep's results. Sweeps with the same hash can share their runs. */
 function fingerprintOfSweep(sweep: SweepProvenance): string {
   const conditions = RESULT_INPUTS.map(([, valueOf]) => valueOf(sweep));
-  return createHash('sha256').update(JSON.stringify(conditions)).digest('hex').slice(0, 16);
+  return sha256Hex(JSON.stringify(conditions)).slice(0, 16);
 }
 
 /** Groups the finished runs by combination. The result does not depend on sharding, execution order or the machine. */
