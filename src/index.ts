@@ -25,7 +25,6 @@ export {
 export type { DownloadOptions, DownloadProgress, FileSummary, NodeFiles } from './api/embedded-files.js';
 export {
   EmbeddedNode,
-  type EmbeddedNodeOptions,
   type EmbeddedSendOptions,
   type EmbeddedWaitOptions,
   type EmbeddedWatchOptions,
@@ -36,6 +35,7 @@ export {
   resolveSettings,
   type SearchOptions,
 } from './api/embedded-node.js';
+export type { EmbeddedNodeOptions } from './api/embedded-options.js';
 export type {
   PerPeer,
   Strategy,

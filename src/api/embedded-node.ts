@@ -10,8 +10,6 @@ import {
   requireTimeout,
 } from '../../clients/typescript/src/options.js';
 import { fromVersionVector, toVersionVector, type VersionVector } from '../../clients/typescript/src/values.js';
-import type { BUILT_IN_STRATEGIES } from '../core/dissemination/built-in-strategies.js';
-import type { StrategyFactory } from '../core/dissemination/strategy.js';
 import { formatAddress } from '../core/protocol/address.js';
 import {
   ATTRIBUTE_NAMES,
@@ -41,48 +39,14 @@ import { forceLeave, requireMembership, updateTags } from '../node/control/membe
 import { listVersionVector } from '../node/control/version-vector.js';
 import { isTruncated, LogReader, NO_POSITION, readEntry, scanLog, type VisibleEntry } from '../node/log-reader.js';
 import { LineFormatter, PRINTED_EVENT_KINDS } from '../node/logging/line-formatter.js';
-import { openUdpNode, type UdpNodeOptions } from '../node/udp/open-udp-node.js';
+import { openUdpNode } from '../node/udp/open-udp-node.js';
 import type { UdpNode } from '../node/udp/udp-node.js';
 import { splitOrigin } from '../text/origin.js';
 import { VERSION } from '../version.js';
 import { NodeFiles } from './embedded-files.js';
-import { checkEmbeddedOptions } from './embedded-options.js';
+import { checkEmbeddedOptions, type EmbeddedNodeOptions } from './embedded-options.js';
 import { throwPublicError, withPublicErrors } from './public-errors.js';
 import type { GrpcServer } from './serve-node.js';
-
-/** Options for {@link EmbeddedNode.open}. */
-export interface EmbeddedNodeOptions
-  extends Omit<
-    UdpNodeOptions,
-    'connections' | 'gossipAddress' | 'isReplacement' | 'join' | 'limits' | 'peers' | 'strategy'
-  > {
-  /** Initial peers, as nodes or as `host:port`. Host names that do not resolve yet are retried. */
-  readonly peers?: readonly NodeOrAddress[] | undefined;
-  /**
-   * Seeds through which the node joins its cluster, as nodes or as `host:port`. The node keeps trying them in the
-   * background. To wait until it has joined, call {@link EmbeddedNode.join}.
-   */
-  readonly join?: readonly NodeOrAddress[] | undefined;
-  /** Dissemination strategy: a built-in name, or a function that creates a custom strategy. Default: `tree`. */
-  readonly strategy?: keyof typeof BUILT_IN_STRATEGIES | StrategyFactory | undefined;
-  /** UDP address to listen on, as `host:port`. Default: a free port on 127.0.0.1. */
-  readonly gossipAddress?: string | undefined;
-  /** Port for the gRPC API, or 0 for a free port. By default, the node serves no API and does not load gRPC. */
-  readonly uiPort?: number | undefined;
-  /** Host for the gRPC API. Default: 127.0.0.1. */
-  readonly uiHost?: string | undefined;
-  /**
-   * Maximum number of API connections with a call in progress. Further callers receive `TOO_MANY_CONNECTIONS`.
-   * Default: 256.
-   */
-  readonly maxConnections?: number | undefined;
-  /** Certificate directory, which enables mutual TLS for the API. Missing certificates are created. */
-  readonly tls?: string | undefined;
-  /** File of bearer tokens that the API accepts. The file is created if it is missing. */
-  readonly tokenFile?: string | undefined;
-  /** Whether `uiHost` may be an address that other machines can reach even though TLS is disabled. Default: false. */
-  readonly insecure?: boolean | undefined;
-}
 
 /** Options for {@link EmbeddedNode.send}. */
 export interface EmbeddedSendOptions extends AttributeSource {

@@ -1,11 +1,48 @@
-// Validates the options of `EmbeddedNode.open`. The checks that also apply to the flags of `peerster node` are in
-// open-udp-node.ts.
+// The options of `EmbeddedNode.open` and their validation. The checks that also apply to the flags of `peerster node`
+// are in open-udp-node.ts.
 
 import { inspect } from 'node:util';
+import type { NodeOrAddress } from '../../clients/typescript/src/node.js';
 import { rejectUnknownOptions, requireArray, requireTags } from '../../clients/typescript/src/options.js';
+import type { BUILT_IN_STRATEGIES } from '../core/dissemination/built-in-strategies.js';
+import type { StrategyFactory } from '../core/dissemination/strategy.js';
 import { invalidRequest } from '../core/protocol/errors.js';
-import type { EmbeddedNodeOptions } from './embedded-node.js';
+import type { UdpNodeOptions } from '../node/udp/open-udp-node.js';
 import { MAX_CONNECTION_LIMIT } from './server/bind.js';
+
+/** Options for {@link EmbeddedNode.open}. */
+export interface EmbeddedNodeOptions
+  extends Omit<
+    UdpNodeOptions,
+    'connections' | 'gossipAddress' | 'isReplacement' | 'join' | 'limits' | 'peers' | 'strategy'
+  > {
+  /** Initial peers, as nodes or as `host:port`. Host names that do not resolve yet are retried. */
+  readonly peers?: readonly NodeOrAddress[] | undefined;
+  /**
+   * Seeds through which the node joins its cluster, as nodes or as `host:port`. The node keeps trying them in the
+   * background. To wait until it has joined, call {@link EmbeddedNode.join}.
+   */
+  readonly join?: readonly NodeOrAddress[] | undefined;
+  /** Dissemination strategy: a built-in name, or a function that creates a custom strategy. Default: `tree`. */
+  readonly strategy?: keyof typeof BUILT_IN_STRATEGIES | StrategyFactory | undefined;
+  /** UDP address to listen on, as `host:port`. Default: a free port on 127.0.0.1. */
+  readonly gossipAddress?: string | undefined;
+  /** Port for the gRPC API, or 0 for a free port. By default, the node serves no API and does not load gRPC. */
+  readonly uiPort?: number | undefined;
+  /** Host for the gRPC API. Default: 127.0.0.1. */
+  readonly uiHost?: string | undefined;
+  /**
+   * Maximum number of API connections with a call in progress. Further callers receive `TOO_MANY_CONNECTIONS`.
+   * Default: 256.
+   */
+  readonly maxConnections?: number | undefined;
+  /** Certificate directory, which enables mutual TLS for the API. Missing certificates are created. */
+  readonly tls?: string | undefined;
+  /** File of bearer tokens that the API accepts. The file is created if it is missing. */
+  readonly tokenFile?: string | undefined;
+  /** Whether `uiHost` may be an address that other machines can reach even though TLS is disabled. Default: false. */
+  readonly insecure?: boolean | undefined;
+}
 
 const OPTIONS_BY_TYPE = {
   string: ['name', 'defaultName', 'gossipAddress', 'advertise', 'cluster', 'sync', 'uiHost'],
