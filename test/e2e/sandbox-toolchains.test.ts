@@ -1,7 +1,7 @@
 // Tests that the sandbox hides the user's files wherever a tool is installed, and that the tools still work.
 
 import { execFileSync } from 'node:child_process';
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { commandInSandbox, prepareSandbox, sandboxOf } from '../../src/testbed/supervisor/sandbox.js';
@@ -80,7 +80,7 @@ describe('the toolchains in the sandbox', requires('sandbox'), () => {
     expect(await runInSandbox(prefix, 'node --version')).toBe('works\n');
   });
 
-  test.runIf(existsSync('/etc/maven/m2.conf'))("the system's Maven starts, but its settings are hidden", async () => {
+  test("the system's Maven starts, but its settings are hidden", requires('sandbox', 'maven'), async () => {
     expect(await runInSandbox('/usr', 'mvn --version; ls /etc/maven')).toMatch(/Apache Maven.*logging\nm2\.conf\n$/s);
   });
 
