@@ -36,7 +36,8 @@ async function outputOf(...argv: readonly string[]): Promise<string> {
 function waitForOutput(io: FakeIo, stream: 'out' | 'err', part = ''): Promise<void> {
   const write = io[stream].bind(io);
   return new Promise((resolve) => {
-    io[stream] = (text) => {
+    io[stream] = (output: string | Uint8Array) => {
+      const text = Buffer.from(output).toString();
       write(text);
       if (text !== '' && text.includes(part)) resolve();
     };

@@ -156,9 +156,8 @@ describe('node client commands', () => {
 
     const { lines } = await shell(`head -c 1000000 /dev/zero | peerster share - --as zeros ${at}`);
     const download = `peerster download ${lines.at(-1)} ${at} --output`;
-    expect((await shell(`${download} - | head -c 1 >/dev/null`)).errorLines).toEqual([
-      expect.stringContaining('downloaded '),
-    ]);
+    const piped = await shell(`{ ${download} -; echo "status $?" >&2; } | head -c 1 >/dev/null`);
+    expect(piped.errorLines).toEqual(['status 0']);
     await shell('echo precious >"$OUTPUT"; chmod 640 "$OUTPUT"; ln -s "$OUTPUT" "$OUTPUT.link"');
     expect((await shell(`ulimit -f 0; ${download} "$OUTPUT"`)).errorLines).toEqual([
       expect.stringContaining(`cannot write ${OUTPUT}: EFBIG`),
