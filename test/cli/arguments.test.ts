@@ -53,7 +53,6 @@ const LISTS_METHODS =
   'Listing the methods needs no server, and a wrapper script passes the same options to every call.';
 const COURSE_FLAG = "The course's tests pass it to every node.";
 const DEMO = 'It applies to the demo, which this test does not run.';
-const NOT_STDIO = 'The option is shared with other commands, but only stdio nodes can be shrunk.';
 
 const COMMANDS: Readonly<Record<string, CommandCases>> = {
   node: {
@@ -127,7 +126,6 @@ const COMMANDS: Readonly<Record<string, CommandCases>> = {
   'network sweep merge': { modes: ['swept'] },
   'network shrink': {
     modes: ['fail.yaml', `fail.yaml ${EXTERNAL} --interface=stdio`, '-- pytest'],
-    ignored: { '--client is always refused': NOT_STDIO, '--ready-pattern is always refused': NOT_STDIO },
   },
   'network render': {
     modes: ['kubernetes pass.yaml', 'kubernetes pass.yaml --output-dir=new', 'compose pass.yaml', 'podman pass.yaml'],
@@ -555,8 +553,6 @@ describe('the command line', () => {
     ['send a --network=net1', '--network requires --node'],
     ['version --json', 'unexpected "--json"'],
     ['node --public-url=https://a.example.org', '--public-url requires the web UI'],
-    [`network run pass.yaml ${EXTERNAL} --interface=stdio --client=cat`, 'do not apply to stdio nodes'],
-    ['network run external.yaml --interface=stdio --ready-pattern=up', 'do not apply to stdio nodes'],
   ])('refuses "%s"', async (line, error) => {
     expect(await run(line.split(' '), { PEERSTER_NODE: '' })).toEqual({
       isSuccess: false,
@@ -567,6 +563,8 @@ describe('the command line', () => {
   test.each([
     ['send a --to=bob --to=bob', {}],
     ['network run pass.yaml --seed=1 --seed=2', {}],
+    // The tutorial tells users to add --interface=stdio to a command line for sockets.
+    [`network run pass.yaml ${EXTERNAL} --client=cat --ready-pattern=up --interface=stdio`, {}],
     ['network delete net1', { PEERSTER_NETWORK: 'net2' }],
     ['network list', { PEERSTER_NETWORK: 'net2' }],
     ['version --help', {}],

@@ -156,7 +156,7 @@ export function addProgramOptions(parser: Parser): Parser {
     )
     .option(
       '--client <command>',
-      'command that runs the client of the external node, for example ./client/client; placeholders work as in --node',
+      'command that runs the client of the external node, for example ./client/client; placeholders work as in --node; unused for stdio nodes',
     )
     .option('--build <command>', BUILD_HELP)
     .option(
@@ -166,7 +166,7 @@ export function addProgramOptions(parser: Parser): Parser {
     .option('--in-place', 'run all nodes in the program directory instead of in separate copies')
     .option(
       '--ready-pattern <pattern>',
-      'regular expression matching the line that a node prints when it is ready (default: wait until its ports are open)',
+      'regular expression matching the line that a node prints when it is ready; unused for stdio nodes (default: wait until its ports are open)',
     )
     .addOption(
       new Option(
@@ -229,8 +229,6 @@ export function resolveProgramAssignments(
 
 function applyFlags(program: ExternalProgram, flags: ProgramFlags): ExternalProgram {
   const { directory, build, node = program.node, client, inPlace, readyPattern, interface: connection } = flags;
-  if ((connection ?? program.interface) === 'stdio' && (client ?? readyPattern) !== undefined)
-    throw new UsageError('--client and --ready-pattern do not apply to stdio nodes, which use only standard streams');
   const commands = withDefaultCourseCommands({
     directory: directory === undefined ? program.directory : resolve(directory),
     build: build === undefined ? program.build : [build],
