@@ -371,6 +371,15 @@ function checkConflicts(command: Parser): void {
   }
 }
 
+/** Returns the format that --json or --output selects, if any. Either flag overrides the variable of the other. */
+export function selectOutputFormat(parser: Parser): string | undefined {
+  const { json, output } = parser.opts<{ json?: boolean; output?: string }>();
+  if (json && parser.getOptionValueSource('output') !== 'cli') return 'json';
+  if (json && parser.getOptionValueSource('json') === 'cli')
+    throw new UsageError('--json cannot be combined with --output');
+  return output;
+}
+
 /** Throws UsageError for --network without --node, because the call would go to whichever node has the address. */
 function checkNetworkSelection(command: Parser): void {
   const isNodeCall = findOption(command, '--node') instanceof ConnectionOption && command.name() !== 'peerster call';

@@ -117,6 +117,9 @@ const COMMANDS: Readonly<Record<string, CommandCases>> = {
     lastValueWins: true,
     ignored: {
       '--ready with --json': IMPLIED,
+      'PEERSTER_NETWORK_SERVE_JSON with --output=none': OVERRIDDEN,
+      'PEERSTER_NETWORK_SERVE_JSON with --output=text': OVERRIDDEN,
+      'PEERSTER_NETWORK_SERVE_OUTPUT with --json': OVERRIDDEN,
       '--output with --ready': 'The line of JSON replaces the startup message.',
     },
   },
@@ -566,6 +569,9 @@ describe('the command line', () => {
     // The tutorial tells users to add --interface=stdio to a command line for sockets.
     [`network run pass.yaml ${EXTERNAL} --client=cat --ready-pattern=up --interface=stdio`, {}],
     ['network delete net1', { PEERSTER_NETWORK: 'net2' }],
+    ['network serve --json', { PEERSTER_NETWORK_SERVE_OUTPUT: 'none' }],
+    ['network serve --output=text', { PEERSTER_NETWORK_SERVE_JSON: 'true' }],
+    ['network serve --ready', { PEERSTER_NETWORK_SERVE_OUTPUT: 'none', PEERSTER_NETWORK_SERVE_JSON: 'true' }],
     ['network list', { PEERSTER_NETWORK: 'net2' }],
     ['version --help', {}],
   ])('accepts "%s"', async (line, env) => {

@@ -7,7 +7,13 @@ import { MAX_CONNECTION_LIMIT } from '../../api/server/bind.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { PLATFORMS, type Platform } from '../../testbed/deploy/rendered-network.js';
 import { ENGINE_KINDS } from '../../testbed/scenario/scenario-node.js';
-import { commanderCommand, hostParser, integerParser, parseTimeLimit } from '../commander-command.js';
+import {
+  commanderCommand,
+  hostParser,
+  integerParser,
+  parseTimeLimit,
+  selectOutputFormat,
+} from '../commander-command.js';
 import { type Command, checkNotEmpty, type Io, UsageError } from '../io.js';
 import { ShortHelpParser } from '../short-help.js';
 import { networkClientParsers } from './client/parsers.js';
@@ -229,13 +235,14 @@ function serveParser(io: Io): Parser {
     .addOption(
       new Option('--output <format>', 'format of the startup message').choices(['text', 'none']).default('text'),
     )
-    .addOption(
-      new Option('--json', 'print the startup message and logs as JSON, one object per line').conflicts('output'),
-    )
+    .option('--json', 'print the startup message and logs as JSON, one object per line')
     .option('--ready', 'print one line of JSON once the server is ready');
   return addProgramOptions(parser)
     .addHelpText('after', SERVE_EXAMPLES)
-    .action(async (flags: ServeFlags) => (await import('./serve.js')).serve(flags, io));
+    .action(async (flags: ServeFlags) => {
+      const json = selectOutputFormat(parser) === 'json';
+      await (await import('./serve.js')).serve({ ...flags, json }, io);
+    });
 }
 
 function parseMetrics(text: string): MetricsAddress {

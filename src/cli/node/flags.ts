@@ -28,6 +28,7 @@ import {
   integerParser,
   isAliasUsed,
   optionalIntegerParser,
+  selectOutputFormat,
   withAlias,
 } from '../commander-command.js';
 import { UsageError, withUsageErrors } from '../io.js';
@@ -356,18 +357,10 @@ export interface NodeArguments
  */
 export type NodeOutputFormat = 'messages' | 'text' | 'json' | 'none';
 
-/** Returns the format that --json or --output selects, if any. Either flag overrides the variable of the other. */
-function selectOutputFormat(parser: Parser): NodeOutputFormat | undefined {
-  const { json, output } = parser.opts<NodeFlags>();
-  if (json && !isOnCommandLine(parser, 'output')) return 'json';
-  if (json && isOnCommandLine(parser, 'json')) throw new UsageError('--json cannot be combined with --output');
-  return output;
-}
-
 /** Converts the parsed flags to node options. Throws UsageError if a value is invalid or flags conflict. */
 export function parseNodeArguments(parser: Parser): NodeArguments {
   const flags = parser.opts<NodeFlags>();
-  const selectedOutput = selectOutputFormat(parser);
+  const selectedOutput = selectOutputFormat(parser) as NodeOutputFormat | undefined;
   const { metrics = '', logLevel: level } = flags;
   checkStorageFlags(parser);
   if (isOnCommandLine(parser, 'publicUrl') && splitAddresses(flags.publicUrl).length > 0 && flags.guiPort === undefined)
