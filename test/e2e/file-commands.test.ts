@@ -49,7 +49,7 @@ describe('file commands', () => {
     writeFileSync(join(directory, 'note'), 'one\ntwo\n');
     const [, hash = ''] = (await runCommand('share', join(directory, 'note'), ...at)).lines;
     expect(
-      await programs.runToEnd('download', hash, '--as', 'note', '--from', 'alice', '--output', '-', ...atBob),
+      await programs.runToEnd('download', hash, '--as', 'note', '--from', 'alice', '--output', '/dev/stdout', ...atBob),
     ).toEqual({
       status: 0,
       lines: ['one', 'two'],

@@ -190,14 +190,15 @@ async function runDownload(metahash: string, flags: DownloadFlags, io: Io): Prom
   await withNodeConnection(flags, async (node) => {
     if (flags.cancel) return node.cancelDownload(metahash);
     const file = await download(node, metahash, flags, io);
-    if (flags.output !== undefined) await copyTo(flags.output, node.readFile(metahash), io);
-    const text = flags.json ? formatJsonMessage(NodeFile, file) : formatDownloaded(file, flags);
-    if (flags.output === '-') io.err(text);
+    const output = flags.output === '/dev/stdout' ? '-' : flags.output;
+    if (output !== undefined) await copyTo(output, node.readFile(metahash), io);
+    const text = flags.json ? formatJsonMessage(NodeFile, file) : formatDownloaded(file, output);
+    if (output === '-') io.err(text);
     else io.out(text);
   });
 }
 
-function formatDownloaded({ name, sizeBytes }: NodeFile, { output = '-' }: DownloadFlags): string {
+function formatDownloaded({ name, sizeBytes }: NodeFile, output = '-'): string {
   return `downloaded ${escapeName(name)} (${formatBytes(Number(sizeBytes))})${output === '-' ? '' : ` and copied it to ${output}`}\n`;
 }
 
