@@ -296,6 +296,7 @@ describe('external program lifecycle and failures', () => {
   );
 
   test('a program whose directory is a symbolic link is built in a copy', async () => {
+    onTestFinished(() => ['link', 'real'].forEach((name) => rmSync(join(directory, name), { recursive: true })));
     write('real/source.txt', 'x');
     symlinkSync(join(directory, 'real'), join(directory, 'link'));
     const build = ['echo done > built.txt'];
