@@ -236,7 +236,7 @@ interface Argument {
   readonly name: string;
   /** The word on the command line, or NAME=VALUE. */
   readonly text: string;
-  /** The same argument with other values. */
+  /** Variants of this argument that differ only in their value. */
   readonly alternatives: readonly string[];
   readonly option?: Option | undefined;
   readonly isVariable?: boolean;

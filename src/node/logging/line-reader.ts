@@ -9,7 +9,7 @@ interface LinePattern {
 }
 
 // Every pattern below matches in linear time, because no two parts of a pattern can match the same run of spaces.
-// The two forms of an address must not overlap either, or a list of addresses would take exponential time.
+// No address may match both alternatives of the address pattern, or matching a list would take exponential time.
 const ADDRESS = String.raw`(\[[^\s\]]+\]:\d+|[^\s,:[]*:\d+)`;
 
 /** The prefix and the field syntax of each kind of line that is parsed. */

@@ -248,7 +248,7 @@ function selectToChange(
   const isIneffective = eligible.length === 0 && !isCleanup;
   const refused = selected.find((node) => !canChange(node) && (named.has(node) || isIneffective));
   if (refused === undefined) return eligible;
-  // A grader must not mistake the exit of a submission for an invalid call of its own.
+  // Graders treat INVALID_STATE as a bug in the grading script, so a program that has exited needs another reason.
   const failure = hosted.network.evidence.failedNodes.get(refused);
   if (failure !== undefined) throw new PeersterError('PROGRAM_FAILED', `cannot ${command} the node: ${failure}`);
   const state = engine.state(refused);
