@@ -335,10 +335,9 @@ export class StopChecker {
     const { features, network } = this;
     const { statuses, announcements, members, leftEpochs } = this.inboxOf(node);
     // A member's peers are the members that it lists. Its seed also counts, until some member announces a stop.
+    const isStopAnnounced = leftEpochs.size > 0 || announcements.size > 0;
     const isListed = (peer: number): boolean =>
-      peer === SEED_NODE
-        ? leftEpochs.size === 0 || members.has(`n${peer}`)
-        : statuses.has(peer) && members.has(`n${peer}`);
+      peer === SEED_NODE ? !isStopAnnounced || members.has(`n${peer}`) : statuses.has(peer) && members.has(`n${peer}`);
     const known = features.has('self-organization')
       ? [SEED_NODE, ...peers].filter(isListed)
       : peers.filter((peer) => network.areLinked(node, peer));
