@@ -107,6 +107,18 @@ describe.each([
     expect(network.received).toHaveLength(4 * 20);
   });
 
+  test('are dropped after one round in a routing loop, so that their copies do not keep multiplying', () => {
+    const loop: Link[] = [...line(4), [3, 1]];
+    const network = new TestNetwork(loop, { mode }).warmUp('n3');
+    for (const [from, to] of loop) {
+      const { neighbors, routes } = network.engine.node(from);
+      for (const peer of neighbors) if (peer.port === to) routes.learnReturnRoute('absent', peer);
+    }
+    network.addFault({ kind: 'duplication', probability: 1 });
+    network.send('absent', 1, 200);
+    expect(network.drops).toEqual(new Array(2 ** loop.length).fill('loop'));
+  });
+
   test('pass promptly after an outage that has filled the window, and are not held across the outage', () => {
     const network = new TestNetwork(line(2), { mode }).warmUp('n1');
     network.addFault({ kind: 'loss', probability: 1 });

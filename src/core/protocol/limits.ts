@@ -171,8 +171,8 @@ export const LIMITS = {
   /** Maximum number of concurrent route discoveries. Half are reserved for packets that the node itself creates. */
   routeDiscoveries: 256,
   /**
-   * Maximum number of flooded requests, of discovered routes, and of relayed packets awaiting an acknowledgment that a
-   * node stores. The oldest entry is evicted first.
+   * Maximum number of flooded requests, of discovered routes, of relayed packets awaiting an acknowledgment, and of IDs
+   * of relayed best-effort messages that a node stores. The oldest entry is evicted first.
    */
   routePaths: 4_096,
   /** Maximum number of new route requests and flooded searches per second that a node accepts from each validated peer. */

@@ -180,6 +180,8 @@ export class RouteRepair implements PacketRouter, Timer {
   private heldBytes = 0;
   private readonly heldByAckId = new Map<number, HeldPacket>();
   private readonly relayed = new Map<number, RelayedPacket>();
+  /** The hop limits with which the most recent best-effort messages have arrived for relaying, by ID and origin. */
+  private readonly bestEffortHopLimits = new Map<string, number>();
   /** The waiting packets, oldest first. All attempts of one private message have the same key. */
   private readonly waiting = new Map<string, WaitingPacket>();
   private readonly queueReporter: Timer = { fire: () => this.reportWaiting() };
@@ -447,7 +449,7 @@ export class RouteRepair implements PacketRouter, Timer {
     return dropReasonOf(this.router.send(packet, nextHop));
   }
 
-  /** Forwards every copy of a best-effort message, and takes part in the route check if `ackId` is not 0. */
+  /** Forwards a best-effort message unless it is in a loop, and takes part in the route check if `ackId` is not 0. */
   private relayBestEffort(
     message: PrivateMessage,
     ackId: number,
@@ -455,7 +457,8 @@ export class RouteRepair implements PacketRouter, Timer {
     from: Peer,
     nextHop: Peer | undefined,
   ): DropReason | undefined {
-    const reason = nextHop === from ? 'loop' : dropReasonOf(this.routerFor(from).send(message, nextHop, ackId, path));
+    const isInLoop = nextHop === from || this.hasReturned(message);
+    const reason = isInLoop ? 'loop' : dropReasonOf(this.routerFor(from).send(message, nextHop, ackId, path));
     if (ackId === 0) return reason;
     if (reason === 'loop') return this.reject(ackId, RouteOutcome.loop, from);
     if (reason === 'hop-limit') return this.reject(ackId, RouteOutcome.hopLimit, from);
@@ -464,6 +467,17 @@ export class RouteRepair implements PacketRouter, Timer {
     if (reason === 'busy' || !this.supportsRepair(nextHop)) this.sendAck(ackId, RouteOutcome.delivered, from);
     else this.recordRelayed(message, ackId, { from, to: nextHop });
     return reason;
+  }
+
+  /**
+   * Records a best-effort message, and returns whether it has arrived before with a higher hop limit. The hop limit alone
+   * would not end a loop safely, because the copies that the network adds would multiply with every hop.
+   */
+  private hasReturned({ id, origin, hopLimit }: PrivateMessage): boolean {
+    const key = `${id}\0${origin}`;
+    if (hopLimit < (this.bestEffortHopLimits.get(key) ?? 0)) return true;
+    setBounded(this.bestEffortHopLimits, key, hopLimit, LIMITS.routePaths);
+    return false;
   }
 
   /** Passes a relayed packet to the next link, unless that link still has an earlier attempt. */

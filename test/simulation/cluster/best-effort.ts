@@ -1,8 +1,9 @@
 // Sends the best-effort messages of the swarm simulation. They may be lost, but no node may repeat or misdeliver them,
-// and their sender must let them wait for a route.
+// their sender must let them wait for a route, and they must not circulate in a routing loop.
 
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
+import { isBestEffort, type Packet } from '../../../src/core/protocol/packet.js';
 import { NO_PEER } from '../../../src/core/protocol/peer.js';
 import type { Random } from '../../../src/core/protocol/random.js';
 import { MAX_ROUTE_WAIT_MS } from '../../../src/core/unicast/unrouted-queue.js';
@@ -18,6 +19,8 @@ interface Sent {
   hasArrived: boolean;
   /** Whether the network has duplicated a datagram that contains the message. */
   isDuplicated?: boolean;
+  /** The hop limit with which the message reached its first hop. */
+  firstHopLimit?: number;
 }
 
 export class BestEffortWorkload {
@@ -58,6 +61,18 @@ export class BestEffortWorkload {
       const sent = this.sent.get(label);
       if (sent !== undefined) sent.isDuplicated = true;
     }
+  }
+
+  /** Observes a packet just before a node handles it. Detecting a loop may take up to two rounds. */
+  onReceived(node: number, packet: Packet): void {
+    if (!isBestEffort(packet)) return;
+    const label = labelOf(packet.text);
+    const sent = this.sent.get(label);
+    if (sent === undefined) return;
+    const relayCount = (sent.firstHopLimit ??= packet.hopLimit) - packet.hopLimit;
+    if (relayCount > 0) this.report.count('a best-effort message does not circulate');
+    if (relayCount > 2 * this.network.names.length)
+      this.report.fail('best effort', `n${node} received a message that was relayed ${relayCount} times: ${label}`);
   }
 
   onEvent(node: number, event: NodeEvent): void {

@@ -98,6 +98,7 @@ export const CHECKS = [
   'an earlier run causes no name conflict',
   'a datagram is encrypted',
   'a best-effort message arrives at most once',
+  'a best-effort message does not circulate',
   'an operation succeeds unless a fault disturbs it',
   'an operation succeeds after healing',
   'a stop reports what it has not handed over',

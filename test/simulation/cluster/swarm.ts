@@ -369,6 +369,7 @@ class Swarm {
     const core = this.network.node(node);
     const receive = core.receive.bind(core);
     core.receive = (packet, from, bytes) => {
+      this.bestEffort.onReceived(node, packet);
       this.gaps.onReceived(node, packet, from.port);
       this.stops.onReceived(node, packet, from.port);
       this.replicas.onReceived(node, packet, from.port);
