@@ -212,8 +212,8 @@ describe.each(MODES)('history offers in the $name mode', (mode) => {
     expect(idsOf(runOffers(node, 7, range(9, 9)))).toEqual([1, '1-4 unavailable']);
   });
 
-  test('an offer stands while its neighbor is slow, and ends when the neighbor is unreachable', () => {
-    const node = runOffers(extended({ peers: [a, b] }), 1, range(1, 9));
+  test.each([1, 100])('an offer that was repeated for %i s outlasts a short silence, but not a minute', (seconds) => {
+    const node = runOffers(extended({ peers: [a, b] }), seconds, range(1, 9));
     expect(idsOf(runOffers(node, 25))).toEqual([]);
     expect(idsOf(runOffers(node, 45))).toEqual(['1-4 unavailable']);
   });

@@ -28,6 +28,7 @@ import {
   solicitStatus,
 } from '../delivery/statuses.js';
 import type { Membership } from '../membership/membership.js';
+import { MIN_EVIDENCE_AGE_MS } from '../peers/reachability.js';
 import { formatAddress } from '../protocol/address.js';
 import type { Peer } from '../protocol/context.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
@@ -449,8 +450,19 @@ export class History implements Timer {
     return offer !== undefined || (this.heedsAnyPeer(wait) && answers.some((answer) => covers(answer, wait.missingId)));
   }
 
-  private findOffer({ origin, missingId }: Wait): Offer | undefined {
-    return this.offers.list(origin).find((offer) => covers(offer, missingId));
+  private findOffer(wait: Wait): Offer | undefined {
+    return this.offers.list(wait.origin).find((offer) => covers(offer, wait.missingId) && !this.isSilent(wait, offer));
+  }
+
+  /**
+   * Returns whether a peer that is not a member has long ignored a wait's queries. Unless rumors are sent to a dead peer,
+   * it can count as reachable for up to an hour.
+   */
+  private isSilent(wait: Wait, { peer, epoch }: Offer): boolean {
+    const { context, peers, settings } = this.parts;
+    if (epoch !== undefined || !this.needsQuery(wait, peer)) return false;
+    const silence = context.now - Math.max(wait.openedAt, peers.lastHeard(peer) ?? 0);
+    return silence >= Math.max(MIN_EVIDENCE_AGE_MS, UNTRUSTED_TIMEOUT_FACTOR * settings.historyTimeout);
   }
 
   /** Returns a live neighbor that has not answered, for example because its window is full. It may have the rumor. */
