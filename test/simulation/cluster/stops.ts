@@ -12,6 +12,7 @@
 
 import type { DrainReport } from '../../../src/core/broadcast/drain.js';
 import { epochOf } from '../../../src/core/protocol/epoch.js';
+import type { Member } from '../../../src/core/protocol/member.js';
 import {
   Capability,
   isStatusPacket,
@@ -41,10 +42,10 @@ interface Inbox {
   readonly statuses: Map<number, { readonly at: number; readonly capabilities: number }>;
   /** For each peer whose latest Status announces a stop, the length of the node's log when the announcement arrived. */
   readonly announcements: Map<number, number>;
-  /** The names of the members that the node has reported. */
-  readonly members: Set<string>;
-  /** The epochs of the members that the node has reported as having left. */
-  readonly leftEpochs: Set<string>;
+  /** The latest state of each member that the node has reported, by name. */
+  readonly members: Map<string, Member>;
+  /** Whether the node has reported that a member has left. */
+  hasSeenLeave: boolean;
   /** One more than the highest ID of this run that a peer without gaps has confirmed. */
   confirmedEnd: number;
 }
@@ -88,8 +89,8 @@ export class StopChecker {
       wants: (kind) => kind === 'member',
       onEvent: (_at, node, event) => {
         if (event.kind !== 'member' || event.member.name === network.names[node]) return;
-        this.inboxOf(node).members.add(event.member.name);
-        if (event.reason === 'left') this.inboxOf(node).leftEpochs.add(event.member.epoch);
+        this.inboxOf(node).members.set(event.member.name, event.member);
+        if (event.reason === 'left') this.inboxOf(node).hasSeenLeave = true;
       },
     });
   }
@@ -99,8 +100,8 @@ export class StopChecker {
     this.inboxes[node] = {
       statuses: new Map(),
       announcements: new Map(),
-      members: new Set(),
-      leftEpochs: new Set(),
+      members: new Map(),
+      hasSeenLeave: false,
       confirmedEnd: 1,
     };
     for (const { candidates } of this.stops.values()) candidates.add(this.oracle.logOf(node));
@@ -110,6 +111,8 @@ export class StopChecker {
   onReceived(node: number, packet: Packet, from: number): void {
     const inbox = this.inboxOf(node);
     const stop = this.stops.get(node);
+    // `poll` sees the end of a drain only after the other packets of the same instant, which the outcome cannot reflect.
+    if (stop !== undefined && this.network.node(node).drainReport !== undefined) return;
     if (isStatusPacket(packet)) {
       const { capabilities } = statusOf(packet);
       inbox.statuses.set(from, { at: this.network.now, capabilities });
@@ -333,9 +336,9 @@ export class StopChecker {
   /** Returns the peers that a node has no reason to count as stopped, whether or not they are running. */
   private listStayingPeers({ node, peers }: Stop): readonly number[] {
     const { features, network } = this;
-    const { statuses, announcements, members, leftEpochs } = this.inboxOf(node);
+    const { statuses, announcements, members, hasSeenLeave } = this.inboxOf(node);
     // A member's peers are the members that it lists. Its seed also counts, until some member announces a stop.
-    const isStopAnnounced = leftEpochs.size > 0 || announcements.size > 0;
+    const isStopAnnounced = hasSeenLeave || announcements.size > 0;
     const isListed = (peer: number): boolean =>
       peer === SEED_NODE ? !isStopAnnounced || members.has(`n${peer}`) : statuses.has(peer) && members.has(`n${peer}`);
     const known = features.has('self-organization')
@@ -354,11 +357,13 @@ export class StopChecker {
   /** Returns whether a node has received the announcement of a stop from every node that could be its peer. */
   private haveAllPeersStopped(node: number): boolean {
     const { network } = this;
-    const { announcements, leftEpochs } = this.inboxOf(node);
+    const { announcements, members } = this.inboxOf(node);
     if (!this.features.has('membership')) return [...network.neighbors(node)].every((peer) => announcements.has(peer));
-    return [...network.names.keys()].every(
-      (other) => other === node || leftEpochs.has(epochOf(network.node(other).origin)),
-    );
+    // Only the latest report counts, because a run that has just crashed can take the name back from its successor.
+    return network.names.every((name, other) => {
+      const member = members.get(name);
+      return other === node || (member?.state === 'left' && member.epoch === epochOf(network.node(other).origin));
+    });
   }
 
   private isOfCurrentRun(node: number, { epoch }: Message): boolean {
