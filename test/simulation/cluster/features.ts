@@ -352,7 +352,10 @@ export class Features {
       // Without extensions, a node that has lost its disk fetches only a few rumors per second on the slower processors,
       // so it would not catch up before the checks time out.
       const hasSlowCatchUp = this.has('no extensions') && this.has('replacement of every member');
-      const rates = hasManyDiscoveries || hasSlowCatchUp ? [500] : [100, 200, 500];
+      // A paused member answers all of those discoveries at once when it resumes. On the slower processors, the burst would
+      // hold up the keepalives of other members for longer than the failure detection allows.
+      const hasResumeBursts = this.has('membership') && this.has('pauses') && this.has('best-effort messages');
+      const rates = hasManyDiscoveries || hasSlowCatchUp || hasResumeBursts ? [500] : [100, 200, 500];
       const packetsPerSecond = drawFrom(random.fork('processors'), rates);
       faults.push({ kind: 'slow', delay: 0, packetsPerSecond, queuePackets: 1_000 });
     }
