@@ -629,6 +629,25 @@ test('removing most members of an emulated cluster at once loses none of their m
   }
 });
 
+test('a stop keeps waiting while a restarted neighbor takes the messages again', { tags: ['slow'] }, () => {
+  const { network, nodes, spawn } = start('plain', 2);
+  publish(nodes[1], 5 * BURST);
+  let neighbor = nodes[0];
+  // Each run of the neighbor ends earlier than the first one, so only the last run gets further than the first.
+  const restartAfter = (count: number, restarts: number): void => {
+    network.queue.put(network.now + 10, () => {
+      if (neighbor.node.log.end < count) return restartAfter(count, restarts);
+      neighbor.stop();
+      neighbor = spawn(0);
+      if (restarts > 1) restartAfter(BURST, restarts - 1);
+    });
+  };
+  restartAfter(3 * BURST, 30);
+  const { reports, duration } = stop(network, nodes[1]);
+  expect(duration).toBeGreaterThan(6_000);
+  expect(reports).toEqual([COMPLETE]);
+});
+
 test('a restarted member declines the history although an empty neighbor answers before its seed', () => {
   const { network, nodes, spawn } = start('membership', 3, { settings: { linkTimeout: 60_000 } });
   nodes[2].stop();
