@@ -76,6 +76,8 @@ export class StopChecker {
   private readonly stops = new Map<number, Stop>();
   /** The time at which the latest stop of each node has ended, or Infinity while that stop is in progress. */
   private readonly stoppedAt = new Map<number, number>();
+  /** The time at which the drain of each node's latest stop has ended. */
+  private readonly drainedAt = new Map<number, number>();
 
   constructor(
     private readonly network: EmulatedEngine,
@@ -140,6 +142,7 @@ export class StopChecker {
     oracle.poll();
     const isCandidate = (log: Log): boolean => log.live !== undefined && !reachability.stopping.has(log.node);
     this.stoppedAt.set(node, Number.POSITIVE_INFINITY);
+    this.drainedAt.delete(node);
     this.stops.set(node, {
       node,
       startedAt: network.now,
@@ -160,6 +163,7 @@ export class StopChecker {
       const outcome = this.network.node(stop.node).drainReport;
       if (outcome === undefined) continue;
       this.stops.delete(stop.node);
+      this.drainedAt.set(stop.node, this.network.now);
       this.privateMessages.check(stop.node);
       this.checkLosses(stop, outcome);
       this.checkFailure(stop, outcome);
@@ -290,13 +294,16 @@ export class StopChecker {
 
   /**
    * Returns the copies that a stop must hand over, and that no remaining neighbor has. The stop does not owe a message
-   * that arrives from a running neighbor after the stop has begun.
+   * that it accepts after it has begun, unless the sender is draining and may therefore rely on the copy.
    */
   private listStranded({ node, startedAt, entryCount, onlyCopies, candidates, responders }: Stop): readonly Copy[] {
     const { oracle, report } = this;
     const { announcements, statuses } = this.inboxOf(node);
-    const isOwed = ({ position, from }: Copy): boolean =>
-      position < entryCount || from === undefined || position >= (announcements.get(from) ?? Number.POSITIVE_INFINITY);
+    const isOwed = ({ position, from, at }: Copy): boolean => {
+      if (position < entryCount || from === undefined) return true;
+      const isAnnounced = position >= (announcements.get(from) ?? Number.POSITIVE_INFINITY);
+      return isAnnounced && at <= (this.drainedAt.get(from) ?? at);
+    };
     const remaining = [...candidates].filter((log) => responders.has(log.node));
     // The node cannot notice in time if the neighbor that has taken a message crashes during the stop. The same holds for a
     // crash just before the stop, if the packets of the neighbor's next run overtake the last confirmation.
