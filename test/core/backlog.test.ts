@@ -221,6 +221,14 @@ describe('Backlog', () => {
     expect(harness.publish(...texts(30)).node.backlogCount).toBe(20);
   });
 
+  test('does not stop a node whose neighbors have died after their last packet has crossed its last rumor', () => {
+    const harness = open().publish(...texts(5));
+    harness.receive(a, vector()).receive(b, vector());
+    harness.run((node) => node.progress.watch('own'));
+    expect(harness.wait(9_000).node.hasFullBacklog).toBe(true);
+    expect(harness.wait(4_000).node.hasFullBacklog).toBe(false);
+  });
+
   test('protects the backlog without a neighbor only during a drain', () => {
     const harness = open().publish(...texts(30));
     const watch = harness.run((node) => node.progress.watch('all'));

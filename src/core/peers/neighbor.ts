@@ -41,7 +41,7 @@ export class Neighbor {
   capabilities = 0;
   /** Time of the peer's last packet, or undefined if there was none. */
   heardAt: number | undefined;
-  /** Time of the first rumor that was sent to the peer since its last packet, if any. */
+  /** Time of the first rumor or ignored progress query that was sent to the peer since its last packet, if any. */
   awaitedSince: number | undefined;
   /** Time at which the peer last responded to a rumor, or 0 if it never has. */
   respondedAt = 0;

@@ -51,6 +51,11 @@ export class Progress {
     return this.outstanding !== undefined;
   }
 
+  /** Whether a query has gone unanswered so often that packet loss is an unlikely cause. */
+  get isIgnored(): boolean {
+    return this.queryCount - (this.outstanding ?? this.queryCount) >= MIN_IGNORED_REPETITIONS;
+  }
+
   /** Records that a query is being sent, and schedules its repetition. */
   onQuery(now: number, timeout: number, maxTimeout: number): void {
     if (this.queryAt === 0) this.attempts = 0;
@@ -79,3 +84,6 @@ export class Progress {
     if (this.outstanding === undefined) this.repeatAt = Math.min(this.repeatAt, repeatAt);
   }
 }
+
+/** Number of repetitions of an unanswered query after which the neighbor counts as ignoring the query. */
+const MIN_IGNORED_REPETITIONS = 4;

@@ -1,7 +1,8 @@
 // Estimates whether a peer is reachable, without sending any packet for that purpose.
 //
 // There are two kinds of evidence:
-// - Every node must acknowledge a rumor. A peer that sends nothing after a rumor was sent to it is unreachable.
+// - Every node must acknowledge a rumor. A peer that sends nothing after a rumor was sent to it is unreachable. The
+//   same holds for a Peerster node that ignores repeated progress queries.
 // - An idle node does not answer a Status, but sends its own Status to one random peer per anti-entropy period. The
 //   rate at which those arrive depends on the sender's settings and number of peers, so it has to be measured. As in
 //   the phi accrual failure detector (Hayashibara et al. 2004), a peer is unreachable if its silence is very unlikely
@@ -57,7 +58,7 @@ function startOf(rate: StatusRate): number {
 /** What a node has observed of one peer. Times are monotonic milliseconds. */
 interface Evidence {
   readonly heardAt: number | undefined;
-  /** Time at which the first rumor since the peer's last packet was sent to the peer, if any. */
+  /** See `Neighbor.awaitedSince`. */
   readonly awaitedSince: number | undefined;
   readonly statusRate: StatusRate;
 }
