@@ -450,7 +450,7 @@ export class ProgressTracker implements Timer {
     // Only a report shows what a neighbor with gaps has. Needless copies ahead of every query could fill the path's queue.
     const offered = progress.isAwaited && neighbor.supports(Capability.gaps) ? [] : ranges;
     progress.onQuery(context.now, queryTimeoutOf(neighbor), maxTimeout);
-    // If the last packet of a dead neighbor has crossed the last rumor, only the queries can reveal its death.
+    // A dead neighbor is otherwise noticed only through an unanswered rumor, and no further rumor may be sent to it.
     if (needsReport && answersQueries(neighbor) && progress.isIgnored) neighbor.awaitedSince ??= context.now;
     if (needsStatus) this.requestStatus(neighbor);
     for (const { origin, lastId } of offered) this.offer(this.parts.rumors.find(origin), lastId, neighbor);

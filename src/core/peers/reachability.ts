@@ -58,7 +58,7 @@ function startOf(rate: StatusRate): number {
 /** What a node has observed of one peer. Times are monotonic milliseconds. */
 interface Evidence {
   readonly heardAt: number | undefined;
-  /** See `Neighbor.awaitedSince`. */
+  /** Time since which the peer has owed a response to a rumor or to a repeated progress query, if it owes one. */
   readonly awaitedSince: number | undefined;
   readonly statusRate: StatusRate;
 }

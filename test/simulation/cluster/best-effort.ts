@@ -63,7 +63,7 @@ export class BestEffortWorkload {
     }
   }
 
-  /** Observes a packet just before a node handles it. Detecting a loop may take up to two rounds. */
+  /** Checks that an arriving best-effort message has not made more hops than two trips around the longest possible loop. */
   onReceived(node: number, packet: Packet): void {
     if (!isBestEffort(packet)) return;
     const label = labelOf(packet.text);

@@ -366,7 +366,7 @@ export class StopChecker {
     const { network } = this;
     const { announcements, members } = this.inboxOf(node);
     if (!this.features.has('membership')) return [...network.neighbors(node)].every((peer) => announcements.has(peer));
-    // Only the latest report counts, because a run that has just crashed can take the name back from its successor.
+    // Only the latest report counts. After a member has left, its crashed earlier run can briefly be listed as alive again.
     return network.names.every((name, other) => {
       const member = members.get(name);
       return other === node || (member?.state === 'left' && member.epoch === epochOf(network.node(other).origin));
