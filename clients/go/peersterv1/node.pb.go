@@ -226,8 +226,9 @@ const (
 	PeerReachability_PEER_REACHABILITY_UNSPECIFIED PeerReachability = 0
 	// The peer has sent a packet, and its silence since then is not unusual.
 	PeerReachability_PEER_REACHABILITY_REACHABLE PeerReachability = 1
-	// The peer has not responded to a rumor, or has been silent for much longer than usual. In the default mode, a
-	// discovered peer is also unreachable once it has finished a graceful stop or has ignored the node's polls.
+	// The peer has not responded to a rumor or to repeated progress queries, or has been silent for much longer than
+	// usual. In the default mode, a discovered peer is also unreachable once it has finished a graceful stop or has
+	// ignored the node's polls.
 	PeerReachability_PEER_REACHABILITY_UNREACHABLE PeerReachability = 2
 	// There is not enough traffic to decide. For example, no rumor has been sent to the peer and no packet has arrived.
 	PeerReachability_PEER_REACHABILITY_UNKNOWN PeerReachability = 3

@@ -212,8 +212,9 @@ export enum PeerReachability {
   /** PEER_REACHABILITY_REACHABLE - The peer has sent a packet, and its silence since then is not unusual. */
   PEER_REACHABILITY_REACHABLE = 1,
   /**
-   * PEER_REACHABILITY_UNREACHABLE - The peer has not responded to a rumor, or has been silent for much longer than usual. In the default mode, a
-   * discovered peer is also unreachable once it has finished a graceful stop or has ignored the node's polls.
+   * PEER_REACHABILITY_UNREACHABLE - The peer has not responded to a rumor or to repeated progress queries, or has been silent for much longer than
+   * usual. In the default mode, a discovered peer is also unreachable once it has finished a graceful stop or has
+   * ignored the node's polls.
    */
   PEER_REACHABILITY_UNREACHABLE = 2,
   /** PEER_REACHABILITY_UNKNOWN - There is not enough traffic to decide. For example, no rumor has been sent to the peer and no packet has arrived. */

@@ -151,8 +151,9 @@ class _PeerReachabilityEnumTypeWrapper(google.protobuf.internal.enum_type_wrappe
     PEER_REACHABILITY_REACHABLE: _PeerReachability.ValueType  # 1
     """The peer has sent a packet, and its silence since then is not unusual."""
     PEER_REACHABILITY_UNREACHABLE: _PeerReachability.ValueType  # 2
-    """The peer has not responded to a rumor, or has been silent for much longer than usual. In the default mode, a
-    discovered peer is also unreachable once it has finished a graceful stop or has ignored the node's polls.
+    """The peer has not responded to a rumor or to repeated progress queries, or has been silent for much longer than
+    usual. In the default mode, a discovered peer is also unreachable once it has finished a graceful stop or has
+    ignored the node's polls.
     """
     PEER_REACHABILITY_UNKNOWN: _PeerReachability.ValueType  # 3
     """There is not enough traffic to decide. For example, no rumor has been sent to the peer and no packet has arrived."""
@@ -165,8 +166,9 @@ PEER_REACHABILITY_UNSPECIFIED: PeerReachability.ValueType  # 0
 PEER_REACHABILITY_REACHABLE: PeerReachability.ValueType  # 1
 """The peer has sent a packet, and its silence since then is not unusual."""
 PEER_REACHABILITY_UNREACHABLE: PeerReachability.ValueType  # 2
-"""The peer has not responded to a rumor, or has been silent for much longer than usual. In the default mode, a
-discovered peer is also unreachable once it has finished a graceful stop or has ignored the node's polls.
+"""The peer has not responded to a rumor or to repeated progress queries, or has been silent for much longer than
+usual. In the default mode, a discovered peer is also unreachable once it has finished a graceful stop or has
+ignored the node's polls.
 """
 PEER_REACHABILITY_UNKNOWN: PeerReachability.ValueType  # 3
 """There is not enough traffic to decide. For example, no rumor has been sent to the peer and no packet has arrived."""

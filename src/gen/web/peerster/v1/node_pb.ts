@@ -3763,8 +3763,9 @@ export enum PeerReachability {
   REACHABLE = 1,
 
   /**
-   * The peer has not responded to a rumor, or has been silent for much longer than usual. In the default mode, a
-   * discovered peer is also unreachable once it has finished a graceful stop or has ignored the node's polls.
+   * The peer has not responded to a rumor or to repeated progress queries, or has been silent for much longer than
+   * usual. In the default mode, a discovered peer is also unreachable once it has finished a graceful stop or has
+   * ignored the node's polls.
    *
    * @generated from enum value: PEER_REACHABILITY_UNREACHABLE = 2;
    */
