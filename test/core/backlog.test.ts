@@ -229,6 +229,22 @@ describe('Backlog', () => {
     expect(harness.wait(4_000).node.hasFullBacklog).toBe(false);
   });
 
+  test('does not count the queries that a neighbor has missed before its last packet', () => {
+    const harness = open().publish(...texts(5));
+    const watchFor = (ms: number) => {
+      const watch = harness.run((node) => node.progress.watch('own'));
+      harness.wait(ms).run(() => watch.cancel());
+    };
+    watchFor(10);
+    harness.receive(a, vector()).receive(b, vector());
+    watchFor(5_000);
+    harness.receive(a, vector()).receive(b, vector()).wait(2_000).clear();
+    watchFor(10);
+    expect(queriesOf(harness).map(({ to }) => to)).toEqual([a, b]);
+    const peers = harness.wait(15_000).node.listPeers();
+    expect(peers.map(({ reachability }) => reachability)).toEqual(['reachable', 'reachable']);
+  });
+
   test('protects the backlog without a neighbor only during a drain', () => {
     const harness = open().publish(...texts(30));
     const watch = harness.run((node) => node.progress.watch('all'));

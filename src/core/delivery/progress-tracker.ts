@@ -450,8 +450,7 @@ export class ProgressTracker implements Timer {
     // Only a report shows what a neighbor with gaps has. Needless copies ahead of every query could fill the path's queue.
     const offered = progress.isAwaited && neighbor.supports(Capability.gaps) ? [] : ranges;
     progress.onQuery(context.now, queryTimeoutOf(neighbor), maxTimeout);
-    // A dead neighbor is otherwise noticed only through an unanswered rumor, and no further rumor may be sent to it.
-    if (needsReport && answersQueries(neighbor) && progress.isIgnored) neighbor.awaitedSince ??= context.now;
+    if (needsReport && answersQueries(neighbor)) peers.onQuerySent(neighbor, progress);
     if (needsStatus) this.requestStatus(neighbor);
     for (const { origin, lastId } of offered) this.offer(this.parts.rumors.find(origin), lastId, neighbor);
     if (needsReport) this.node.delivery.links.open(peer)?.query({ number: progress.queryCount, origins, ranges });

@@ -33,6 +33,7 @@ import { AmplificationLimiter } from './amplification-limiter.js';
 import { type DepartureHost, Departures } from './departures.js';
 import { type Neighbor, NeighborFlag } from './neighbor.js';
 import { PeerTable } from './peer-table.js';
+import type { Progress } from './progress.js';
 import { addSample, estimateReachability, type Reachability, startRate } from './reachability.js';
 import { RoundTripTime } from './round-trip-time.js';
 
@@ -137,6 +138,14 @@ export class Peers extends PeerTable {
     if (neighbor !== undefined) neighbor.awaitedSince ??= now;
   }
 
+  /**
+   * Records that a progress query was sent to a peer that must answer it. Without this evidence, a dead peer to which no
+   * further rumor is sent would stay reachable.
+   */
+  onQuerySent(neighbor: Neighbor, progress: Progress): void {
+    if (++progress.ignoredCount >= MIN_IGNORED_QUERIES) neighbor.awaitedSince ??= this.context.now;
+  }
+
   /** Updates the evidence of a peer's reachability with a packet, before its receive time is recorded. */
   private updateEvidence(neighbor: Neighbor, packet: Packet): void {
     const { now } = this.context;
@@ -150,6 +159,7 @@ export class Peers extends PeerTable {
       neighbor.statusRate = addSample(neighbor.statusRate, now);
     if (isAwaited) neighbor.respondedAt = now;
     neighbor.awaitedSince = undefined;
+    if (neighbor.progress !== undefined) neighbor.progress.ignoredCount = 0;
   }
 
   /**
@@ -600,6 +610,9 @@ const MAX_NAME_FIELDS_BYTES = LIMITS.nameBytes + 16;
 
 /** Number of probe timeouts without a checkpoint after which a peer's stream counts as ended. */
 const MAX_STREAM_SILENCE_TIMEOUTS = 4;
+
+/** Number of consecutive unanswered progress queries for which packet loss is an unlikely cause. */
+const MIN_IGNORED_QUERIES = 5;
 
 /** Time after a rumor during which Statuses are not counted as anti-entropy, because rumors trigger Statuses. */
 const RUMOR_ECHO_MS = 1_000;

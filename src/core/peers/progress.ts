@@ -35,6 +35,8 @@ export class Progress {
   isPrompted = false;
   /** Number of queries that have been sent, which is also the number of the latest query. */
   queryCount = 0;
+  /** Number of queries that have been sent since the neighbor's last packet. `Peers` maintains this count. */
+  ignoredCount = 0;
   /** Number of the first transmission of the outstanding query, if any. */
   private outstanding: number | undefined;
   private repeatAt = 0;
@@ -49,11 +51,6 @@ export class Progress {
   /** Whether a query is unanswered, so that the next query repeats it. */
   get isAwaited(): boolean {
     return this.outstanding !== undefined;
-  }
-
-  /** Whether a query has gone unanswered so often that packet loss is an unlikely cause. */
-  get isIgnored(): boolean {
-    return this.queryCount - (this.outstanding ?? this.queryCount) >= MIN_IGNORED_REPETITIONS;
   }
 
   /** Records that a query is being sent, and schedules its repetition. */
@@ -84,6 +81,3 @@ export class Progress {
     if (this.outstanding === undefined) this.repeatAt = Math.min(this.repeatAt, repeatAt);
   }
 }
-
-/** Number of repetitions of an unanswered query after which the neighbor counts as ignoring the query. */
-const MIN_IGNORED_REPETITIONS = 4;
