@@ -116,6 +116,8 @@ export class Oracle {
   private readonly privateIds = new Map<string, number>();
   private readonly checker = new HistoryChecker();
   private readonly idReuse = new IdReuse();
+  /** The time at which each node last dropped a packet because its write buffer was full. */
+  private readonly backpressureAt: number[] = [];
   private readonly acknowledged: CheckedMessage[] = [];
   private readonly messages = new Map<string, Message>();
   /** The latest log of each node. */
@@ -228,23 +230,28 @@ export class Oracle {
     const { network, report, traffic } = this;
     report.note('reused ID', `n${node} reuses its ID ${id}`);
     // Without extensions, a neighbor sends no offers, and the rumors of other origins can delay the node's own. Through a
-    // queue, the delay can also outlast the longer wait that follows the first response.
+    // queue or a full write buffer, the delay can also outlast the longer wait that follows the first response.
     const { features } = this;
     const isUnordered = features.has('no extensions');
-    const wasQueued = traffic.maxQueuingMs(node, startedAt) > 0;
+    const wasCongested = this.isCongestedSince(node, startedAt);
     const wasSlow = 2 * traffic.maxTransitMs(node, startedAt) >= features.settings.idRecoveryTimeout;
     const mayBeLate = hasResponse
-      ? isUnordered && wasQueued
-      : isUnordered || wasQueued || wasSlow || traffic.hasLostDatagram(node, startedAt);
+      ? isUnordered && wasCongested
+      : isUnordered || wasCongested || wasSlow || traffic.hasLostDatagram(node, startedAt);
     const isKnownToAll =
       this.listWitnesses(node, id, startedAt).length >= Math.max(1, [...network.neighbors(node)].length);
     if (isKnownToAll && !report.exempts('late response about used IDs', mayBeLate))
       report.fail('ID recovery', `n${node} reused its ID ${id}, which all of its neighbors had received`);
-    // If the link's queue is full, the fetch of the earlier messages can take any amount of time.
+    // If a queue or the write buffer is full, the fetch of the earlier messages can take any amount of time.
     const isOverdue = this.listWitnesses(node, id, network.now - MAX_RECOVERY_MS).length > 0;
-    const isCongested = traffic.maxQueuingMs(node, network.now - MAX_RECOVERY_MS) > 0;
+    const isCongested = this.isCongestedSince(node, network.now - MAX_RECOVERY_MS);
     if (isOverdue && !report.exempts('slow recovery of used IDs', isCongested))
       report.fail('ID recovery', `n${node} still reuses its ID ${id}, which a reachable neighbor has long had`);
+  }
+
+  /** Returns whether a queue or a full write buffer has delayed a node's packets since the time `at`. */
+  private isCongestedSince(node: number, at: number): boolean {
+    return this.traffic.maxQueuingMs(node, at) > 0 || (this.backpressureAt[node] ?? Number.NEGATIVE_INFINITY) >= at;
   }
 
   /** Returns the neighbors that have been reachable, and have had a node's ID or a later one, since the time `since`. */
@@ -445,6 +452,11 @@ export class Oracle {
     if (!this.features.has('course mode')) return;
     if (id === 0 || id !== this.privateIds.get(text)) this.privateRecipients.delete(text);
     this.privateIds.set(text, id);
+  }
+
+  /** Observes that a node has dropped a packet as `busy`. */
+  onBusy(node: number): void {
+    if (this.network.node(node).log.isWriteBufferFull) this.backpressureAt[node] = this.network.now;
   }
 
   private onPrivateReceived(node: number, text: string): void {

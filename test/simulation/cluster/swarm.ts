@@ -316,6 +316,7 @@ class Swarm {
   private onEvent(node: number, event: NodeEvent): void {
     this.bestEffort.onEvent(node, event);
     if (event.kind === 'private') this.oracle.onPrivatePacket(event.message);
+    if (event.kind === 'dropped' && event.reason === 'busy') this.oracle.onBusy(node);
     if (event.kind === 'name-conflict' && !this.features.has('course mode')) this.checkConflict(node, event.rumor);
     if (event.kind === 'join-refused') this.report.fail('membership', `n${node} was refused: ${event.reason}`);
     if (event.kind !== 'member' || event.reason === 'joined') return;
