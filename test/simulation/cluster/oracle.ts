@@ -628,18 +628,29 @@ export class Oracle {
   /**
    * Returns whether a node cannot learn of a silent origin's message. A node whose version vector omits the origin gets
    * no offer of a tombstone. It does not scan for tombstones if it has set `joinHistory` (T18), and does not scan again
-   * after it has removed the origin itself. The nodes behind it then miss the message too.
+   * after it has removed the origin itself. Its scan also misses an origin that a neighbor skips later, and may then
+   * remove at once. The nodes behind it then miss the message too.
    */
   private isHiddenFrom(node: number, message: Message): boolean {
     if (!this.mayExpire(message)) return false;
-    const { network } = this;
+    const { network, reachability } = this;
     const origin = joinOrigin(message.origin, message.epoch);
     const hasOrigin = (other: number): boolean => network.vector(other).some(({ identifier }) => identifier === origin);
     const missesTombstones = !hasOrigin(node) && (this.logOf(node).mayDecline || network.node(node).nextId(origin) > 1);
+    const hasSkippedAfterScan = (other: number): boolean =>
+      this.logOf(other).entries.some(
+        ({ gap, at }) =>
+          gap !== undefined &&
+          covers(gap, message) &&
+          this.mayExpire(message, at) &&
+          reachability.listNeighborsSince(node, at).includes(other),
+      );
+    const isHiddenBy = (other: number): boolean =>
+      !hasOrigin(other) && (missesTombstones || hasSkippedAfterScan(other));
     // A neighbor that is missing the message too is checked on its own.
-    return this.reachability
+    return reachability
       .listNeighborsSince(node, network.now)
-      .every((other) => network.node(other).nextId(origin) <= message.id || (missesTombstones && !hasOrigin(other)));
+      .every((other) => network.node(other).nextId(origin) <= message.id || isHiddenBy(other));
   }
 
   /** Runs the checks that need the whole run. */
@@ -735,6 +746,11 @@ export function hasCopy({ entries }: Log, wanted: Message): boolean {
 /** Returns whether a log has, or once had, a gap that covers a message. */
 export function hasSkipped({ entries }: Log, message: Message): boolean {
   return entries.some(({ gap }) => gap !== undefined && covers(gap, message));
+}
+
+/** Returns whether a log has a gap in a message's epoch after that message. */
+export function hasSkippedLater({ entries }: Log, { epoch, id }: Message): boolean {
+  return entries.some(({ gap }) => gap?.epoch === epoch && gap.firstId > id);
 }
 
 export function hasPassed(log: Log, message: Message): boolean {

@@ -24,7 +24,17 @@ import {
 import type { MessageLog } from '../../../src/core/rumors/log.js';
 import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import { type Features, SEED_NODE } from './features.js';
-import { type Copy, describe, hasCopy, hasPassed, hasSkipped, type Log, type Message, type Oracle } from './oracle.js';
+import {
+  type Copy,
+  describe,
+  hasCopy,
+  hasPassed,
+  hasSkippedLater,
+  hasSkipped,
+  type Log,
+  type Message,
+  type Oracle,
+} from './oracle.js';
 import type { PrivateMessageChecker } from './private-messages.js';
 import { MIN_REACHABLE_MS, type Reachability } from './reachability.js';
 import { formatTime, type Report } from './report.js';
@@ -281,7 +291,8 @@ export class StopChecker {
     const hasAll = (peer: number): boolean => {
       const copies = oracle.listRetained(peer).filter(({ at }) => at <= network.now - MIN_REACHABLE_MS);
       const messages = new Set(copies.map(({ message }) => message));
-      return unsaved.every((message) => messages.has(message));
+      // A progress report lists only the IDs after an origin's last gap.
+      return unsaved.every((message) => messages.has(message) && !hasSkippedLater(oracle.logOf(peer), message));
     };
     const keeper = this.listUndisturbed(stop).find((peer) => responders.has(peer) && hasAll(peer));
     if (keeper !== undefined) return `its neighbor n${keeper} has long had every message`;
