@@ -29,8 +29,8 @@ import {
   describe,
   hasCopy,
   hasPassed,
-  hasSkippedLater,
   hasSkipped,
+  hasSkippedLater,
   type Log,
   type Message,
   type Oracle,
@@ -50,6 +50,8 @@ const MAX_REORDERING_MS = 1_000;
 interface Inbox {
   /** For each peer, the arrival time and the capabilities of its latest Status. */
   readonly statuses: Map<number, { readonly at: number; readonly capabilities: number }>;
+  /** For each peer, the time at which the node last removed it and thereby forgot its earlier packets. */
+  readonly unlinkedAt: Map<number, number>;
   /** For each peer whose latest Status announces a stop, the length of the node's log when the announcement arrived. */
   readonly announcements: Map<number, number>;
   /** The latest state of each member that the node has reported, by name. */
@@ -104,6 +106,11 @@ export class StopChecker {
         this.inboxOf(node).members.set(event.member.name, event.member);
         if (event.reason === 'left') this.inboxOf(node).hasSeenLeave = true;
       },
+      onLinkChange: (at, a, b, isUp) => {
+        if (isUp) return;
+        this.inboxes[a]?.unlinkedAt.set(b, at);
+        this.inboxes[b]?.unlinkedAt.set(a, at);
+      },
     });
   }
 
@@ -111,6 +118,7 @@ export class StopChecker {
   onStarted(node: number): void {
     this.inboxes[node] = {
       statuses: new Map(),
+      unlinkedAt: new Map(),
       announcements: new Map(),
       members: new Map(),
       hasSeenLeave: false,
@@ -257,10 +265,12 @@ export class StopChecker {
       report.count('a stop fails if its rule requires it');
       if (!isFailure) report.fail('handover', `the stop of n${node} succeeded without ${describe(lost)}`);
     }
+    const { statuses, unlinkedAt } = this.inboxOf(node);
     // A member stops waiting for another member as soon as it reports that member as failed.
     const isAwaited = (peer: number): boolean =>
       !this.features.has('membership') &&
-      (this.inboxOf(node).statuses.get(peer)?.at ?? Number.NEGATIVE_INFINITY) > network.now - MIN_SILENCE_MS;
+      (statuses.get(peer)?.at ?? Number.NEGATIVE_INFINITY) >
+        Math.max(network.now - MIN_SILENCE_MS, unlinkedAt.get(peer) ?? 0);
     const awaited = lost ?? (staying.some(isAwaited) ? acceptable[0] : undefined);
     if (awaited === undefined) return;
     report.count('a stop waits for a silent peer');
