@@ -29,7 +29,7 @@ const LATER_FEATURES: readonly Feature[] = ['best-effort messages', ...RARE_STAT
 const FURTHER_SEEDS = [
   4011, 4014, 4027, 4069, 50118, 50153, 50193, 50202, 50225, 50309, 50312, 120900002, 125001206, 50976, 51151,
   119002394, 50315, 120900091, 135000347, 143101485, 143101631, 143200621, 143202711, 143202861, 143203476, 143206410,
-  143302234, 143302744, 143303822,
+  143302234, 143302744, 143303822, 143305365,
 ];
 
 /** The seeds that `make test-all` runs. Together, they must exercise every feature, capacity and kind of event. */

@@ -60,6 +60,8 @@ interface Inbox {
   hasSeenLeave: boolean;
   /** One more than the highest ID of this run that a peer without gaps has confirmed. */
   confirmedEnd: number;
+  /** Like `confirmedEnd`, but for any peer. A second confirmation of the lower IDs may be no progress. */
+  reportedEnd: number;
 }
 
 /** A stop whose drain has not ended yet. */
@@ -123,6 +125,7 @@ export class StopChecker {
       members: new Map(),
       hasSeenLeave: false,
       confirmedEnd: 1,
+      reportedEnd: 1,
     };
     for (const { candidates } of this.stops.values()) candidates.add(this.oracle.logOf(node));
   }
@@ -144,12 +147,14 @@ export class StopChecker {
         stop?.responders.delete(from);
       }
     }
+    const nextId = findNextId(packet, this.network.node(node).origin) ?? 1;
+    const { reportedEnd } = inbox;
+    inbox.reportedEnd = Math.max(reportedEnd, nextId);
     // The next ID of a peer with gaps does not show which messages the peer has.
     const { capabilities = Capability.gaps } = inbox.statuses.get(from) ?? {};
     if ((capabilities & Capability.gaps) !== 0 || !this.network.areLinked(node, from)) return;
-    const nextId = findNextId(packet, this.network.node(node).origin) ?? 1;
     if (nextId <= inbox.confirmedEnd) return;
-    const isNew = ({ message: { id } }: Copy): boolean => inbox.confirmedEnd <= id && id < nextId;
+    const isNew = ({ message: { id } }: Copy): boolean => reportedEnd <= id && id < nextId;
     if (stop?.responders.has(from) && stop.onlyCopies.some(isNew)) stop.progressAt = this.network.now;
     inbox.confirmedEnd = nextId;
   }
