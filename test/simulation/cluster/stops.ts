@@ -298,7 +298,9 @@ export class StopChecker {
     if (this.haveAllPeersStopped(node)) return 'all peers have announced their stop';
     const { held, givenUp } = this.privateMessages.count(node);
     if (held > 0 || givenUp > stop.givenUpCount) return undefined;
-    const unsaved = this.selectUnsaved(node, oracle.listRetained(node));
+    // When the drain ends, the node releases the messages that it has kept outside its log.
+    const kept = stop.onlyCopies.filter(({ message }) => message.receivedAt.size === 1);
+    const unsaved = this.selectUnsaved(node, [...kept, ...oracle.listRetained(node)]);
     if (unsaved.length === 0) return 'no message is left only in memory';
     const { confirmedEnd } = this.inboxOf(node);
     const isConfirmed = unsaved.every((message) => !this.isOfCurrentRun(node, message) || message.id < confirmedEnd);
