@@ -454,7 +454,7 @@ export class Oracle {
     this.privateIds.set(text, id);
   }
 
-  /** Observes that a node has dropped a packet as `busy`. */
+  /** Handles a packet that a node has dropped with the reason `busy`. Records the time if the write buffer is full. */
   onBusy(node: number): void {
     if (this.network.node(node).log.isWriteBufferFull) this.backpressureAt[node] = this.network.now;
   }
@@ -748,7 +748,7 @@ export function hasSkipped({ entries }: Log, message: Message): boolean {
   return entries.some(({ gap }) => gap !== undefined && covers(gap, message));
 }
 
-/** Returns whether a log has a gap in a message's epoch after that message. */
+/** Returns whether a log has a gap that covers higher IDs of the same epoch as a message. */
 export function hasSkippedLater({ entries }: Log, { epoch, id }: Message): boolean {
   return entries.some(({ gap }) => gap?.epoch === epoch && gap.firstId > id);
 }

@@ -50,7 +50,7 @@ const MAX_REORDERING_MS = 1_000;
 interface Inbox {
   /** For each peer, the arrival time and the capabilities of its latest Status. */
   readonly statuses: Map<number, { readonly at: number; readonly capabilities: number }>;
-  /** For each peer, the time at which the node last removed it and thereby forgot its earlier packets. */
+  /** The time of each peer's latest removal. After a removal, the node no longer records that it has heard the peer. */
   readonly unlinkedAt: Map<number, number>;
   /** For each peer whose latest Status announces a stop, the length of the node's log when the announcement arrived. */
   readonly announcements: Map<number, number>;
@@ -60,7 +60,7 @@ interface Inbox {
   hasSeenLeave: boolean;
   /** One more than the highest ID of this run that a peer without gaps has confirmed. */
   confirmedEnd: number;
-  /** Like `confirmedEnd`, but for any peer. A second confirmation of the lower IDs may be no progress. */
+  /** The highest next ID that any peer has reported for this run. Confirming a lower ID does not count as progress. */
   reportedEnd: number;
 }
 
@@ -298,7 +298,7 @@ export class StopChecker {
     if (this.haveAllPeersStopped(node)) return 'all peers have announced their stop';
     const { held, givenUp } = this.privateMessages.count(node);
     if (held > 0 || givenUp > stop.givenUpCount) return undefined;
-    // When the drain ends, the node releases the messages that it has kept outside its log.
+    // Unsent messages that the log has evicted are discarded when the drain ends, so `listRetained` omits them.
     const kept = stop.onlyCopies.filter(({ message }) => message.receivedAt.size === 1);
     const unsaved = this.selectUnsaved(node, [...kept, ...oracle.listRetained(node)]);
     if (unsaved.length === 0) return 'no message is left only in memory';
