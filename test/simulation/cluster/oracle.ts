@@ -116,7 +116,7 @@ export class Oracle {
   private readonly privateIds = new Map<string, number>();
   private readonly checker = new HistoryChecker();
   private readonly idReuse = new IdReuse();
-  /** The time at which each node last dropped a packet because its write buffer was full. */
+  /** The time at which each node without extensions last dropped a packet because its write buffer was full. */
   private readonly backpressureAt: number[] = [];
   private readonly acknowledged: CheckedMessage[] = [];
   private readonly messages = new Map<string, Message>();
@@ -456,6 +456,8 @@ export class Oracle {
 
   /** Handles a packet that a node has dropped with the reason `busy`. Records the time if the write buffer is full. */
   onBusy(node: number): void {
+    // With extensions, a node recovers its IDs from Statuses and offers, which a full write buffer never drops.
+    if (!this.features.has('no extensions')) return;
     if (this.network.node(node).log.isWriteBufferFull) this.backpressureAt[node] = this.network.now;
   }
 
@@ -636,7 +638,8 @@ export class Oracle {
     const { network, reachability } = this;
     const origin = joinOrigin(message.origin, message.epoch);
     const hasOrigin = (other: number): boolean => network.vector(other).some(({ identifier }) => identifier === origin);
-    const missesTombstones = !hasOrigin(node) && (this.logOf(node).mayDecline || network.node(node).nextId(origin) > 1);
+    const isNewOrigin = network.node(node).nextId(origin) <= 1;
+    const missesTombstones = !hasOrigin(node) && (this.logOf(node).mayDecline || !isNewOrigin);
     const hasSkippedAfterScan = (other: number): boolean =>
       this.logOf(other).entries.some(
         ({ gap, at }) =>
@@ -646,7 +649,7 @@ export class Oracle {
           reachability.listNeighborsSince(node, at).includes(other),
       );
     const isHiddenBy = (other: number): boolean =>
-      !hasOrigin(other) && (missesTombstones || hasSkippedAfterScan(other));
+      !hasOrigin(other) && (missesTombstones || (isNewOrigin && hasSkippedAfterScan(other)));
     // A neighbor that is missing the message too is checked on its own.
     return reachability
       .listNeighborsSince(node, network.now)

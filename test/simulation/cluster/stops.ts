@@ -60,7 +60,7 @@ interface Inbox {
   hasSeenLeave: boolean;
   /** One more than the highest ID of this run that a peer without gaps has confirmed. */
   confirmedEnd: number;
-  /** The highest next ID that any peer has reported for this run. Confirming a lower ID does not count as progress. */
+  /** The highest next ID that any peer has reported for this run. The peer may have skipped the lower IDs. */
   reportedEnd: number;
 }
 
@@ -154,7 +154,11 @@ export class StopChecker {
     const { capabilities = Capability.gaps } = inbox.statuses.get(from) ?? {};
     if ((capabilities & Capability.gaps) !== 0 || !this.network.areLinked(node, from)) return;
     if (nextId <= inbox.confirmedEnd) return;
-    const isNew = ({ message: { id } }: Copy): boolean => reportedEnd <= id && id < nextId;
+    // A second confirmation is no progress, and the first may have come from a peer with gaps.
+    const mayBeConfirmed = ({ id, receivedAt }: Message): boolean =>
+      id < inbox.confirmedEnd ||
+      (id < reportedEnd && [...receivedAt.keys()].some((other) => other !== node && other !== from));
+    const isNew = ({ message }: Copy): boolean => message.id < nextId && !mayBeConfirmed(message);
     if (stop?.responders.has(from) && stop.onlyCopies.some(isNew)) stop.progressAt = this.network.now;
     inbox.confirmedEnd = nextId;
   }
@@ -302,14 +306,17 @@ export class StopChecker {
     const kept = stop.onlyCopies.filter(({ message }) => message.receivedAt.size === 1);
     const unsaved = this.selectUnsaved(node, [...kept, ...oracle.listRetained(node)]);
     if (unsaved.length === 0) return 'no message is left only in memory';
-    const { confirmedEnd } = this.inboxOf(node);
+    const { confirmedEnd, statuses } = this.inboxOf(node);
     const isConfirmed = unsaved.every((message) => !this.isOfCurrentRun(node, message) || message.id < confirmedEnd);
     if (isConfirmed && responders.size === 0) return 'every message was confirmed and no neighbor responds';
     const hasAll = (peer: number): boolean => {
       const copies = oracle.listRetained(peer).filter(({ at }) => at <= network.now - MIN_REACHABLE_MS);
       const messages = new Set(copies.map(({ message }) => message));
-      // A progress report lists only the IDs after an origin's last gap.
-      return unsaved.every((message) => messages.has(message) && !hasSkippedLater(oracle.logOf(peer), message));
+      if (!unsaved.every((message) => messages.has(message))) return false;
+      // A progress report lists only the IDs after an origin's last gap. The node waits for its other peers to confirm
+      // the earlier IDs.
+      const isOnlyPeer = [...stop.peers, ...statuses.keys()].every((other) => other === peer);
+      return isOnlyPeer || !unsaved.some((message) => hasSkippedLater(oracle.logOf(peer), message));
     };
     const keeper = this.listUndisturbed(stop).find((peer) => responders.has(peer) && hasAll(peer));
     if (keeper !== undefined) return `its neighbor n${keeper} has long had every message`;
