@@ -9,8 +9,8 @@ import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import { type DeliveryObstacleFinder, formatFaults, formatObstacle, linkLoss } from './missing-rumors.js';
 import {
   type Exchange,
+  type Flow,
   type Hop,
-  isBehindLostReply,
   isOnLink,
   isProcessing,
   type PendingBlock,
@@ -106,7 +106,7 @@ export class UnicastDiagnoser {
       const last = served.find((each) => each.source === source);
       diagnoses.set(
         source,
-        block === undefined ? this.diagnoseIdle(node, source, last) : await this.diagnoseBlock(block, metahash),
+        block === undefined ? this.diagnoseIdle(node, source, last) : await this.diagnoseBlock(block, download),
       );
     }
     if (diagnoses.size > 0) return diagnoses;
@@ -122,35 +122,38 @@ export class UnicastDiagnoser {
     return { status: 'in-flight', path: this.pathOfExchange(last), cause: 'blocks are arriving' };
   }
 
-  /** Diagnoses the latest request for a block or, while that request is in flight or stuck, the request before it. */
-  private async diagnoseBlock(block: PendingBlock, metahash: string): Promise<Diagnosis> {
-    const latest = await this.diagnoseExchange(block, block.latest, metahash);
-    const isStuck = latest.status === 'no-route' && isBehindLostReply(block);
-    if ((latest.status !== 'in-flight' && !isStuck) || block.previous === undefined) return latest;
-    return this.diagnoseExchange(block, block.previous, metahash);
+  /** Diagnoses the latest request for a block or, while that request is in flight, the request before it. */
+  private async diagnoseBlock(block: PendingBlock, download: TracedDownload): Promise<Diagnosis> {
+    const latest = await this.diagnoseExchange(block, block.latest, download);
+    if (latest.status !== 'in-flight' || block.previous === undefined) return latest;
+    return this.diagnoseExchange(block, block.previous, download);
   }
 
   private async diagnoseExchange(
-    { node, source }: PendingBlock,
+    block: PendingBlock,
     exchange: Exchange,
-    metahash: string,
+    download: TracedDownload,
   ): Promise<Diagnosis> {
+    const { node, source } = block;
+    const { metahash, startedAt } = download;
+    const { requests, replies } = flowsOf(block);
     const request = this.follow(exchange.request, node, source, 'the request');
-    const { path } = request;
+    // The reply may belong to an earlier request, so the latest request need not have reached the source.
+    const path = exchange.reply.length > 0 ? this.pathOfArrived(exchange.request, requests) : request.path;
     const lacksFile = (cause: string): Diagnosis => ({ status: 'file-not-found', path, cause });
     if (exchange.isEmpty) return lacksFile(`${source} replied that it does not have the requested block`);
     if (exchange.reply.length > 0) {
-      const reply = this.follow(exchange.reply, source, node, 'the reply');
+      const reply = this.withLastDeparture(this.follow(exchange.reply, source, node, 'the reply'), replies, startedAt);
       // The block is pending although its reply arrived if the node was paused at the time.
       const status = reply.status === 'arrived' ? 'in-flight' : reply.status;
-      return { ...reply, status, path: [...path, ...reply.path.slice(path.at(-1) === source ? 1 : 0)] };
+      return { ...reply, status, path: [...path, ...reply.path.slice(reply.path[0] === source ? 1 : 0)] };
     }
     const arrival = this.findArrival(exchange.request, source);
-    if (arrival === undefined) return request;
+    if (arrival === undefined) return this.withLastDeparture(request, requests, startedAt);
     if (isProcessing(arrival, this.engine.time))
       return { status: 'in-flight', path, cause: `${source} is handling the request` };
     const stored = await this.findFile(source, metahash);
-    if (stored === 'all') return this.diagnoseNoRoute(path, node);
+    if (stored === 'all') return this.withLastDeparture(this.diagnoseNoRoute(path, node), replies, startedAt);
     if (stored === 'some') return lacksFile(`${source} has only part of the file`);
     if (stored === 'none') return lacksFile(`${source} does not have the file`);
     return (
@@ -159,12 +162,34 @@ export class UnicastDiagnoser {
     );
   }
 
-  private pathOfExchange({ node, source, latest, previous }: PendingBlock): readonly string[] {
-    const namesOf = (hops: readonly Hop[]) => traceBack(hops, farthestOf(hops)).map(({ to }) => this.nameOf(to));
-    // A reply that waited in a queue may arrive after its request has been repeated.
-    const request = namesOf([...(previous?.request ?? []), ...latest.request]);
-    const reply = namesOf([...(previous?.reply ?? []), ...latest.reply]);
-    return [node, ...(request.at(-1) === source ? request : [...request, source]), ...reply];
+  /**
+   * Corrects the diagnosis of a request or reply that a node has not forwarded. A link sends no duplicate while it waits
+   * for a report about the first copy, so the node's latest packet since the time `since` shows whether it has a route.
+   */
+  private withLastDeparture(diagnosis: Diagnosis, flow: Flow, since: number): Diagnosis {
+    const { status, path } = diagnosis;
+    const from = path.at(-1) as string;
+    const hop = status === 'no-route' ? this.tracer.lastDeparture(flow, from) : undefined;
+    if (hop === undefined || hop.sentAt < since) return diagnosis;
+    const [subject, to] = [flow.kind === 'dataReply' ? 'the reply' : 'the request', this.nameOf(hop.to)];
+    if (hop.fate === 'dropped')
+      return { ...diagnoseLoss(hop, `${subject} was lost`, from, to), path, link: { a: from, b: to } };
+    if (this.engine.time.now - hop.arrivesAt > ACTIVE_TIME_MS) return diagnosis;
+    return { status: 'in-flight', path, cause: `${subject} is probably queued at ${from}` };
+  }
+
+  private pathOfExchange(block: PendingBlock): readonly string[] {
+    const { requests, replies } = flowsOf(block);
+    const { request, reply } = block.latest;
+    return [...this.pathOfArrived(request, requests), ...this.pathOfArrived(reply, replies).slice(1)];
+  }
+
+  /** Returns the path of a packet that has arrived. Uses the flow's latest packet if `hops` lacks the arrival. */
+  private pathOfArrived(hops: readonly Hop[], flow: Flow): readonly string[] {
+    const { origin, destination } = flow;
+    const arrival = this.findArrival(hops, destination) ?? this.tracer.lastArrival(flow, destination);
+    const relays = traceBack(hops, arrival).slice(0, -1);
+    return [origin, ...relays.map(({ to }) => this.nameOf(to)), destination];
   }
 
   /** Follows a packet to the place where it ended. `subject` names the packet in the cause. */
@@ -254,6 +279,13 @@ export class UnicastDiagnoser {
   }
 }
 
+function flowsOf({ node, source }: PendingBlock): { readonly requests: Flow; readonly replies: Flow } {
+  return {
+    requests: { kind: 'dataRequest', origin: node, destination: source },
+    replies: { kind: 'dataReply', origin: source, destination: node },
+  };
+}
+
 function lastSentAt({ latest }: PendingBlock): number {
   return latest.request[0]?.sentAt ?? Number.NEGATIVE_INFINITY;
 }
@@ -268,7 +300,7 @@ function traceBack(hops: readonly Hop[], last: Hop | undefined): readonly Hop[] 
   if (last === undefined) return [];
   const incoming = hops.filter(({ to, hopLimit }) => to === last.from && hopLimit > last.hopLimit);
   const received = incoming.filter(({ fate }) => fate === 'received');
-  return [...traceBack(hops, farthestOf(received.length > 0 ? received : incoming)), last];
+  return [...traceBack(hops, farthestOf(received.length > 0 ? received : incoming) ?? last.predecessor), last];
 }
 
 function diagnoseLoss({ fate, faults: active }: Hop, lost: string, from: string, to: string): Omit<Diagnosis, 'path'> {

@@ -34,6 +34,8 @@ const MAX_PENDING_BLOCKS = 4_096;
 const MAX_SOURCES_PER_BLOCK = 8;
 /** Maximum number of hops to retain per packet. Relays cap the hop limit at 255, and the rest allows for detours. */
 const MAX_HOPS = 300;
+/** Maximum number of pairs of a flow and a node for which the latest hops are retained. */
+const MAX_FLOW_NODES = 10_000;
 /** Time that a node on real sockets may take to forward or answer a packet, in milliseconds. */
 const PROCESSING_TIME_MS = 250;
 
@@ -49,7 +51,15 @@ export interface Hop {
   fate: 'received' | 'dropped' | 'unlinked' | 'receiver-down' | 'buffered';
   /** The faults that were active on the link when the packet was sent. */
   readonly faults: readonly ActiveFault[];
+  /**
+   * The latest hop that had brought a packet of the same flow to `from`. It completes the path of a packet whose
+   * own earlier hops were discarded, because a retransmission has replaced them or the packet's block has arrived.
+   */
+  readonly predecessor: Hop | undefined;
 }
+
+/** Identifies the packets that take the same route. */
+export type Flow = Pick<PrivateMessage | DataRequest | DataReply, 'kind' | 'origin' | 'destination'>;
 
 export interface TracedMessage {
   readonly origin: string;
@@ -85,15 +95,6 @@ export interface PendingBlock {
   previous: Exchange | undefined;
 }
 
-/**
- * Returns whether the latest reply has stopped at the node whose link lost the previous reply. A link does not send a
- * block again while it is waiting for a report about that block, so the earlier loss explains both replies.
- */
-export function isBehindLostReply({ latest, previous }: PendingBlock): boolean {
-  const [last, lost] = [latest.reply.at(-1), previous?.reply.at(-1)];
-  return last?.fate === 'received' && lost?.fate === 'dropped' && lost.from === last.to;
-}
-
 /** A download that was started through the network's API. */
 export interface TracedDownload {
   readonly node: string;
@@ -118,6 +119,9 @@ export class UnicastTracer implements NetworkObserver {
   private readonly pending = new Map<string, PendingBlock[]>();
   /** The block that arrived last, for each pair of a downloading node and a source. */
   private readonly served = new Map<string, PendingBlock>();
+  /** The latest hops to and from each node, keyed by `flowKey`. */
+  private readonly arrivals = new Map<string, Hop>();
+  private readonly departures = new Map<string, Hop>();
 
   /** Reassemble all sent fragments, and only those that were not dropped, for each link. */
   private readonly sentFragments = new Reassembler<string>();
@@ -150,12 +154,24 @@ export class UnicastTracer implements NetworkObserver {
 
   /** Returns the blocks that `node` has requested and not received. */
   pendingBlocks(node: string): readonly PendingBlock[] {
-    return [...this.pending.values()].flat().filter((block) => block.node === node);
+    // A record without the node's own hop comes from a duplicate that was in transit when its block arrived.
+    const isOwn = ({ from }: Hop): boolean => this.engine.names[from] === node;
+    return [...this.pending.values()].flat().filter((block) => block.node === node && block.latest.request.some(isOwn));
   }
 
   /** Returns the last block that `node` received from each of its sources. */
   servedBlocks(node: string): readonly PendingBlock[] {
     return [...this.served.values()].filter((block) => block.node === node);
+  }
+
+  /** Returns the latest hop that has brought a packet of a flow to `node`. */
+  lastArrival(flow: Flow, node: string): Hop | undefined {
+    return this.arrivals.get(flowKey(flow, node));
+  }
+
+  /** Returns the latest hop over which `node` has sent a packet of a flow, even if the packet was lost. */
+  lastDeparture(flow: Flow, node: string): Hop | undefined {
+    return this.departures.get(flowKey(flow, node));
   }
 
   onPacket(
@@ -188,6 +204,8 @@ export class UnicastTracer implements NetworkObserver {
   private onHop(at: number, from: number, to: number, delay: number, packet: WirePacket | undefined): void {
     if (packet?.kind !== 'private' && packet?.kind !== 'dataRequest' && packet?.kind !== 'dataReply') return;
     if (isBestEffort(packet)) return;
+    const [sender, receiver] = [this.engine.names[from] as string, this.engine.names[to] as string];
+    const arrival = this.lastArrival(packet, sender);
     const hop: Hop = {
       from,
       to,
@@ -201,7 +219,10 @@ export class UnicastTracer implements NetworkObserver {
             ? 'dropped'
             : 'unlinked',
       faults: this.faults.affecting(from, to),
+      predecessor: arrival !== undefined && arrival.hopLimit > packet.hopLimit ? arrival : undefined,
     };
+    setNewest(this.departures, flowKey(packet, sender), hop, MAX_FLOW_NODES);
+    if (delay !== DROP) setNewest(this.arrivals, flowKey(packet, receiver), hop, MAX_FLOW_NODES);
     if (packet.kind === 'private') this.onMessage(packet, hop);
     else if (packet.kind === 'dataRequest') this.onRequest(packet, hop);
     else this.onReply(packet, hop);
@@ -311,7 +332,7 @@ export class UnicastTracer implements NetworkObserver {
         block = { node, source, hash, latest: newExchange(), previous: undefined };
         setNewest(this.pending, key, [...blocks.slice(1 - MAX_SOURCES_PER_BLOCK), block], MAX_PENDING_BLOCKS);
       } else if (isFromOrigin && block.latest.request.some((first) => isRepeatedBy(first, hop))) {
-        if (!isBehindLostReply(block)) block.previous = block.latest;
+        block.previous = block.latest;
         block.latest = newExchange();
         setNewest(this.pending, key, blocks, MAX_PENDING_BLOCKS);
       }
@@ -319,10 +340,13 @@ export class UnicastTracer implements NetworkObserver {
     }
   }
 
-  /** Returns the last block that arrived if `hop` is one of its earlier hops, which an attached node reported late. */
+  /**
+   * Returns the last block that arrived if `hop` was sent before its arrival. Such a hop is a duplicate, or an attached
+   * node has reported it late.
+   */
   private findServed(node: string, source: string, hash: string, hop: Hop): PendingBlock | undefined {
     const block = this.served.get(`${node}\n${source}`);
-    const isEarlier = block?.hash === hash && block.latest.reply.some(({ sentAt }) => hop.sentAt < sentAt);
+    const isEarlier = block?.hash === hash && block.latest.reply.some(({ arrivesAt }) => hop.sentAt < arrivesAt);
     return isEarlier ? block : undefined;
   }
 
@@ -356,6 +380,10 @@ export function isProcessing(hop: Pick<Hop, 'arrivesAt'>, time: Time): boolean {
 /** Reports whether a running node is about to process a packet. */
 export function isInTransit(hop: Hop, time: Time): boolean {
   return hop.fate === 'received' && isProcessing(hop, time);
+}
+
+function flowKey({ kind, origin, destination }: Flow, node: string): string {
+  return `${kind}\n${origin}\n${destination}\n${node}`;
 }
 
 function newExchange(): Exchange {

@@ -3,8 +3,14 @@
 import { describe, expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { MessageKind } from '../../../src/gen/peerster/v1/node.js';
-import { type CreateNetworkRequest, DeliveryStatus, NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
+import {
+  type CreateNetworkRequest,
+  DeliveryStatus,
+  type Fault,
+  NetworkEngine,
+} from '../../../src/gen/peerster/v1alpha/network.js';
 import { callError } from '../../api/test-server.js';
+import { replayHint, seeds } from '../../support/seeds.js';
 import { startTestNetwork } from './test-server.js';
 
 /** Starts a line of four nodes in which every node has a route to both ends. */
@@ -155,4 +161,61 @@ test('the error of a download reports where the replies were lost', async () => 
   await expect(download(metahash)).rejects.toThrow(
     'the reply was lost because the link from n3 to n2 was down (fault cut); path: n1 -> n2 -> n3 -> n4 -> n3',
   );
+});
+
+describe('Explain with overlapping retransmissions', { tags: ['slow'] }, () => {
+  const ROUND_TRIP = ['n1', 'n2', 'n3', 'n4', 'n3', 'n2', 'n1'];
+  const delay = (min: number, max: number): Fault['kind'] => ({
+    $case: 'delay',
+    value: { distribution: { $case: 'uniform', value: { min: toDuration(min), max: toDuration(max) } } },
+  });
+  const LOSS: Fault['kind'] = { $case: 'loss', value: 0.1 };
+  const DUPLICATION: Fault['kind'] = { $case: 'duplication', value: 0.3 };
+  const FAULTS = {
+    'slow links': [delay(400, 401)],
+    'packet loss': [LOSS, delay(20, 21)],
+    'loss, duplication and reordering': [LOSS, DUPLICATION, delay(0, 500)],
+  };
+
+  /** Returns the explanation of a download after each of its progress events, and long after its end. */
+  async function explainDownload(faults: keyof typeof FAULTS, seed: number) {
+    const { networks, node, share } = await startLine({ seed: BigInt(seed) });
+    const metahash = await share();
+    await networks.addFaults({ faults: FAULTS[faults].map((kind) => ({ kind })) });
+    const explain = async () => (await networks.explain({ download: { node: 'n1', metahash } })).deliveries;
+    const deliveries = [];
+    for await (const _ of node('n1').downloadFile({ metahash, name: 'a.txt', sources: ['n4'] }))
+      deliveries.push(...(await explain()));
+    await networks.advance({ duration: toDuration(10_000) });
+    return [...deliveries, ...(await explain())];
+  }
+
+  describe.each(seeds(5))('seed %i', (seed) => {
+    test.each(Object.keys(FAULTS) as (keyof typeof FAULTS)[])(
+      "omits no node from a download's path under %s",
+      async (faults) => {
+        const deliveries = await explainDownload(faults, seed);
+        for (const { path } of deliveries) expect(path, replayHint(seed)).toEqual(ROUND_TRIP.slice(0, path.length));
+        expect(deliveries.at(-1)?.path, replayHint(seed)).toEqual(ROUND_TRIP);
+      },
+    );
+
+    test.each(['slow links', 'packet loss'] as const)(
+      'does not mistake a suppressed duplicate for a missing route under %s',
+      async (faults) => {
+        const statuses = (await explainDownload(faults, seed)).map(({ status }) => status);
+        expect(statuses, replayHint(seed)).not.toContain(DeliveryStatus.DELIVERY_STATUS_NO_ROUTE);
+      },
+    );
+  });
+});
+
+test('the error of a download reports a missing route, not a loss during an earlier download', async () => {
+  const { networks, dropFrom, share, download } = await startLine();
+  const metahash = await share();
+  await dropFrom('n3', 'n4');
+  await expect(download(metahash)).rejects.toThrow('the link from n3 to n4 was down');
+  await networks.healFaults({});
+  await networks.removeLinks({ links: [{ a: 'n3', b: 'n4' }] });
+  await expect(download(metahash)).rejects.toThrow('had no route to n4');
 });
