@@ -6,6 +6,7 @@
 import { formatPercent } from '../../text/format.js';
 import type { Engine } from '../engines/engine.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
+import { isSelfOrganizing } from '../scenario/membership.js';
 import { type DeliveryObstacleFinder, formatFaults, formatObstacle, linkLoss } from './missing-rumors.js';
 import {
   type Exchange,
@@ -49,6 +50,8 @@ export type FileLookup = (node: string, metahash: string) => Promise<'all' | 'so
 
 /** Time after the last block for which a download without outstanding requests counts as active, in milliseconds. */
 const ACTIVE_TIME_MS = 1_000;
+/** Time after a node's last transmission during which an unforwarded packet counts as queued, in milliseconds. */
+const MAX_QUEUED_TIME_MS = 1_000;
 
 /** Diagnoses private messages and downloads in the current state of a network. */
 export class UnicastDiagnoser {
@@ -163,18 +166,21 @@ export class UnicastDiagnoser {
   }
 
   /**
-   * Corrects the diagnosis of a request or reply that a node has not forwarded. A link sends no duplicate while it waits
-   * for a report about the first copy, so the node's latest packet since the time `since` shows whether it has a route.
+   * Corrects a `no-route` diagnosis if the node has sent a packet of the same flow since the time `since`. A node does
+   * not forward a duplicate while the first copy is unacknowledged, so its silence does not prove a missing route.
    */
   private withLastDeparture(diagnosis: Diagnosis, flow: Flow, since: number): Diagnosis {
     const { status, path } = diagnosis;
     const from = path.at(-1) as string;
     const hop = status === 'no-route' ? this.tracer.lastDeparture(flow, from) : undefined;
     if (hop === undefined || hop.sentAt < since) return diagnosis;
+    // The hop shows a route only while both of its nodes are running and linked.
+    const isLinked = isSelfOrganizing(this.engine) || this.engine.areLinked(hop.from, hop.to);
+    if (!isLinked || [hop.from, hop.to].some((node) => this.engine.state(node) !== 'up')) return diagnosis;
     const [subject, to] = [flow.kind === 'dataReply' ? 'the reply' : 'the request', this.nameOf(hop.to)];
     if (hop.fate === 'dropped')
       return { ...diagnoseLoss(hop, `${subject} was lost`, from, to), path, link: { a: from, b: to } };
-    if (this.engine.time.now - hop.arrivesAt > ACTIVE_TIME_MS) return diagnosis;
+    if (this.engine.time.now - hop.arrivesAt > MAX_QUEUED_TIME_MS) return diagnosis;
     return { status: 'in-flight', path, cause: `${subject} is probably queued at ${from}` };
   }
 

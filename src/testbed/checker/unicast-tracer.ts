@@ -52,13 +52,13 @@ export interface Hop {
   /** The faults that were active on the link when the packet was sent. */
   readonly faults: readonly ActiveFault[];
   /**
-   * The latest hop that had brought a packet of the same flow to `from`. It completes the path of a packet whose
-   * own earlier hops were discarded, because a retransmission has replaced them or the packet's block has arrived.
+   * The latest hop of the same flow to `from`. It completes the path if this packet's earlier hops were discarded after
+   * a retransmission or after the block arrived.
    */
   readonly predecessor: Hop | undefined;
 }
 
-/** Identifies the packets that take the same route. */
+/** Identifies the packets of one kind from one origin to one destination. */
 export type Flow = Pick<PrivateMessage | DataRequest | DataReply, 'kind' | 'origin' | 'destination'>;
 
 export interface TracedMessage {
@@ -164,7 +164,7 @@ export class UnicastTracer implements NetworkObserver {
     return [...this.served.values()].filter((block) => block.node === node);
   }
 
-  /** Returns the latest hop that has brought a packet of a flow to `node`. */
+  /** Returns the latest hop of a flow that `node` has received or is about to receive. */
   lastArrival(flow: Flow, node: string): Hop | undefined {
     return this.arrivals.get(flowKey(flow, node));
   }
@@ -222,7 +222,7 @@ export class UnicastTracer implements NetworkObserver {
       predecessor: arrival !== undefined && arrival.hopLimit > packet.hopLimit ? arrival : undefined,
     };
     setNewest(this.departures, flowKey(packet, sender), hop, MAX_FLOW_NODES);
-    if (delay !== DROP) setNewest(this.arrivals, flowKey(packet, receiver), hop, MAX_FLOW_NODES);
+    if (hop.fate === 'received') setNewest(this.arrivals, flowKey(packet, receiver), hop, MAX_FLOW_NODES);
     if (packet.kind === 'private') this.onMessage(packet, hop);
     else if (packet.kind === 'dataRequest') this.onRequest(packet, hop);
     else this.onReply(packet, hop);
@@ -341,8 +341,8 @@ export class UnicastTracer implements NetworkObserver {
   }
 
   /**
-   * Returns the last block that arrived if `hop` was sent before its arrival. Such a hop is a duplicate, or an attached
-   * node has reported it late.
+   * Returns the last block received from `source` if it has this hash and `hop` was sent before the block arrived. Such
+   * a hop is a duplicate, or an attached node has reported it late.
    */
   private findServed(node: string, source: string, hash: string, hop: Hop): PendingBlock | undefined {
     const block = this.served.get(`${node}\n${source}`);

@@ -47,7 +47,7 @@ function createTracer() {
     tracer.messages
       .map((each) => diagnoser.diagnoseMessage(each))
       .map(({ status, path }) => `${status} ${path.join('')}`);
-  return { tracer, send, outcomes };
+  return { engine, time, tracer, diagnoser, send, outcomes };
 }
 
 describe('UnicastDiagnoser', () => {
@@ -93,6 +93,43 @@ describe('UnicastDiagnoser', () => {
     send('abc', { isLost: true });
     send('abcd', { dialect: 'reference' });
     expect(outcomes()).toEqual(['packet-loss ab', 'arrived abcd']);
+  });
+});
+
+describe('a relay that does not forward a repeated request', () => {
+  /** Lets b forward a's first request for a block to c with the given delay, but not the second request. */
+  function repeatRequest(delay: number) {
+    const { engine, time, tracer, diagnoser } = createTracer();
+    const hash = new Uint8Array(32);
+    tracer.onPacket(0, 0, 1, 'data_request', 0, 10, 0, dataRequest('a', 'd', 9, hash));
+    tracer.onPacket(10, 1, 2, 'data_request', 0, delay, 0, dataRequest('a', 'd', 8, hash));
+    tracer.onPacket(100, 0, 1, 'data_request', 0, 10, 0, dataRequest('a', 'd', 9, hash));
+    time.now = 200;
+    const diagnose = async (startedAt = 0) =>
+      (await diagnoser.diagnoseDownload({ node: 'a', metahash: '', name: '', sources: ['d'], startedAt })).get('d');
+    return { engine, time, diagnose };
+  }
+
+  test('has a route until a second after the first copy has arrived', async () => {
+    const { time, diagnose } = repeatRequest(500);
+    expect(await diagnose()).toMatchObject({ status: 'in-flight' });
+    time.now = 2_000;
+    expect(await diagnose()).toMatchObject({ status: 'no-route', path: ['a', 'b'] });
+  });
+
+  test('is explained by the loss of the first copy, unless that loss precedes the download', async () => {
+    const { diagnose } = repeatRequest(DROP);
+    expect(await diagnose()).toMatchObject({ status: 'packet-loss', link: { a: 'b', b: 'c' } });
+    expect(await diagnose(50)).toMatchObject({ status: 'no-route', path: ['a', 'b'] });
+  });
+
+  test.each([
+    ['its link has been removed', { areLinked: () => false }],
+    ['its next hop has crashed', { state: (node: number) => (node === 2 ? 'down' : 'up') }],
+  ])('has no route if %s', async (_, change) => {
+    const { engine, diagnose } = repeatRequest(DROP);
+    Object.assign(engine, change);
+    expect(await diagnose()).toMatchObject({ status: 'no-route', path: ['a', 'b'] });
   });
 });
 

@@ -357,7 +357,7 @@ async function* recordDownload({ hosted, node, call, forward }: RoutedCall, requ
     if (!hasReason(error, 'SOURCES_UNRESPONSIVE', call)) throw error;
     const deliveries = await describeDownloads(hosted, [download], call);
     endedDownloads.set(download, deliveries);
-    throw new PeersterError('SOURCES_UNRESPONSIVE', [message, ...deliveries.map(descriptionOf)].join('\n'));
+    throw new PeersterError('SOURCES_UNRESPONSIVE', [message, ...deliveries.map(descriptionOf)].join('; '));
   }
 }
 
