@@ -35,7 +35,7 @@ export class Progress {
   isPrompted = false;
   /** Number of queries that have been sent, which is also the number of the latest query. */
   queryCount = 0;
-  /** Number of queries that have been sent since the neighbor's last packet. `Peers` maintains this count. */
+  /** Number of queries since the neighbor's last packet that require a response. `Peers` maintains this count. */
   ignoredCount = 0;
   /** Number of the first transmission of the outstanding query, if any. */
   private outstanding: number | undefined;

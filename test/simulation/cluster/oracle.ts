@@ -630,8 +630,8 @@ export class Oracle {
   /**
    * Returns whether a node cannot learn of a silent origin's message. A node whose version vector omits the origin gets
    * no offer of a tombstone. It does not scan for tombstones if it has set `joinHistory` (T18), and does not scan again
-   * after it has removed the origin itself. Its scan also misses an origin that a neighbor skips later, and may then
-   * remove at once. The nodes behind it then miss the message too.
+   * after it has removed the origin itself. The scan also misses an origin if a neighbor skips that origin after the
+   * scan and then removes it. In each case, the nodes behind this node also miss the message.
    */
   private isHiddenFrom(node: number, message: Message): boolean {
     if (!this.mayExpire(message)) return false;

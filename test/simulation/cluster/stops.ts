@@ -50,7 +50,7 @@ const MAX_REORDERING_MS = 1_000;
 interface Inbox {
   /** For each peer, the arrival time and the capabilities of its latest Status. */
   readonly statuses: Map<number, { readonly at: number; readonly capabilities: number }>;
-  /** The time of each peer's latest removal. After a removal, the node no longer records that it has heard the peer. */
+  /** The time of each peer's latest removal. A removal clears the node's record of the peer's last packet. */
   readonly unlinkedAt: Map<number, number>;
   /** For each peer whose latest Status announces a stop, the length of the node's log when the announcement arrived. */
   readonly announcements: Map<number, number>;
@@ -154,7 +154,8 @@ export class StopChecker {
     const { capabilities = Capability.gaps } = inbox.statuses.get(from) ?? {};
     if ((capabilities & Capability.gaps) !== 0 || !this.network.areLinked(node, from)) return;
     if (nextId <= inbox.confirmedEnd) return;
-    // A second confirmation is no progress, and the first may have come from a peer with gaps.
+    // Only the first confirmation of a message counts as progress. A peer with gaps may already have confirmed the
+    // message, which `confirmedEnd` does not record.
     const mayBeConfirmed = ({ id, receivedAt }: Message): boolean =>
       id < inbox.confirmedEnd ||
       (id < reportedEnd && [...receivedAt.keys()].some((other) => other !== node && other !== from));
