@@ -115,9 +115,12 @@ RUNTIME_TESTS := test/api/ test/node/ test/testbed/supervisor/ test/testbed/serv
 	$(patsubst %,test/clients/live/%.test.ts,first-steps start watch) \
 	$(patsubst %,test/e2e/%.test.ts,anonymous-callers closed-pipe code-cache node-client node-process output port-fuzz \
 		stack-traces workers)
+# These generated tests would add half a minute per version. `make verify CHECK=node-versions` includes them.
+LONG_RUNTIME_TESTS := test/api/contract/fields.test.ts test/node/storage/blobs/interleaving.test.ts \
+	test/node/storage/log/damage.test.ts
 
 $(NODE_STEPS): test-node-%: dev-build
-	$(call use-node,$*) && $(VITEST) $(RUNTIME_TESTS)
+	$(call use-node,$*) && $(VITEST) $(RUNTIME_TESTS) $(LONG_RUNTIME_TESTS:%=--exclude=%)
 
 # Delays and reorders the API responses that the web UI receives.
 test-web-delayed: dev-build

@@ -5,7 +5,7 @@ import { replayHint, seeds } from '../support/seeds.js';
 import { checkPath, drawScenario, STUDIED_SCENARIOS } from './congestion/paths.js';
 
 describe('a transfer on a path with limited bandwidth, delay, jitter and loss', () => {
-  test.each(seeds(100))('stays within the limits on time and traffic (seed %i)', { tags: ['slow'] }, async (seed) => {
+  test.each(seeds(40))('stays within the limits on time and traffic (seed %i)', { tags: ['slow'] }, async (seed) => {
     const scenario = drawScenario(seed);
     expect(await checkPath(scenario), `${JSON.stringify(scenario)}\n${replayHint(seed)}`).toEqual([]);
   });

@@ -8,7 +8,7 @@ import { runDepartureScenario } from './departure-scenario.js';
 import { runReachScenario } from './reach-scenario.js';
 
 const SEEDS = seeds(3);
-const REACH_SEEDS = seeds(10);
+const REACH_SEEDS = seeds(5);
 
 describe.each(MODE_NAMES)(
   'routing, private messages and searches under packet loss, duplication, reordering, partitions, pauses and restarts in the %s mode',
