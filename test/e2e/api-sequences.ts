@@ -31,6 +31,7 @@ export interface Snapshot {
 const TRACE_KINDS = [
   EventKind.EVENT_KIND_CLIENT,
   EventKind.EVENT_KIND_RUMOR,
+  EventKind.EVENT_KIND_RELEASED,
   EventKind.EVENT_KIND_PRIVATE,
   EventKind.EVENT_KIND_RECONSTRUCTED,
 ];
@@ -53,7 +54,9 @@ function describeEvent({ node, payload }: NetworkEvent): string | undefined {
     case 'trace': {
       const { kind, origin, id, accepted, text } = payload.value;
       if (kind === EventKind.EVENT_KIND_RUMOR && !accepted) return undefined;
-      return `${node} ${EventKind[kind]} ${origin}/${id} ${text ?? ''}`;
+      // A rumor that overtakes an earlier rumor is accepted only when it is released.
+      const acceptedKind = kind === EventKind.EVENT_KIND_RELEASED ? EventKind.EVENT_KIND_RUMOR : kind;
+      return `${node} ${EventKind[acceptedKind]} ${origin}/${id} ${text ?? ''}`;
     }
     default:
       return undefined;
@@ -294,7 +297,9 @@ export class SequenceGenerator {
   }
 
   private *watch(): Script {
-    if (this.isWatching) return;
+    // A stopped process reads its buffered datagrams before a new subscription, so their traces can be missing. See
+    // docs/concepts/simulation.md.
+    if (this.isWatching || Object.values(this.state.nodes).includes(NodeState.NODE_STATE_PAUSED)) return;
     this.isWatching = true;
     yield* this.command('watch events', (at) => at.watchEvents());
   }
