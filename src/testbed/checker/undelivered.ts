@@ -50,7 +50,7 @@ export type FileLookup = (node: string, metahash: string) => Promise<'all' | 'so
 
 /** Time after the last block for which a download without outstanding requests counts as active, in milliseconds. */
 const ACTIVE_TIME_MS = 1_000;
-/** Time after a node's last transmission during which an unforwarded packet counts as queued, in milliseconds. */
+/** Time after a node's last transmission during which a packet at that node counts as queued, in milliseconds. */
 const MAX_QUEUED_TIME_MS = 1_000;
 
 /** Diagnoses private messages and downloads in the current state of a network. */
