@@ -54,7 +54,7 @@ function describeEvent({ node, payload }: NetworkEvent): string | undefined {
     case 'trace': {
       const { kind, origin, id, accepted, text } = payload.value;
       if (kind === EventKind.EVENT_KIND_RUMOR && !accepted) return undefined;
-      // A rumor that overtakes an earlier rumor is accepted only when it is released.
+      // An out-of-order rumor is buffered, and is traced as RELEASED when the node accepts it. Treat both kinds alike.
       const acceptedKind = kind === EventKind.EVENT_KIND_RELEASED ? EventKind.EVENT_KIND_RUMOR : kind;
       return `${node} ${EventKind[acceptedKind]} ${origin}/${id} ${text ?? ''}`;
     }

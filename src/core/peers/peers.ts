@@ -611,7 +611,7 @@ const MAX_NAME_FIELDS_BYTES = LIMITS.nameBytes + 16;
 /** Number of probe timeouts without a checkpoint after which a peer's stream counts as ended. */
 const MAX_STREAM_SILENCE_TIMEOUTS = 4;
 
-/** Number of unanswered progress queries at which the response timeout starts. Packet loss can explain fewer. */
+/** Number of unanswered progress queries that starts the response timeout. Packet loss rarely causes this many. */
 const MIN_IGNORED_QUERIES = 5;
 
 /** Time after a rumor during which Statuses are not counted as anti-entropy, because rumors trigger Statuses. */

@@ -34,7 +34,7 @@ const MAX_PENDING_BLOCKS = 4_096;
 const MAX_SOURCES_PER_BLOCK = 8;
 /** Maximum number of hops to retain per packet. Relays cap the hop limit at 255, and the rest allows for detours. */
 const MAX_HOPS = 300;
-/** Maximum number of pairs of a flow and a node for which the latest hops are retained. */
+/** Maximum number of entries in each of the maps `arrivals` and `departures`. An entry covers one flow at one node. */
 const MAX_FLOW_NODES = 10_000;
 /** Time that a node on real sockets may take to forward or answer a packet, in milliseconds. */
 const PROCESSING_TIME_MS = 250;
@@ -119,7 +119,7 @@ export class UnicastTracer implements NetworkObserver {
   private readonly pending = new Map<string, PendingBlock[]>();
   /** The block that arrived last, for each pair of a downloading node and a source. */
   private readonly served = new Map<string, PendingBlock>();
-  /** The latest hops to and from each node, keyed by `flowKey`. */
+  /** For each flow and node, the latest hop to the node and the latest hop from the node. Both maps use `flowKey`. */
   private readonly arrivals = new Map<string, Hop>();
   private readonly departures = new Map<string, Hop>();
 

@@ -97,7 +97,7 @@ describe('UnicastDiagnoser', () => {
 });
 
 describe('a relay that does not forward a repeated request', () => {
-  /** Lets b forward a's first request for a block to c with the given delay, but not the second request. */
+  /** Node a requests a block twice. Relay b forwards only the first request, which takes `delay` ms to reach c. */
   function repeatRequest(delay: number) {
     const { engine, time, tracer, diagnoser } = createTracer();
     const hash = new Uint8Array(32);

@@ -177,7 +177,7 @@ describe('Explain with overlapping retransmissions', { tags: ['slow'] }, () => {
     'loss, duplication and reordering': [LOSS, DUPLICATION, delay(0, 500)],
   };
 
-  /** Returns the explanation of a download after each of its progress events, and long after its end. */
+  /** Downloads a file, and returns the results of Explain after each progress event and 10 s after the download. */
   async function explainDownload(faults: keyof typeof FAULTS, seed: number) {
     const { networks, node, share } = await startLine({ seed: BigInt(seed) });
     const metahash = await share();
