@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterAll, beforeEach, onTestFinished } from 'vitest';
+import { aroundAll, beforeEach, onTestFinished } from 'vitest';
 
 interface TestDirectory {
   readonly path: string;
@@ -9,10 +9,13 @@ interface TestDirectory {
   readonly write: (name: string, content: string | Uint8Array) => string;
 }
 
-/** Creates a temporary directory that is removed after the last test in the current file or suite. */
+/**
+ * Creates a temporary directory for the current file or suite. The directory is removed after all teardown hooks of that
+ * file or suite, because those hooks may stop processes that still write to it.
+ */
 export function makeTestDirectory(): TestDirectory {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), 'peerster-test-')));
-  afterAll(() => rmSync(directory, { recursive: true, force: true }));
+  aroundAll((runSuite) => runSuite().finally(() => rmSync(directory, { recursive: true, force: true })));
   const write = (name: string, content: string | Uint8Array): string => {
     const path = join(directory, name);
     mkdirSync(dirname(path), { recursive: true });
