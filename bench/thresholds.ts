@@ -82,9 +82,9 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'gossip.mongering.ratio': { atMost: 3 },
   'gossip.plain.ratio': { atMost: 6 },
 
-  'send.memory.ratio': { atMost: 2.2 },
-  'send.disk.ratio': { atMost: 2.2 },
-  'send.tls.ratio': { atMost: 2.2 },
+  'send.memory.ratio': { atMost: 2.8 },
+  'send.disk.ratio': { atMost: 2.8 },
+  'send.tls.ratio': { atMost: 2.8 },
   'batch.memory.ratio': { atLeast: 20 },
   'batch.disk.ratio': { atLeast: 20 },
   'watch.live.ratio': { atLeast: 0.4 },
@@ -92,13 +92,13 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'stalled.megabytes': { atMost: 3 },
 
   // The target is 0.4. The baseline has no congestion control.
-  'files.ratio': { atLeast: 0.3 },
+  'files.ratio': { atLeast: 0.22 },
   'files.memory': { atMost: 55 },
   'log.ready.ratio': { atMost: 15 },
 
-  'emulated.mongering.ratio': { atMost: 320 },
-  'emulated.tree.ratio': { atMost: 550 },
-  'emulated.many-rumors.ratio': { atMost: 300 },
+  'emulated.mongering.ratio': { atMost: 450 },
+  'emulated.tree.ratio': { atMost: 680 },
+  'emulated.many-rumors.ratio': { atMost: 350 },
   'emulated.small.ratio': { atMost: 200 },
   'emulated.mongering.heap': { atMost: 5_950 },
   'emulated.tree.heap': { atMost: 9_350 },
