@@ -16,7 +16,10 @@ def start(name: str, *seeds: Node) -> Node:
 
 with start("alice") as alice, start("bob", alice) as bob:
     bob.await_message(alice.send("hello"))
-    assert sorted(member.name for member in bob.members()) == ["alice", "bob"]
+    # A message can arrive before its origin is in the member list.
+    with bob.watch_members(timeout=10) as changes:
+        while sorted(member.name for member in bob.members()) != ["alice", "bob"]:
+            next(changes)
 
 # Alice is down, so the message can come only from Bob's data directory.
 with start("bob") as bob:
