@@ -93,8 +93,6 @@ const (
 const (
 	// GapUnavailable means that no reachable neighbor had the rumors any more.
 	GapUnavailable = pb.GapReason_GAP_REASON_UNAVAILABLE
-	// GapDeclined means that the node did not request the rumors because of its joinHistory setting.
-	GapDeclined = pb.GapReason_GAP_REASON_DECLINED
 	// GapDamaged means that the node's record of one message is damaged, and that no member has supplied a copy.
 	GapDamaged = pb.GapReason_GAP_REASON_DAMAGED
 )

@@ -132,7 +132,7 @@ describe('the topic index of the log', () => {
     log.append({
       kind: 'gap',
       origin: 'Ann',
-      gap: { firstId: 2, lastId: 3, reason: 'declined' },
+      gap: { firstId: 2, lastId: 3, reason: 'unavailable' },
       receivedFrom: a,
       at: 0,
     });

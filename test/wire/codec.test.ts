@@ -3,7 +3,14 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
-import { type Dialect, rumor, searchReply, searchResult, simple } from '../../src/core/protocol/packet.js';
+import {
+  type Dialect,
+  historyPacket,
+  rumor,
+  searchReply,
+  searchResult,
+  simple,
+} from '../../src/core/protocol/packet.js';
 import { GossipPacket } from '../../src/gen/peerster/v1/gossip.js';
 import { decode, encode, encodedSize, type WirePacket } from '../../src/wire/codec.js';
 import { type ExplainedField, explain } from '../../src/wire/explain.js';
@@ -26,6 +33,13 @@ function forAllPackets(check: (packet: WirePacket, form: Dialect) => void): void
 describe('encode', () => {
   test('decode returns the original packet for every encoded packet', () => {
     forAllPackets((packet, form) => expect(decode(encode(packet, form), form)).toEqual(packet));
+  });
+
+  test('decode ignores the reserved field 4 of a list request, which builds before 1.0 send', () => {
+    const list = (after: string) => historyPacket('list', [], 0x69, after);
+    // Shortening `after` by two bytes makes room for the field.
+    const hex = toHex(encode(list('abc'), 'course')).replace('1a03616263', '1a01612064');
+    expect(decode(fromHex(hex), 'course')).toEqual(list('a'));
   });
 
   test('encodedSize equals the length of the encoded packet', () => {

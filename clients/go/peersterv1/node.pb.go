@@ -111,8 +111,6 @@ const (
 	GapReason_GAP_REASON_UNSPECIFIED GapReason = 0
 	// No reachable neighbor had the rumors any more.
 	GapReason_GAP_REASON_UNAVAILABLE GapReason = 1
-	// The node did not request the rumors because of its `joinHistory` setting.
-	GapReason_GAP_REASON_DECLINED GapReason = 2
 	// The node's record of one message is damaged, and no member has supplied a copy. If a copy arrives later, new reads
 	// return the message at this offset. Both IDs are 0 for a private message or an unidentified record.
 	GapReason_GAP_REASON_DAMAGED GapReason = 3
@@ -123,13 +121,11 @@ var (
 	GapReason_name = map[int32]string{
 		0: "GAP_REASON_UNSPECIFIED",
 		1: "GAP_REASON_UNAVAILABLE",
-		2: "GAP_REASON_DECLINED",
 		3: "GAP_REASON_DAMAGED",
 	}
 	GapReason_value = map[string]int32{
 		"GAP_REASON_UNSPECIFIED": 0,
 		"GAP_REASON_UNAVAILABLE": 1,
-		"GAP_REASON_DECLINED":    2,
 		"GAP_REASON_DAMAGED":     3,
 	}
 )
@@ -7509,12 +7505,11 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x14MESSAGE_KIND_PRIVATE\x10\x03\x12\x14\n" +
 	"\x10MESSAGE_KIND_GAP\x10\x04\x12\x16\n" +
 	"\x12MESSAGE_KIND_RESET\x10\x05\x12\x1a\n" +
-	"\x16MESSAGE_KIND_TRUNCATED\x10\x06*t\n" +
+	"\x16MESSAGE_KIND_TRUNCATED\x10\x06*v\n" +
 	"\tGapReason\x12\x1a\n" +
 	"\x16GAP_REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
-	"\x16GAP_REASON_UNAVAILABLE\x10\x01\x12\x17\n" +
-	"\x13GAP_REASON_DECLINED\x10\x02\x12\x16\n" +
-	"\x12GAP_REASON_DAMAGED\x10\x03*{\n" +
+	"\x16GAP_REASON_UNAVAILABLE\x10\x01\x12\x16\n" +
+	"\x12GAP_REASON_DAMAGED\x10\x03\"\x04\b\x02\x10\x02*\x13GAP_REASON_DECLINED*{\n" +
 	"\vPeerDialect\x12\x1c\n" +
 	"\x18PEER_DIALECT_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13PEER_DIALECT_COURSE\x10\x01\x12\x1a\n" +

@@ -23,7 +23,6 @@ export function formatMessage(message: NodeMessage, origins: OriginFormatter): s
 export function formatText({ text, data, gap }: NodeMessage): string {
   if (gap === undefined) return formatPayload(data ?? text);
   const ids = gap.firstId === gap.lastId ? `ID ${gap.firstId}` : `IDs ${gap.firstId} to ${gap.lastId}`;
-  const loss = gap.reason === GapReason.GAP_REASON_DAMAGED ? 'damaged on disk' : 'no longer available';
-  const reason = gap.reason === GapReason.GAP_REASON_DECLINED ? 'excluded by joinHistory' : loss;
+  const reason = gap.reason === GapReason.GAP_REASON_DAMAGED ? 'damaged on disk' : 'no longer available';
   return `[gap: skipped ${ids}, ${reason}]`;
 }

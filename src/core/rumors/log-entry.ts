@@ -1,7 +1,6 @@
 // The entries of the message log, and the summary by which the log and its storage index an entry.
 
 import type { Content } from '../protocol/content.js';
-import type { GapReason } from '../protocol/events.js';
 import { type MessageRumor, messageSize, type RouteRumor } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 
@@ -54,8 +53,11 @@ export interface SkippedRange {
   readonly firstId: number;
   /** The last skipped ID (inclusive). */
   readonly lastId: number;
-  /** A `damaged` gap stands for one unreadable record. Its IDs are 0 if the record had none. */
-  readonly reason: GapReason | 'damaged';
+  /**
+   * An `unavailable` gap covers rumors that no reachable neighbor had. A `damaged` gap stands for one unreadable record,
+   * and its IDs are 0 if the record had none.
+   */
+  readonly reason: 'unavailable' | 'damaged';
 }
 
 /** The kinds of entries that users see. */

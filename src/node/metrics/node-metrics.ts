@@ -3,7 +3,7 @@
 import { collectDefaultMetrics } from 'prom-client';
 import { STALL_CAUSES } from '../../core/delivery/stall-detector.js';
 import { REACHABILITIES } from '../../core/peers/reachability.js';
-import { DROP_REASONS, GAP_REASONS } from '../../core/protocol/events.js';
+import { DROP_REASONS } from '../../core/protocol/events.js';
 import type { LimitName } from '../../core/protocol/limits.js';
 import { MEMBER_CHANGE_REASONS, MEMBER_STATES } from '../../core/protocol/member.js';
 import type { LogEntryKind } from '../../core/rumors/log-entry.js';
@@ -136,13 +136,11 @@ function addMessages(metrics: MetricRegistry, control: NodeControl): void {
 function addGaps(metrics: MetricRegistry, control: NodeControl): void {
   const countSkipped = metrics.manualCounter({
     name: 'peerster_rumors_skipped_total',
-    help: 'Total number of rumor IDs that the node has skipped and reported as gaps, by reason (unavailable or declined).',
-    labelNames: ['reason'],
+    help: 'Total number of rumor IDs that the node has skipped and reported as gaps.',
   });
-  for (const reason of GAP_REASONS) countSkipped({ reason }, 0);
   control.onEvent(
     new Set(['gap']),
-    (event) => event.kind === 'gap' && countSkipped({ reason: event.reason }, event.lastId - event.firstId + 1),
+    (event) => event.kind === 'gap' && countSkipped({}, event.lastId - event.firstId + 1),
   );
 }
 

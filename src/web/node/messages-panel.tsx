@@ -318,11 +318,9 @@ function GapRow({ range, gap: { firstId, lastId, reason } }: { readonly range: s
   return (
     <li class="message">
       <Callout title={`Skipped ${formatCount(lastId - firstId + 1, 'message')} (${range}).`}>
-        {reason === GapReason.DECLINED
-          ? 'This node joined without older history.'
-          : reason === GapReason.DAMAGED
-            ? 'The record is damaged, and no peer has a copy.'
-            : 'The peers have discarded this part of the history.'}
+        {reason === GapReason.DAMAGED
+          ? 'The record is damaged, and no peer has a copy.'
+          : 'The peers have discarded this part of the history.'}
       </Callout>
     </li>
   );

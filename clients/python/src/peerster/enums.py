@@ -119,8 +119,6 @@ class GapReason(_StrEnum):
     UNSPECIFIED = "unspecified"
     UNAVAILABLE = "unavailable"
     """No reachable neighbor had the rumors any more."""
-    DECLINED = "declined"
-    """The node did not request the rumors because of its ``joinHistory`` setting."""
     DAMAGED = "damaged"
     """The node's record of one message is damaged, and no member has supplied a copy."""
 

@@ -90,8 +90,6 @@ class _GapReasonEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enum
     """Default value. Indicates that the field is not set."""
     GAP_REASON_UNAVAILABLE: _GapReason.ValueType  # 1
     """No reachable neighbor had the rumors any more."""
-    GAP_REASON_DECLINED: _GapReason.ValueType  # 2
-    """The node did not request the rumors because of its `joinHistory` setting."""
     GAP_REASON_DAMAGED: _GapReason.ValueType  # 3
     """The node's record of one message is damaged, and no member has supplied a copy. If a copy arrives later, new reads
     return the message at this offset. Both IDs are 0 for a private message or an unidentified record.
@@ -104,8 +102,6 @@ GAP_REASON_UNSPECIFIED: GapReason.ValueType  # 0
 """Default value. Indicates that the field is not set."""
 GAP_REASON_UNAVAILABLE: GapReason.ValueType  # 1
 """No reachable neighbor had the rumors any more."""
-GAP_REASON_DECLINED: GapReason.ValueType  # 2
-"""The node did not request the rumors because of its `joinHistory` setting."""
 GAP_REASON_DAMAGED: GapReason.ValueType  # 3
 """The node's record of one message is damaged, and no member has supplied a copy. If a copy arrives later, new reads
 return the message at this offset. Both IDs are 0 for a private message or an unidentified record.
