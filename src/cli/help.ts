@@ -35,7 +35,7 @@ const COMMAND_GROUPS = {
   'Administration commands': [
     ['status', "show a node's configuration, state and traffic counters"],
     ['routes', "show a node's routing table"],
-    ['log', "check, export, compact, back up or restore a node's log"],
+    ['log', "check, export, back up or restore a node's log"],
     ['tls', 'manage TLS certificates for remote access'],
     ['cluster-key', "generate the key that encrypts a cluster's traffic"],
   ],
