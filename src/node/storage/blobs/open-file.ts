@@ -94,7 +94,7 @@ export function readFullySync(fd: number, length: number, at: number): Buffer {
 }
 
 /** Suffix of a file or directory that is still being written. */
-export const TEMPORARY_SUFFIX = '.new';
+const TEMPORARY_SUFFIX = '.new';
 
 /** Replaces the contents of a file, so that either the old or the new contents survive a power failure. */
 export async function replaceDurably(path: string, bytes: Uint8Array): Promise<void> {
