@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import type { NodeComponents } from '../../src/core/delivery/components.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import {
+  Capability,
   type Checkpoint,
   type CheckpointEntry,
   DECLINED_ID,
@@ -14,7 +15,7 @@ import {
 } from '../../src/core/protocol/packet.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { FakeDurableLog } from './fake-durable-log.js';
-import { CourseHarness, NodeHarness, originOf, peer, rumorFrom, vector } from './node-harness.js';
+import { CourseHarness, DEFAULT_CAPABILITIES, NodeHarness, originOf, peer, rumorFrom, vector } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
 
@@ -190,6 +191,16 @@ describe('the sender of a stream', () => {
     // The harness checks the pool at the end of this step.
     node.run((core) => core.removePeer(b));
     expect(queued?.isPending).toBe(false);
+  });
+
+  test.each([
+    ['trees', DEFAULT_CAPABILITIES, 1],
+    ['another strategy', DEFAULT_CAPABILITIES & ~Capability.trees, 0],
+  ])('treats an empty version vector as a restart only if the neighbor uses trees (%s)', (_, capabilities, count) => {
+    const empty = { ...vector(), capabilities };
+    const node = new NodeHarness({ name: 'Ann', peers: [b] }).meet(b).receive(b, empty).publish('x').wait(1);
+    const sent = node.clear().receive(b, empty).wait(1).takeSent();
+    expect(sent.filter(({ packet }) => packet.kind === 'checkpoint')).toHaveLength(count);
   });
 
   /** Returns a node that has sent 10 rumors of 1 kB to `b` without a stream, and has received no acknowledgment. */
