@@ -73,8 +73,8 @@ export class NodeFiles {
    * again attaches to the running download, or resumes from the chunks that the node has. A file with the same name is
    * replaced only when the download is complete.
    *
-   * @throws {PeersterError} `INVALID_REQUEST`, `INVALID_FILE`, `NO_SOURCE`, `INVALID_STATE`, `TOO_MANY_FILES` or
-   *   `CLOSED` at the start. Later, the cause of the failure, for example `SOURCES_UNRESPONSIVE`.
+   * @throws {PeersterError} `INVALID_REQUEST`, `INVALID_FILE`, `NO_SOURCE`, `INVALID_STATE`, `TOO_MANY_FILES`,
+   *   `DISK_FAILED` or `CLOSED` at the start. Later, the cause of the failure, for example `SOURCES_UNRESPONSIVE`.
    */
   async *download(
     metahash: string,

@@ -34,6 +34,11 @@ export interface FileHost {
    * file, the host later frees the blocks that no file in `FileSharing.listUsedMetahashes` uses.
    */
   recordFiles(name: string, files: readonly LocalFile[]): void;
+  /**
+   * Prepares the store for a download, if the host creates the store on demand. Until then, the store is empty, and the
+   * core calls only `lengthOf`. Throws DISK_FAILED.
+   */
+  open?(): void;
   /** Returns the 32-byte SHA-256 hash of `bytes`. */
   sha256(bytes: Uint8Array): Uint8Array;
   /** Returns the length of a stored block in bytes, or -1 if the block is not stored. */

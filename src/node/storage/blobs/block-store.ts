@@ -12,6 +12,7 @@
 // A compaction or `close` can start at any `await`. Only code inside `withStableSlots` may keep a slot number across an
 // `await`. Other code must look up the block again.
 
+import { tmpdir } from 'node:os';
 import { lowerBound } from '../../../core/collections.js';
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
@@ -384,6 +385,8 @@ export class BlockStore {
     const from = this.savedSlots;
     const end = this.endOfWrite(from);
     await this.file.write(this.unsavedBytes(from), from * CHUNK_BYTES).catch((error: Error) => {
+      // The file of a temporary volume has no name, so the user could not tell which disk is full.
+      if (this.volume.journal === undefined) error.message += ` (in the temporary directory ${tmpdir()})`;
       this.fail(error);
       throwUnwritable(error);
     });
