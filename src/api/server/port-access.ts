@@ -39,7 +39,7 @@ export interface PortAccess {
 /** Loads the certificates and tokens, and creates missing files. Throws INVALID_SETTING if a file is unusable. */
 export async function openPortAccess({ tls, tokenFile, onNotice = () => {} }: AccessOptions): Promise<PortAccess> {
   const directory = tls === undefined ? undefined : new CertificateDirectory(tls);
-  const isNew = directory !== undefined && (await ensureCertificates(directory));
+  const isNew = directory !== undefined && (await ensureCertificates(directory, onNotice));
   const tokens = tokenFile === undefined ? undefined : new TokenFile(tokenFile);
   if (tokens !== undefined) tokens.onWarning = onNotice;
   if (directory !== undefined) describeCertificates(directory, isNew).forEach((notice) => onNotice(notice));

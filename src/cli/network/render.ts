@@ -52,7 +52,7 @@ export async function renderNetworkFile(platform: Platform, file: string, flags:
   checkAccess(platform, flags);
   const source = await readNetworkText(file, io);
   const scenario = await loadScenario(source, { set: flags.set, engine: 'attached' }, io);
-  const access = await preparePodAccess(flags);
+  const access = await preparePodAccess(flags, io);
   const network = withUsageErrors(() => render(platform, scenario, flags, access));
   if (isSelfOrganizing(scenario))
     io.err(
@@ -108,16 +108,14 @@ function render(
   return platform === 'compose' ? renderCompose(scenario, options) : renderPodman(scenario, options);
 }
 
-async function preparePodAccess({
-  tls,
-  insecure,
-  port = DEFAULT_FIRST_PORT,
-  outputDir: to = '.',
-}: RenderFlags): Promise<PodAccess> {
+async function preparePodAccess(
+  { tls, insecure, port = DEFAULT_FIRST_PORT, outputDir: to = '.' }: RenderFlags,
+  io: Io,
+): Promise<PodAccess> {
   if (insecure === true) return { kind: 'insecure' };
   if (tls === undefined) return { kind: 'forwarded', firstPort: port };
   const directory = new CertificateDirectory(tls);
-  await ensureCertificates(directory);
+  await ensureCertificates(directory, (warning) => io.err(`warning: ${warning}\n`));
   const { ca, cert, key } = directory.readServer();
   return {
     kind: 'tls',

@@ -2,13 +2,14 @@
 
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import fs, { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { type AddressInfo, connect } from 'node:net';
 import os from 'node:os';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { openPortAccess } from '../../../src/api/server/port-access.js';
 import {
   coversHost,
   createClientDirectory,
@@ -19,6 +20,7 @@ import {
 } from '../../../src/api/tls/certificate-authority.js';
 import { CertificateDirectory } from '../../../src/api/tls/certificate-directory.js';
 import { createSecureServer } from '../../../src/api/tls/secure-server.js';
+import { ClusterKeyFile, createClusterKeyFile } from '../../../src/node/cluster-key-file.js';
 import { newDirectory } from '../../support/test-directory.js';
 
 let directory: CertificateDirectory;
@@ -130,4 +132,49 @@ test('a client certificate can be renewed if its name contains special character
   const client = new CertificateDirectory(newDirectory());
   const issue = () => createClientDirectory(directory, client, { name: 'Doe, Zoë <ops>', scope: 'read', days: 1 });
   expect((await issue()).serialNumber).not.toBe((await issue()).serialNumber);
+});
+
+describe('a read-only certificate directory', () => {
+  /** Makes writes fail as on a read-only mount. Permission bits would not stop a test that runs as root. */
+  function makeReadOnly(): void {
+    vi.spyOn(fs, 'writeFileSync').mockImplementation(() => {
+      throw Object.assign(new Error('EROFS: read-only file system'), { code: 'EROFS', syscall: 'open' });
+    });
+    syncBuiltinESMExports();
+  }
+
+  beforeEach(async () => void (await ensureCertificates(directory)));
+  afterEach(() => {
+    vi.restoreAllMocks();
+    syncBuiltinESMExports();
+  });
+
+  test.each([
+    ['the machine has a new name', () => vi.spyOn(os, 'hostname').mockReturnValue('container1')],
+    ['the certificate expires soon', () => renewServerCertificate(directory, 29)],
+    ['client.pem is missing', () => rmSync(join(directory.path, 'client.pem'))],
+  ])('is used with a warning if %s', async (_, change) => {
+    await change();
+    makeReadOnly();
+    const notices: string[] = [];
+    await openPortAccess({ tls: directory.path, onNotice: (notice) => notices.push(notice) });
+    expect(notices).toEqual([expect.stringMatching(/EROFS.*peerster tls renew/)]);
+  });
+
+  test('is used without a warning if it is up to date, and may contain the token file and the cluster key', async () => {
+    const [tokenFile, keyFile] = [join(directory.path, 'tokens'), join(directory.path, 'key')];
+    writeFileSync(tokenFile, 'admin secret');
+    createClusterKeyFile(keyFile);
+    makeReadOnly();
+    const onNotice = vi.fn();
+    await openPortAccess({ tls: directory.path, tokenFile, onNotice });
+    expect(new ClusterKeyFile(keyFile, onNotice).keys).toHaveLength(1);
+    expect(onNotice).not.toHaveBeenCalled();
+  });
+
+  test('is rejected if it has no server certificate', async () => {
+    rmSync(join(directory.path, 'server.pem'));
+    makeReadOnly();
+    await expect(openPortAccess({ tls: directory.path })).rejects.toThrow(`${directory.path}: EROFS`);
+  });
 });
