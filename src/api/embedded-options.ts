@@ -8,7 +8,7 @@ import type { BUILT_IN_STRATEGIES } from '../core/dissemination/built-in-strateg
 import type { StrategyFactory } from '../core/dissemination/strategy.js';
 import { invalidRequest } from '../core/protocol/errors.js';
 import type { UdpNodeOptions } from '../node/udp/open-udp-node.js';
-import { MAX_CONNECTION_LIMIT } from './server/bind.js';
+import { checkBindHost, MAX_CONNECTION_LIMIT } from './server/bind.js';
 
 /** Options for {@link EmbeddedNode.open}. */
 export interface EmbeddedNodeOptions
@@ -52,7 +52,10 @@ const OPTIONS_BY_TYPE = {
   function: ['onDiagnostic', 'wrapSocket'],
 } as const;
 
-/** Throws INVALID_REQUEST if an option is unknown, invalid or without effect, and TypeError if a list is not an array. */
+/**
+ * Throws INVALID_REQUEST if an option is unknown, invalid or without effect, INVALID_ADDRESS if `uiHost` would expose an
+ * unprotected API, and TypeError if a list is not an array.
+ */
 export function checkEmbeddedOptions(options: EmbeddedNodeOptions): void {
   rejectUnknownOptions(options, [
     ...Object.values(OPTIONS_BY_TYPE).flat(),
@@ -80,6 +83,8 @@ export function checkEmbeddedOptions(options: EmbeddedNodeOptions): void {
     if (options[name] && directories.data === undefined) throw invalidRequest(`${name} requires directories.data`);
   for (const name of ['uiHost', 'maxConnections', 'tls', 'tokenFile', 'insecure'] as const)
     if (options[name] && uiPort === undefined) throw invalidRequest(`${name} requires uiPort`);
+  if (options.uiHost !== undefined)
+    checkBindHost({ host: options.uiHost, insecure: options.insecure === true, tls, tokenFile });
 }
 
 function checkInteger(name: string, number: number | undefined, min: number, max: number): void {

@@ -4,16 +4,17 @@ import { readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { EmbeddedNode, type EmbeddedNodeOptions } from '../../../src/index.js';
 import { newDirectory } from '../../support/test-directory.js';
-import { startNode } from './test-nodes.js';
 
 const BAD_STRINGS = [7, null, ''];
+/** The last name is valid only in the course mode. */
+const BAD_NAMES = [...BAD_STRINGS, ' ann', 'n'.repeat(239)];
 const BAD_BOOLEANS = ['false', 1];
 const BAD_NUMBERS = ['1', -1, Number.NaN];
-const BAD_LISTS = ['127.0.0.1:9', ['no port']];
+const BAD_LISTS = ['127.0.0.1:9', ['no port'], ['[::1]:9']];
 
 const BAD_VALUES: Record<keyof EmbeddedNodeOptions, readonly unknown[]> = {
-  name: BAD_STRINGS,
-  defaultName: [7],
+  name: BAD_NAMES,
+  defaultName: BAD_NAMES,
   isNamedByAddress: BAD_BOOLEANS,
   gossipAddress: [...BAD_STRINGS, 'no port'],
   advertise: [...BAD_STRINGS, 'no port'],
@@ -23,7 +24,7 @@ const BAD_VALUES: Record<keyof EmbeddedNodeOptions, readonly unknown[]> = {
   cluster: [...BAD_STRINGS, 'a b'],
   clusterKey: BAD_STRINGS,
   membership: BAD_BOOLEANS,
-  tags: ['a=b', ['a=b'], { 'a b': '' }],
+  tags: ['a=b', ['a=b'], { 'a b': '' }, { a: 'b'.repeat(600) }],
   strategy: ['treee', 7],
   settings: [7, { unknownSetting: 1 }, { antiEntropy: -1 }],
   directories: ['data', { date: 'data' }, { data: '' }, { shared: 7 }],
@@ -33,7 +34,7 @@ const BAD_VALUES: Record<keyof EmbeddedNodeOptions, readonly unknown[]> = {
   seed: [...BAD_NUMBERS, 0.5],
   memoryLimitBytes: [...BAD_NUMBERS, 0],
   uiPort: [...BAD_NUMBERS, 0.5, 65_536],
-  uiHost: [7],
+  uiHost: [7, '0.0.0.0'],
   maxConnections: [...BAD_NUMBERS, 0, 1.5],
   tls: [true, ''],
   tokenFile: [true, ''],
@@ -50,14 +51,16 @@ function findRejection(options: object): Promise<string | undefined> {
   );
 }
 
-test('EmbeddedNode.open rejects an invalid value of every option', async () => {
+test('EmbeddedNode.open rejects an invalid value of every option before it touches the data directory', async () => {
   const accepted: object[] = [];
+  const touched: object[] = [];
   for (const [name, values] of Object.entries(BAD_VALUES))
     for (const value of values) {
       const others = { directories: { data: newDirectory() }, uiPort: 0, ...(name === 'tags' && { cluster: 'c' }) };
       if ((await findRejection({ ...others, [name]: value })) === undefined) accepted.push({ [name]: value });
+      if (readdirSync(others.directories.data).length > 0) touched.push({ [name]: value });
     }
-  expect(accepted).toEqual([]);
+  expect({ accepted, touched }).toEqual({ accepted: [], touched: [] });
 });
 
 test('EmbeddedNode.open accepts every option if its value is undefined', async () => {
@@ -77,11 +80,4 @@ test.each([
   [{ insecure: true }, 'insecure requires uiPort'],
 ])('EmbeddedNode.open rejects %o, which would have no effect', async (options, message) => {
   expect(await findRejection(options)).toContain(message);
-});
-
-test('EmbeddedNode.open leaves the data directory untouched if a retention limit is invalid', async () => {
-  const data = newDirectory();
-  const opening = startNode('ann', { directories: { data }, retention: { age: -1 } });
-  await expect(opening).rejects.toMatchObject({ reason: 'INVALID_REQUEST' });
-  expect(readdirSync(data)).toEqual([]);
 });

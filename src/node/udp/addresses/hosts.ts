@@ -75,7 +75,8 @@ export function parseNumericAddress(text: string, bound: Address): Pick<Address,
   }
 }
 
-function checkFamily(address: Address, bound: Address): string {
+/** Returns the host of a numeric address. Throws INVALID_ADDRESS if a socket bound to `bound` cannot reach it. */
+export function checkFamily(address: Address, bound: Address): string {
   if (address.family === bound.family || (bound.family === 6 && isUnspecified(bound.host))) return address.host;
   const kind = bound.family === 4 ? 'IPv4' : 'IPv6';
   throw invalidAddress(formatAddress(address), `this node gossips over ${kind} only (${formatAddress(bound)})`);
