@@ -53,7 +53,7 @@ export function checkBindHost({
   tokenFile,
   labels = UI_PORT_LABELS,
 }: Omit<BindOptions, 'port'>): string {
-  const normalized = host === 'localhost' ? '127.0.0.1' : host.replace(/^\[(.*)\]$/, '$1');
+  const normalized = toListenHost(host);
   if (insecure || tls !== undefined || isLoopback(normalized)) return normalized;
   const { port, command, hostFlag, tlsFlag, insecureFlag } = labels;
   const danger =
@@ -64,6 +64,11 @@ export function checkBindHost({
     'INVALID_ADDRESS',
     `refusing to expose the ${port} on ${host} without TLS: ${danger}. To enable TLS, run "${command} ${hostFlag}=${host} ${tlsFlag}=certificates" with your other options. The certificates directory is created if it is missing. In a test environment, you can use ${insecureFlag} instead`,
   );
+}
+
+/** Removes IPv6 brackets, and replaces `localhost` with 127.0.0.1, because the system may prefer ::1. */
+function toListenHost(host: string): string {
+  return host === 'localhost' ? '127.0.0.1' : host.replace(/^\[(.*)\]$/, '$1');
 }
 
 /**
@@ -90,7 +95,7 @@ export function toBindError(
  * system error, which `describeBindError` can explain.
  */
 export async function openPort(server: Server, host: string, port: number): Promise<number> {
-  server.listen({ host, port, exclusive: true });
+  server.listen({ host: toListenHost(host), port, exclusive: true });
   await once(server, 'listening');
   return (server.address() as AddressInfo).port;
 }

@@ -95,51 +95,57 @@ export abstract class NodeControlBase {
   }
 
   async join(addresses: readonly string[], { timeout, signal }: JoinOptions = {}): Promise<readonly string[]> {
-    const { settings, name } = this.node;
+    const { settings, name, mode } = this.node;
     const membership = requireMembership(this.node);
-    const seeds = await this.resolveSeeds(addresses);
-    if (seeds.length === 0) return [];
-    const listReached = (): string[] => seeds.filter((seed) => membership.hasReached(seed));
-    const failed = new AbortController();
-    const candidates = new Set(seeds);
+    if (addresses.length === 0 || addresses.length > MAX_JOIN_ADDRESSES)
+      throw invalidRequest(`invalid number of seed addresses ${addresses.length}: must be 1 to ${MAX_JOIN_ADDRESSES}`);
+    const unresolved = new Set(addresses);
+    const seeds = new Set<string>();
+    const refused = new Set<string>();
+    /** The latest refusal, or else the first failed lookup. It fails the call only if no other seed remains. */
+    let failure: Error | undefined;
+    const nameConflict = new AbortController();
+    const refuse = (address: string, error: PeersterError): void => {
+      if (!seeds.has(address)) return;
+      refused.add(address);
+      failure = error;
+    };
     const stopListening = this.onEvent(new Set(['join-refused', 'dropped']), (event) => {
       if (event.kind === 'dropped') {
         const { reason, header, from } = event;
-        if (reason !== 'unknown-kind' || header === undefined || !hasOtherVersion(header, this.node.mode)) return;
+        if (reason !== 'unknown-kind' || header === undefined || !hasOtherVersion(header, mode)) return;
+        if (typeOfFormat(header.format) !== VERSION_NOTICE_TYPE) return;
         const address = formatAddress(from);
-        if (typeOfFormat(header.format) !== VERSION_NOTICE_TYPE || !candidates.delete(address)) return;
         const message = `cannot join through ${address} because that node ${describeOtherVersion(header)}`;
-        if (candidates.size === 0) failed.abort(new PeersterError('INVALID_STATE', message, { address }));
+        refuse(address, new PeersterError('INVALID_STATE', message, { address }));
       }
       if (event.kind !== 'join-refused') return;
-      candidates.delete(event.address);
-      if (event.reason === 'name-in-use' || candidates.size === 0) failed.abort(joinRefusedError(name, event));
+      if (event.reason === 'name-in-use') nameConflict.abort(joinRefusedError(name, event));
+      else refuse(event.address, joinRefusedError(name, event));
     });
+    // Each address is dialed as soon as it resolves, so a silent DNS server delays neither the other seeds nor the timeout.
+    const dial = async (address: string): Promise<void> => {
+      try {
+        const found = await this.resolveSeed(address);
+        if (found.length > 0) this.command(() => membership.join(found));
+        for (const seed of found) seeds.add(seed);
+      } catch (error) {
+        failure ??= error as Error;
+      }
+      unresolved.delete(address);
+      this.settleWaiters();
+    };
+    for (const address of unresolved) void dial(address);
+    const listReached = (): string[] => [...seeds].filter((seed) => membership.hasReached(seed));
+    const isOver = (): boolean => listReached().length > 0 || (unresolved.size === 0 && refused.size === seeds.size);
     // A seed that still lists this node's previous run as alive needs one detection time to accept the new run.
     const ms = timeout ?? Math.max(MIN_JOIN_TIMEOUT_MS, 3 * (settings.linkTimeout + settings.failureDelay));
-    try {
-      this.command(() => membership.join(seeds));
-      const ended = AbortSignal.any(signal === undefined ? [failed.signal] : [failed.signal, signal]);
-      if (await this.untilOrTimeout(() => listReached().length > 0, ms, ended)) return listReached();
-    } finally {
-      stopListening();
-    }
-    const listed = `${seeds.slice(0, MAX_LISTED_SEEDS).join(', ')}${seeds.length > MAX_LISTED_SEEDS ? ', …' : ''}`;
-    throw new PeersterError(
-      'TIMED_OUT',
-      `no seed accepted this node within ${ms / 1_000} s (tried ${listed}); check that a seed is running, that firewalls allow UDP in both directions, and that the seed was itself started with --join and has the same --cluster and --cluster-key`,
-    );
-  }
-
-  /** Resolves the addresses for `join`. An address that does not resolve is an error only if no other seed remains. */
-  private async resolveSeeds(addresses: readonly string[]): Promise<readonly string[]> {
-    if (addresses.length === 0 || addresses.length > MAX_JOIN_ADDRESSES)
-      throw invalidRequest(`invalid number of seed addresses ${addresses.length}: must be 1 to ${MAX_JOIN_ADDRESSES}`);
-    const results = await Promise.allSettled(addresses.map((address) => this.resolveSeed(address)));
-    const seeds = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
-    const failure = results.find((result) => result.status === 'rejected');
-    if (seeds.length === 0 && failure !== undefined) throw failure.reason;
-    return [...new Set(seeds)];
+    const ended = AbortSignal.any(signal === undefined ? [nameConflict.signal] : [nameConflict.signal, signal]);
+    if (!(await this.untilOrTimeout(isOver, ms, ended).finally(stopListening)))
+      throw joinTimeoutError(ms, [...seeds], [...unresolved]);
+    const reached = listReached();
+    if (reached.length === 0 && failure !== undefined) throw failure;
+    return reached;
   }
 
   drain(): Promise<DrainReport | undefined> {
@@ -253,6 +259,11 @@ export abstract class NodeControlBase {
       this.lastVersion = version;
       for (const listener of this.changeListeners) listener();
     }
+    return this.settleWaiters();
+  }
+
+  /** Resolves the `until` calls whose condition holds, and returns whether there were any. */
+  private settleWaiters(): boolean {
     const { size } = this.waiters;
     if (size === 0) return false;
     for (const [end, condition] of this.waiters) if (condition(this.node) && this.waiters.delete(end)) end();
@@ -264,6 +275,19 @@ export abstract class NodeControlBase {
     this.closeController.abort(new PeersterError('CLOSED', message));
     for (const end of this.waiters.keys()) end(this.closing.reason as Error);
   }
+}
+
+function joinTimeoutError(ms: number, seeds: readonly string[], unresolved: readonly string[]): PeersterError {
+  const tried = [...seeds, ...unresolved];
+  const listed = `${tried.slice(0, MAX_LISTED_SEEDS).join(', ')}${tried.length > MAX_LISTED_SEEDS ? ', …' : ''}`;
+  const advice =
+    unresolved.length > 0
+      ? `the lookup of ${unresolved[0]} has not finished, so check the DNS server`
+      : 'check that a seed is running, that firewalls allow UDP in both directions, and that the seed was itself started with --join and has the same --cluster and --cluster-key';
+  return new PeersterError(
+    'TIMED_OUT',
+    `no seed accepted this node within ${ms / 1_000} s (tried ${listed}); ${advice}`,
+  );
 }
 
 /** Creates the error for a join that another node has refused. */

@@ -3,6 +3,7 @@
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
+import { isIP } from 'node:net';
 import { formatAddress } from '../../../core/protocol/address.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { type Address, canonicalHost, invalidAddress, isLoopback, isUnspecified, parseAddress } from './address.js';
@@ -14,8 +15,10 @@ import { lookUpHost } from './lookup.js';
 type Hosts = readonly [string, ...string[]];
 
 /**
- * Resolves an address to all numeric hosts that a socket bound to `bound` can reach, in the system's order of
- * preference.
+ * Resolves an address to all numeric hosts that a socket bound to `bound` can reach.
+ *
+ * IPv4 hosts come first, because nodes use IPv4 by default. Many systems list ::1 first for `localhost`. A node that
+ * bound to or advertised that host would never meet a node on 127.0.0.1 that has `localhost` as its peer.
  *
  * @throws INVALID_ADDRESS if the name does not resolve or the address families do not match.
  */
@@ -24,10 +27,12 @@ export async function resolveHosts(address: Address, bound: Address, signal?: Ab
   // A socket that is bound to `::` can also reach IPv4 hosts through IPv4-mapped addresses.
   const family = bound.family === 4 ? 4 : isUnspecified(bound.host) ? 0 : 6;
   const result = await lookUpHost({ host: address.host, family }, signal);
-  const [first, ...others] = new Set(result.hosts);
+  const [first, ...others] = new Set(result.hosts?.toSorted((a, b) => isIP(a) - isIP(b)));
   if (first !== undefined) return [first, ...others];
   const reason = result.hosts === undefined ? result.code : 'ENODATA';
-  const mismatch = reason === 'ETIMEDOUT' ? undefined : await findFamilyMismatch(address, family, bound, signal);
+  // If the DNS server is silent, a lookup of the other family would only double the wait.
+  const isSilent = reason === 'ETIMEDOUT' || reason === 'EAI_AGAIN';
+  const mismatch = isSilent ? undefined : await findFamilyMismatch(address, family, bound, signal);
   // The message does not call the address invalid, because DNS may only be unavailable.
   throw new PeersterError('INVALID_ADDRESS', mismatch ?? `cannot resolve host ${address.host} (${reason})`, {
     address: formatAddress(address),

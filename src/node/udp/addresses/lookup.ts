@@ -39,8 +39,6 @@ let helper: LookupProcess | undefined;
 /** Looks up all addresses of a host. The code is ETIMEDOUT if the lookup times out or `signal` is aborted. */
 export function lookUpHost(query: Query, signal?: AbortSignal): Promise<Result> {
   if (signal?.aborted) return Promise.resolve({ code: 'ETIMEDOUT' });
-  // The system resolves this name without DNS (RFC 6761, section 6.3).
-  if (query.host === 'localhost') return lookUpInProcess(query);
   return new Promise((resolve) => {
     const finish = (result: Result): void => {
       clearTimeout(timer);
@@ -52,6 +50,8 @@ export function lookUpHost(query: Query, signal?: AbortSignal): Promise<Result> 
     const timer = setTimeout(cancel, LOOKUP_TIMEOUT_MS);
     if (signal !== undefined) setMaxListeners(0, signal); // A node looks up all of its names at once.
     signal?.addEventListener('abort', cancel);
+    // The hosts file normally has this name, so the lookup is not worth a process.
+    if (query.host === 'localhost') return void lookUpInProcess(query).then(finish);
     try {
       helper ??= new LookupProcess();
       helper.request(query, finish);
@@ -78,7 +78,10 @@ class LookupProcess {
     windowsHide: true,
   });
   private readonly pending = new Map<string, { query: Query; callbacks: ((result: Result) => void)[] }>();
-  private readonly idleTimer = setTimeout(() => this.stop(), IDLE_TIMEOUT_MS).unref();
+  private readonly idleTimer = setTimeout(() => {
+    this.pending.clear(); // These lookups have timed out, so they must not be repeated in this process.
+    this.stop();
+  }, IDLE_TIMEOUT_MS).unref();
 
   constructor() {
     this.child.on('message', (response: Query & Result) => this.finish(response, response));
