@@ -127,6 +127,27 @@ describe.each([40, -40])('an age limit with a clock that is %i days off', (days)
   });
 });
 
+test.each([
+  ['the newest segment', 0],
+  ['a finished segment whose index is lost', 15],
+])('an age limit keeps a damaged message at the end of %s for the full time', (_, seconds) => {
+  const first = new MaintainedLog(new TestLogDisk(), AGE_LIMIT, TODAY);
+  first.wait(70);
+  first.append(1);
+  const offset = first.disk.newest.bytes.length - 1_000;
+  first.wait(seconds);
+  const disk = first.disk.afterKill();
+  const file = disk.files.get(segmentName(1)) as typeof disk.newest;
+  file.bytes = file.synced = file.bytes.with(offset, 0);
+  if (seconds > 0) disk.indexes.files.clear();
+  const log = new MaintainedLog(disk, AGE_LIMIT, first.now);
+  expect(log.store.damage.map(({ rows }) => [...rows.keys()])).toEqual([[0]]);
+  log.wait(78 - seconds);
+  expect(log.reasons).toEqual([]);
+  log.wait(15);
+  expect(log.reasons).toEqual(['age']);
+});
+
 test('an age limit deletes messages from the future, even if no run lasts as long as the limit', () => {
   let log = new MaintainedLog(new TestLogDisk(), AGE_LIMIT, 1e12);
   log.append(3);
