@@ -4,7 +4,7 @@ import { MODE_NAMES } from '../support/simulator.js';
 import { simulateDownloads } from './download-scenario.js';
 
 describe.each(MODE_NAMES)('downloads under network faults in the %s mode', (mode) => {
-  test('a download completes with the correct bytes, or fails for a stated reason and replaces no file', {
+  test('a download completes with the correct bytes whenever it can, or else fails for a stated reason and replaces no file', {
     tags: ['slow'],
   }, () => {
     const ends = { running: 0, assembling: 0, done: 0, failed: 0 };

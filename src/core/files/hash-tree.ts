@@ -79,13 +79,6 @@ export class FilePart {
     this.states[index] = REQUESTED;
   }
 
-  /** Marks a requested chunk as missing again after its request was abandoned. */
-  markMissing(index: number): void {
-    if (this.states[index] !== REQUESTED) return;
-    this.states[index] = MISSING;
-    this.cursor = Math.min(this.cursor, index);
-  }
-
   /** Marks a chunk as present. Returns false if the chunk was already present. */
   markPresent(index: number): boolean {
     if (this.states[index] === PRESENT) return false;

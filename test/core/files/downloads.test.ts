@@ -245,6 +245,75 @@ describe('downloads', () => {
     expect(download.state).toBe('done');
   });
 
+  test('a download searches for a mistyped source at growing intervals', () => {
+    const harness = new FilesHarness();
+    harness.unreachable.add('Typo');
+    const { download } = startDownload(seededBytes(1), ['Typo'], harness);
+    harness.wait(60_000);
+    expect(download.error?.message).toContain('no route to Typo');
+    expect(harness.searchedHashes).toHaveLength(10); // After 0, 1, 3 and 7 s, and then every 8 s.
+  });
+
+  test('a download asks a source that had no route at first, although another source is always ready to be asked', () => {
+    const harness = new FilesHarness();
+    harness.unreachable.add('Bob');
+    const started = startDownload(seededBytes(1), ['Bob', 'Absent'], harness);
+    harness.wait(10_000);
+    harness.unreachable.clear();
+    answerOnlyFromBob(started);
+    expect(started.download.state).toBe('done');
+  });
+
+  test('a download finds the one source among 20 that returns after an outage', () => {
+    const from = [...Array.from({ length: 19 }, (_, index) => `Absent ${index}`), 'Bob'];
+    const started = startDownload(seededBytes(1), from);
+    started.harness.wait(45_000);
+    started.harness.takeRequests();
+    answerOnlyFromBob(started);
+    expect(started.download.state).toBe('done');
+  });
+
+  test('a download asks a source for chunks that it lacked at the last search, once the other sources are silent', () => {
+    const harness = new FilesHarness();
+    harness.holders = [
+      { node: 'Gone', chunks: [1, 2, 3] },
+      { node: 'Bob', chunks: [1] },
+    ];
+    const started = startDownload(seededBytes(3 * CHUNK_BYTES), [], harness);
+    answerOnlyFromBob(started);
+    expect([started.download.state, harness.now < 10_000]).toEqual(['done', true]);
+  });
+
+  test('a download does not wait for a stalled download that needs the same chunks', () => {
+    const { harness, bob, metahash } = startDownload(seededBytes(2 * CHUNK_BYTES), ['Gone']);
+    harness.replyFrom(bob, bytesOfHash(metahash), 'Gone');
+    harness.takeRequests();
+    const download = harness.files.download(bob.share('longer', seededBytes(3 * CHUNK_BYTES)), 'longer', ['Bob']);
+    answerOnlyFromBob({ harness, bob, metahash, download });
+    expect([download.state, harness.now < 1_000]).toEqual(['done', true]);
+    harness.wait(1_000);
+    expect([...harness.files.running]).toEqual([]);
+  });
+
+  test.each([1, 4 * MiB + 1])(
+    'a stalled download of %i bytes completes once its node shares the same content',
+    (size) => {
+      const { harness, download } = startDownload(seededBytes(size), ['Gone']);
+      harness.wait(30_000);
+      harness.share('original', seededBytes(size));
+      harness.wait(1_100);
+      expect(download.state).toBe('done');
+    },
+  );
+
+  test('a source that is added to a stalled download gets the whole idle timeout', () => {
+    const started = startDownload(seededBytes(1), ['Gone']);
+    started.harness.wait(59_990);
+    started.harness.files.download(started.metahash, 'copy', ['Bob']);
+    answerOnlyFromBob(started);
+    expect(started.download.state).toBe('done');
+  });
+
   test('a download switches to another source node and sends only a few requests to an unresponsive source', () => {
     const { harness, bob, download } = startDownload(seededBytes(200 * CHUNK_BYTES), ['Absent', 'Bob']);
     let unanswered = 0;
@@ -334,7 +403,7 @@ describe('downloads', () => {
     expect(hashes.map(answer)).toEqual([0, 0, 6, 0, 0, 6, 0, 0, 0, 8, 0, 0]); // Each reply increases the window by one.
   });
 
-  test('a download asks each node only for the chunks that the node reported in a search', () => {
+  test('a download asks each node first for the chunks that the node reported in a search', () => {
     const harness = new FilesHarness();
     harness.holders = [
       { node: 'Odd', chunks: [1, 3] },

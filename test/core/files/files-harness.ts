@@ -58,7 +58,11 @@ export class FilesHarness {
       context,
       settings(changes),
       this.disk,
-      { send: (packet) => this.send(packet as DataRequest | DataReply) },
+      {
+        send: (packet) => this.send(packet as DataRequest | DataReply),
+        hasRoute: (name) => !this.unreachable.has(name),
+        discoverRoute: () => {},
+      },
       { holders: () => this.holders, searchByMetahash: (metahash) => void this.searchedHashes.push(metahash) },
     );
   }
