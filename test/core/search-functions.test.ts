@@ -78,6 +78,7 @@ describe('collectResults', () => {
     name,
     metahash: 'c3'.repeat(32),
     chunkMap: Array.from({ length: chunks }, (_, at) => at + 1),
+    chunkCount: of,
     fullMapLength: of,
     isTree: false,
   });

@@ -132,6 +132,33 @@ describe('search replies', () => {
     expect(lines(node)).toEqual(['f1 at Ann: 1,2,3']);
   });
 
+  test.each([
+    ['the reported number of chunks', { treeChunkCount: 513 }, 513],
+    ['a full last part if the number of chunks is missing', {}, 768],
+    ['a full last part if the number of chunks does not fit the parts', { treeChunkCount: 769 }, 768],
+  ])('the match of a large file lists the chunks of its parts, using %s', (_, fields, chunkCount) => {
+    const { node, one } = startSearch();
+    node.receive(a, {
+      ...searchReply('Ann', 'Me', 5, []),
+      trees: [{ ...searchResult('f1', bytesOf(X), [3], 3), ...fields }],
+    });
+    const chunks = Array.from({ length: chunkCount - 512 }, (_, index) => 513 + index);
+    expect(one.matches).toEqual([{ fileName: 'f1', metahash: X, node: 'Ann', chunks, chunkCount }]);
+  });
+
+  test('a search ignores a result for a file that exceeds the maximum size', () => {
+    const { node, one } = startSearch();
+    node.receive(a, { ...searchReply('Ann', 'Me', 5, []), trees: [searchResult('f1', bytesOf(X), [1], 513)] });
+    expect(one.matches).toEqual([]);
+  });
+
+  test('a partial copy under another name does not hide the complete file of the same node', () => {
+    const { node, one } = startSearch();
+    node.receive(a, reply('Ann', 'f1', X, [1, 2], 2), reply('Ann', 'f2', X, [1], 2));
+    expect(one.fullMatchCount).toBe(1);
+    expect(node.node.services.matchIndex.holders(X)).toMatchObject([{ chunks: [1, 2] }]);
+  });
+
   test('a late search reply is still reported and indexed, and can complete a search that has timed out', () => {
     const { node, one } = startSearch(5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1)).wait(60_000);

@@ -40,6 +40,17 @@ describe('searches in the default mode', () => {
     expect(search(network, 'notes').matches).toMatchObject([{ node: 'n20' }]);
   });
 
+  test.each([256, 257, 1_000])('a match lists the chunks of a file with %i chunks', (chunkCount) => {
+    const network = open('line', 3);
+    network.act(2, ({ files }) =>
+      files.share({ name: 'film', metahash: 'a1'.repeat(32), chunkCount, size: 8_192 * chunkCount }),
+    );
+    const chunks = Array.from({ length: chunkCount }, (_, index) => index + 1);
+    expect(search(network, 'film').matches).toEqual([
+      { fileName: 'film', metahash: 'a1'.repeat(32), node: 'n3', chunks, chunkCount },
+    ]);
+  });
+
   test('a search that finds nothing ends within three seconds, and costs at most ten packets per link', () => {
     const network = open('grid', 25);
     search(network, 'notes');

@@ -116,6 +116,7 @@ interface SearchableFile {
   readonly name: string;
   /** The file's metahash, as 64 hex digits. */
   readonly metahash: string;
+  readonly chunkCount: number;
   /** One-based numbers of the stored chunks, in ascending order. */
   readonly chunkMap: readonly number[];
   /** Number of entries in the chunk map of the complete file. */
@@ -152,9 +153,9 @@ export function* collectResults(
       bytesLeft = bytes;
     }
     batch ??= { results: [], trees: [] };
-    (isTree ? batch.trees : batch.results).push(
-      searchResult(name, fromHex(metahash) as Uint8Array, chunkMap, fullMapLength),
-    );
+    const result = searchResult(name, fromHex(metahash) as Uint8Array, chunkMap, fullMapLength);
+    if (isTree) batch.trees.push({ ...result, treeChunkCount: file.chunkCount });
+    else batch.results.push(result);
     bytesLeft -= size;
   }
   if (batch !== undefined) yield batch;

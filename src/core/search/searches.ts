@@ -16,7 +16,7 @@ import type { Context } from '../protocol/context.js';
 import { invalidRequest, limitError } from '../protocol/errors.js';
 import type { DropReason, Match, SearchEndReason } from '../protocol/events.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
-import { type SearchReply, type SearchResult, searchRequest } from '../protocol/packet.js';
+import { type SearchReply, type SearchResult, searchRequest, TREE_PART } from '../protocol/packet.js';
 import type { SecureRandom } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
@@ -99,10 +99,11 @@ export class SearchManager implements Timer {
   receive({ origin, results, trees }: SearchReply): DropReason | undefined {
     if (this.searches.length === 0) return 'unsolicited';
     const changed = new Set<Search>();
-    for (const result of trees.length === 0 ? results : [...results, ...trees]) {
-      const match = readMatch(result, origin);
-      if (match !== undefined && origin !== this.context.name) this.addMatch(match, changed);
-    }
+    const matches = [
+      ...results.map((each) => readMatch(each, origin)),
+      ...trees.map((each) => readTreeMatch(each, origin)),
+    ];
+    for (const match of matches) if (match !== undefined && origin !== this.context.name) this.addMatch(match, changed);
     for (const search of changed) {
       this.checkFinished(search);
       this.checkExhausted(search);
@@ -168,7 +169,7 @@ export class SearchManager implements Timer {
     return 1 + this.random.below(2 ** 32 - 1);
   }
 
-  private addMatch(match: Match, changed: Set<Search>): void {
+  private addMatch(match: StoredMatch, changed: Set<Search>): void {
     this.matchIndex.put(match);
     let isNew = false;
     for (const search of this.searchesFor(match)) {
@@ -178,7 +179,8 @@ export class SearchManager implements Timer {
       isNew = true;
       changed.add(search);
     }
-    if (isNew && this.context.outbox.wants('found')) this.context.outbox.emit({ kind: 'found', match });
+    if (isNew && this.context.outbox.wants('found'))
+      this.context.outbox.emit({ kind: 'found', match: inChunks(match) });
   }
 
   /**
@@ -294,7 +296,7 @@ export class Search {
    */
   readonly matches: Match[] = [];
   private readonly newest = new Map<string, Match>();
-  /** The newest match under any file name, keyed by metahash and then by node name. */
+  /** The match that describes each node's copy of a file (see `supersedes`), keyed by metahash and then by node name. */
   private readonly files = new Map<string, Map<string, Match>>();
   /** Approximate memory use of the matches, measured in chunk map entries (see `weightOf`). */
   weight = 0;
@@ -320,15 +322,15 @@ export class Search {
   }
 
   /** Adds a match. Returns false if the match is identical to the previous one for the same file and node. */
-  add(match: Match): boolean {
+  add(match: StoredMatch): boolean {
     const key = `${match.metahash} ${match.fileName.length} ${match.fileName} ${match.node}`;
     const known = this.newest.get(key);
     if (known !== undefined && hasSameChunks(known, match)) return false;
     this.weight += weightOf(match);
     this.newest.set(key, match);
-    this.matches.push(match);
+    this.matches.push(inChunks(match));
     const holders = this.files.get(match.metahash) ?? new Map<string, Match>();
-    this.files.set(match.metahash, holders.set(match.node, match));
+    if (supersedes(match, holders.get(match.node))) this.files.set(match.metahash, holders.set(match.node, match));
     return true;
   }
 }
@@ -344,6 +346,46 @@ function readMatch({ fileName, metafileHash, chunkMap, chunkCount }: SearchResul
   const chunks = new Set(chunkMap.map((chunk) => chunk + offset).filter((chunk) => chunk <= chunkCount));
   if (chunks.size === 0) return undefined;
   return { fileName, metahash: toHex(metafileHash), node, chunks: [...chunks].sort((a, b) => a - b), chunkCount };
+}
+
+/** A match in the units of its chunk map, which are 2 MiB parts if `treeChunkCount` is set. */
+interface StoredMatch extends Match {
+  /** Number of chunks in a file that is larger than 2 MiB. */
+  readonly treeChunkCount?: number;
+}
+
+/** Reads the result for a file that is larger than 2 MiB. Without a valid number of chunks, the last part counts as full. */
+function readTreeMatch(result: SearchResult, node: string): StoredMatch | undefined {
+  const match = readMatch(result, node);
+  if (match === undefined || match.chunkCount * TREE_PART.bytes > LIMITS.fileBytes) return undefined;
+  const { treeChunkCount = 0 } = result;
+  const isValid = Math.ceil(treeChunkCount / TREE_PART.chunks) === match.chunkCount;
+  return { ...match, treeChunkCount: isValid ? treeChunkCount : match.chunkCount * TREE_PART.chunks };
+}
+
+/** Converts a match for clients. It lists the chunks on demand, because the list takes up to 1 MB for a large file. */
+function inChunks({ treeChunkCount, ...match }: StoredMatch): Match {
+  if (treeChunkCount === undefined) return match;
+  return {
+    ...match,
+    chunkCount: treeChunkCount,
+    get chunks() {
+      const chunks: number[] = [];
+      for (const part of match.chunks) {
+        const last = Math.min(part * TREE_PART.chunks, treeChunkCount);
+        for (let chunk = (part - 1) * TREE_PART.chunks + 1; chunk <= last; chunk++) chunks.push(chunk);
+      }
+      return chunks;
+    },
+  };
+}
+
+/**
+ * Returns whether a match replaces the known match for the same content and node. A node can list a complete file and,
+ * under another name, a canceled download of the same content. The latter must not hide the complete file.
+ */
+function supersedes(match: Match, known: Match | undefined): boolean {
+  return known === undefined || known.fileName === match.fileName || match.chunks.length >= known.chunks.length;
 }
 
 /** Estimates the memory use of a match as a number of chunk map entries, including a fixed overhead. */
@@ -385,6 +427,7 @@ export class MatchIndex {
   put(match: Match): void {
     const holders = this.files.get(match.metahash) ?? new Map<string, Match>();
     const replaced = holders.get(match.node);
+    if (!supersedes(match, replaced)) return;
     this.weight += weightOf(match) - (replaced === undefined ? 0 : weightOf(replaced));
     this.files.delete(match.metahash);
     this.files.set(match.metahash, holders.set(match.node, match));
