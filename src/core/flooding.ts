@@ -441,16 +441,21 @@ export class Flooding implements Timer {
   }
 
   private sendRequest({ request }: Flood, to: Peer): boolean {
-    return this.sendLimited({ ...request, hopLimit: request.hopLimit - 1 }, to);
+    return this.sendLimited({ ...request, hopLimit: request.hopLimit - 1 }, request, to);
   }
 
   private sendQuery({ request }: Flood, to: Peer): boolean {
-    return this.sendLimited(floodStatus(request.id, FloodState.query, request.hopLimit - 1), to);
+    return this.sendLimited(floodStatus(request.id, FloodState.query, request.hopLimit - 1), request, to);
   }
 
-  private sendLimited(packet: FloodRequest | FloodStatus, to: Peer): boolean {
-    const { outbox, now } = this.parts.context;
-    return this.floodLimiterFor(to).tryAcquire(NO_PEER, now) && outbox.send(packet, to);
+  private sendLimited(packet: FloodRequest | FloodStatus, request: FloodRequest, to: Peer): boolean {
+    const { context, peers } = this.parts;
+    // At a hub with 300 neighbors, a dozen floods use up the rate limit. The destination is exempt, because its reply
+    // ends the flood.
+    const isDestination = isRequestFor(request, peers.find(to)?.name) && peers.isValidated(to);
+    return (
+      (isDestination || this.floodLimiterFor(to).tryAcquire(NO_PEER, context.now)) && context.outbox.send(packet, to)
+    );
   }
 
   private floodLimiterFor(peer: Peer): RateLimiter {
@@ -494,6 +499,6 @@ export class Flooding implements Timer {
   }
 }
 
-function isRequestFor(request: FloodRequest, destination: string): boolean {
+function isRequestFor(request: FloodRequest, destination: string | undefined): boolean {
   return request.kind === 'routeRequest' && request.destination === destination;
 }

@@ -2,6 +2,7 @@
 // docs/reference/protocol.md). The unicast simulation covers random topologies and faults.
 
 import { describe, expect, test } from 'vitest';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import type { Search } from '../../src/core/search/searches.js';
@@ -111,6 +112,36 @@ describe('route discovery in the default mode', () => {
     const before = requests.packetsOut + statuses.packetsOut;
     network.run(60_000);
     expect(requests.packetsOut + statuses.packetsOut).toBe(before);
+  });
+});
+
+describe('private messages to many new destinations at once', () => {
+  const startDiscoveries = (network: Simulator, names: readonly string[]): void => {
+    for (const name of names) network.act(1, ({ services }) => services.findRoute(name, () => {}));
+  };
+  const absentNames = (length: number): string[] => Array.from({ length }, (_, index) => `absent ${index}`);
+
+  test('a leaf finds routes to 600 other leaves of a hub within the default timeout', { tags: ['slow'] }, () => {
+    const network = open('star', 602);
+    const names = network.network.names.slice(2);
+    startDiscoveries(network, names);
+    const { routes } = network.node(1);
+    for (let ms = 0; ms < 10_000 && routes.list().length < names.length; ms += 500) network.run(500);
+    expect(names.filter((name) => routes.nextHop(name) === undefined)).toEqual([]);
+  });
+
+  test('a discovery is not blocked by 1,000 discoveries of absent nodes', { tags: ['slow'] }, () => {
+    const network = open('line', 5);
+    startDiscoveries(network, [...absentNames(1_000), 'n5']);
+    expect(network.runUntil(() => network.node(1).routes.nextHop('n5') !== undefined, 6_000)).toBe(true);
+  });
+
+  test('a message that exceeds the limit on discoveries fails with that reason', { tags: ['slow'] }, () => {
+    const network = open('line', 3);
+    startDiscoveries(network, [...absentNames(LIMITS.awaitedRouteDiscoveries), 'n3']);
+    expect(() => network.act(1, ({ services }) => services.sendPrivate('psst', 'n3'))).toThrow(
+      `busy with ${LIMITS.awaitedRouteDiscoveries} route discoveries`,
+    );
   });
 });
 

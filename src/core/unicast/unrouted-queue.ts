@@ -32,7 +32,7 @@ export class UnroutedQueue implements Timer {
   add(message: PrivateMessage): void {
     const { now, timers } = this.context;
     const oldest = this.waiting.length >= MAX_MESSAGES ? this.waiting.shift() : undefined;
-    if (oldest !== undefined) this.drop(oldest.message, 'no-route');
+    if (oldest !== undefined) this.drop(oldest.message, 'busy');
     this.waiting.push({ message, deadline: now + MAX_ROUTE_WAIT_MS });
     timers.armBy(this, now + RETRY_INTERVAL_MS);
   }
