@@ -5,8 +5,10 @@ import { fromHex, toHex } from '../../../src/core/hashing/hash.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import { type DataBlock, type DataRequest, dataReply } from '../../../src/core/protocol/packet.js';
+import { Random } from '../../../src/core/protocol/random.js';
 import { nativeSha256, seededBytes } from '../../support/bytes.js';
 import { captureError } from '../../support/capture-error.js';
+import { replayHint, seeds } from '../../support/seeds.js';
 import { FilesHarness, transferAll } from './files-harness.js';
 
 const CHUNK_BYTES = 8_192;
@@ -282,6 +284,41 @@ describe('downloads', () => {
     const started = startDownload(seededBytes(3 * CHUNK_BYTES), [], harness);
     answerOnlyFromBob(started);
     expect([started.download.state, harness.now < 10_000]).toEqual(['done', true]);
+  });
+
+  test('a download completes within 30 s after an outage if one source has the file, whatever the sources have reported', {
+    tags: ['slow'],
+  }, () => {
+    const chunkCount = 60;
+    const bytes = seededBytes(chunkCount * CHUNK_BYTES);
+    const chunkHashes = Array.from({ length: chunkCount }, (_, at) =>
+      toHex(nativeSha256(bytes.subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES))),
+    );
+    for (const seed of seeds(60)) {
+      const random = new Random(seed);
+      const harness = new FilesHarness();
+      // Each source has that many of the first chunks. A source with -1 also lacks the metafile.
+      const stored = Array.from({ length: 2 + random.below(8) }, () =>
+        random.chance(0.3) ? -1 : random.below(chunkCount),
+      );
+      stored[random.below(stored.length)] = chunkCount;
+      harness.holders = stored.map((_, index) => ({
+        node: `${index}`,
+        chunks: Array.from(
+          { length: random.chance(0.5) ? chunkCount : 1 + random.below(chunkCount) },
+          (_, at) => at + 1,
+        ),
+      }));
+      const { bob, download } = startDownload(bytes, [], harness);
+      const healsAt = random.below(25_000);
+      harness.wait(healsAt);
+      harness.takeRequests();
+      for (; !download.hasEnded && harness.now < healsAt + 30_000; harness.wait(50))
+        for (const { destination, hashValue } of harness.takeRequests())
+          if (chunkHashes.indexOf(toHex(hashValue)) < (stored[Number(destination)] as number))
+            harness.replyFrom(bob, hashValue, destination);
+      expect(download.state, replayHint(seed)).toBe('done');
+    }
   });
 
   test('a download does not wait for a stalled download that needs the same chunks', () => {
