@@ -248,7 +248,7 @@ type NodeServiceClient interface {
 	// the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
 	// failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
 	//
-	// Fails with DATA_LOSS if the node could not hand over a message that it has only in memory. See ShutdownRequest for
+	// Fails with DATA_LOSS if a message that was sent through this node may have no other copy. See ShutdownRequest for
 	// details.
 	Shutdown(ctx context.Context, in *ShutdownRequest, opts ...grpc.CallOption) (*ShutdownResponse, error)
 }
@@ -782,7 +782,7 @@ type NodeServiceServer interface {
 	// the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
 	// failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
 	//
-	// Fails with DATA_LOSS if the node could not hand over a message that it has only in memory. See ShutdownRequest for
+	// Fails with DATA_LOSS if a message that was sent through this node may have no other copy. See ShutdownRequest for
 	// details.
 	Shutdown(context.Context, *ShutdownRequest) (*ShutdownResponse, error)
 	mustEmbedUnimplementedNodeServiceServer()

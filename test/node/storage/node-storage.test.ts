@@ -101,6 +101,18 @@ test('a node that stops on a full disk reports only its unsaved messages as lost
   );
 });
 
+test('a stop waits for a pending write, and reports its message as lost if the disk turns out to be full', () => {
+  const disk = new TestLogDisk();
+  const ann = new StorageHarness(disk, { seed: 1 });
+  ann.node.publish('saved');
+  ann.save();
+  disk.freeBytes = 0;
+  ann.node.publish('pending').run((node) => node.drain());
+  expect(ann.node.node.drainReport).toBeUndefined();
+  ann.save();
+  expect(ann.node.wait(1_000).node.drainReport).toMatchObject({ remainingMessages: 2, messagesOnDisk: 1 });
+});
+
 test('a node whose disk fails during shutdown closes cleanly and reports the failure', async () => {
   const data = newDirectory();
   const settings = { antiEntropy: 0, idRecoveryTimeout: 0 };

@@ -3476,8 +3476,9 @@ class ShutdownRequest(google.protobuf.message.Message):
 
     Errors:
 
-    - DATA_LOSS (HANDOVER_FAILED): A message is left only in memory, and either no other node has ever confirmed it or a
-      responding neighbor is missing it. Not in the course mode, or if all peers have announced their own stop.
+    - DATA_LOSS (HANDOVER_FAILED): A message that was sent through this node is not on its disk, and no other node has
+      ever confirmed it. This error does not occur in the course mode, or if the node has no peers or only peers that have
+      announced their own stop.
       Publishing the message again can create a duplicate, because its acknowledgment may only be late. For broadcasts,
       set `min_replicas` to 2 to wait for the acknowledgment when you send. Metadata: `remainingMessages`.
     """

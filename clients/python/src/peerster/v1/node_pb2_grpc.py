@@ -496,7 +496,7 @@ class NodeServiceServicer(object):
         the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
         failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
 
-        Fails with DATA_LOSS if the node could not hand over a message that it has only in memory. See ShutdownRequest for
+        Fails with DATA_LOSS if a message that was sent through this node may have no other copy. See ShutdownRequest for
         details.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)

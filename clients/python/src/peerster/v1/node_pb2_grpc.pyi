@@ -345,7 +345,7 @@ class NodeServiceStub:
     the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
     failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
 
-    Fails with DATA_LOSS if the node could not hand over a message that it has only in memory. See ShutdownRequest for
+    Fails with DATA_LOSS if a message that was sent through this node may have no other copy. See ShutdownRequest for
     details.
     """
 
@@ -671,7 +671,7 @@ class NodeServiceAsyncStub:
     the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
     failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
 
-    Fails with DATA_LOSS if the node could not hand over a message that it has only in memory. See ShutdownRequest for
+    Fails with DATA_LOSS if a message that was sent through this node may have no other copy. See ShutdownRequest for
     details.
     """
 
@@ -1051,7 +1051,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
         failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
 
-        Fails with DATA_LOSS if the node could not hand over a message that it has only in memory. See ShutdownRequest for
+        Fails with DATA_LOSS if a message that was sent through this node may have no other copy. See ShutdownRequest for
         details.
         """
 
