@@ -45,7 +45,7 @@ function drawScenario(kind: (typeof KINDS)[number], seed: number) {
   const commonDelay = random.chance(0.6) ? drawFrom(random, DELAYS_MS) : undefined;
   // In the course mode, a node skips evicted messages only at the word of a configured peer (H6).
   const isLogSmall = random.chance(0.25) && !kind.endsWith('course');
-  const seedNodes = drawFrom(random, [[0], [0], [0, 1], indexes]);
+  const seedNodes: readonly number[] = drawFrom(random, [[0], [0], [0, 1], indexes]);
   const delays = indexes.map(() => commonDelay ?? drawFrom(random, DELAYS_MS));
   // A member measures only its neighbors, so it may not wait long enough for a seed that is much farther away.
   if (kind.startsWith('--join')) for (const index of seedNodes) delays[index] = Math.min(...delays);

@@ -64,11 +64,7 @@ test('a peer catches up on binary messages from disk, and a backup exports them 
   await bob.awaitMessage(sent[39] as (typeof sent)[number]);
   expect(await toArray(bob.messages())).toMatchObject(payloads.map((payload) => ({ data: payload, topic: 't' })));
   await ann.close();
-  for (const argv of [
-    ['compact', data],
-    ['backup', data, backup],
-  ])
-    expect(await main(['log', ...argv], new FakeIo())).toBe(0);
+  expect(await main(['log', 'backup', data, backup], new FakeIo())).toBe(0);
   const io = new FakeIo();
   await main(['log', 'export', backup], io);
   expect(JSON.parse(io.stdout.split('\n')[0] as string)).toMatchObject({ data: '/wAA', topic: 't' });

@@ -149,7 +149,7 @@ describe('a read-only certificate directory', () => {
     syncBuiltinESMExports();
   });
 
-  test.each([
+  test.each<[string, () => unknown]>([
     ['the machine has a new name', () => vi.spyOn(os, 'hostname').mockReturnValue('container1')],
     ['the certificate expires soon', () => renewServerCertificate(directory, 29)],
     ['client.pem is missing', () => rmSync(join(directory.path, 'client.pem'))],
@@ -166,7 +166,7 @@ describe('a read-only certificate directory', () => {
     writeFileSync(tokenFile, 'admin secret');
     createClusterKeyFile(keyFile);
     makeReadOnly();
-    const onNotice = vi.fn();
+    const onNotice = vi.fn<(notice: string) => void>();
     await openPortAccess({ tls: directory.path, tokenFile, onNotice });
     expect(new ClusterKeyFile(keyFile, onNotice).keys).toHaveLength(1);
     expect(onNotice).not.toHaveBeenCalled();

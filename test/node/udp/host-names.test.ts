@@ -54,7 +54,7 @@ describe('a host name with addresses of both families', () => {
       if ((rest[0] as { all?: boolean }).all) setImmediate(done, null, [{ address, family }]);
       else setImmediate(done, null, address, family);
     };
-    vi.spyOn(callbackDns, 'lookup').mockImplementation(lookup as never);
+    vi.spyOn(callbackDns, 'lookup').mockImplementation(lookup);
     const server = createServer();
     onTestFinished(() => void server.close());
     await openPort(server, 'localhost', 0);
@@ -114,7 +114,7 @@ describe('a node whose DNS server is silent', () => {
       bob.join(['localhost:9']),
     ]);
     bob.close();
-    expect(await calls).toMatchObject(Array(3).fill({ reason: { code: 'CLOSED' } }));
+    expect(await calls).toMatchObject(Array.from({ length: 3 }, () => ({ reason: { code: 'CLOSED' } })));
   });
 
   test('does not wait for the other address family after the resolver has given up', async () => {
