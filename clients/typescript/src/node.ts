@@ -639,8 +639,9 @@ export class Node implements AsyncDisposable {
    * Stops the node gracefully, like SIGTERM, and waits until it has handed over its messages. For a node from
    * `startNode`, it also waits for the process to exit. {@link Node.close} does not wait for a handover.
    *
-   * @throws {PeersterError} `HANDOVER_FAILED` if messages may be lost. Their acknowledgments may only be late, even
-   *   after `awaitConverged`, so publishing them again can create duplicates. To avoid the failure for broadcasts,
+   * @throws {PeersterError} `HANDOVER_FAILED` if a message that was sent through this node is not on its disk, and no
+   *   other node has ever confirmed it, unless this node is the last to stop. The acknowledgment may only be late, even
+   *   after `awaitConverged`, so publishing the message again can create a duplicate. To avoid the failure for broadcasts,
    *   send with `minReplicas: 2`, which waits for an acknowledgment.
    */
   async shutdown(options: CallOptions = {}): Promise<void> {
