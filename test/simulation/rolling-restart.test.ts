@@ -63,7 +63,7 @@ function drawScenario(kind: (typeof KINDS)[number], seed: number) {
     order: [...shuffle(), ...(random.chance(0.4) ? shuffle() : [])],
     /** The second update also hands over the messages of the publisher's earlier run. */
     updateCount: drawFrom(random, [1, 1, 2]),
-    downtimeMs: drawFrom(random, [0, 0, 150 + random.below(1_200)]),
+    downtimeMs: drawFrom(random, [0, 0, 150 + random.below(1_200), random.below(30_000)]),
   };
 }
 
