@@ -5,7 +5,7 @@ import { joinOrigin } from '../../src/core/protocol/epoch.js';
 import { PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { openLogDirectory } from '../../src/node/storage/log/directory-disk.js';
-import { type LogStore, openLogStore } from '../../src/node/storage/log/log-store.js';
+import { LogStore } from '../../src/node/storage/log/log-store.js';
 import type { StoredEntry } from '../../src/node/storage/log/records.js';
 import { encodeClusterName } from '../../src/wire/cluster-name.js';
 import { handleRequests } from '../harness/handle-requests.js';
@@ -32,7 +32,7 @@ async function fill({ messages, directory }: { readonly messages: number; readon
 
 function openLog(directory: string): LogStore {
   const options = { sync: 'always', retention: {}, now: Date.now, random: () => 7 } as const;
-  return openLogStore(openLogDirectory(directory), options);
+  return new LogStore(openLogDirectory(directory), options);
 }
 
 function message(origin: string, id: number): StoredEntry {

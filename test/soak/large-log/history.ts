@@ -6,7 +6,7 @@ import { joinOrigin } from '../../../src/core/protocol/epoch.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import { openLogDirectory } from '../../../src/node/storage/log/directory-disk.js';
-import { openLogStore } from '../../../src/node/storage/log/log-store.js';
+import { LogStore } from '../../../src/node/storage/log/log-store.js';
 
 const ORIGINS = 200;
 export const MESSAGE_BYTES = 8_000;
@@ -18,7 +18,7 @@ const MESSAGES_PER_WRITE = 500;
 /** Writes a log of `count` messages, which the origins have published in turn. */
 export async function generateLog(directory: string, count: number): Promise<void> {
   const options = { sync: 'always', retention: {}, now: Date.now, random: () => randomInt(2 ** 32) } as const;
-  const store = openLogStore(openLogDirectory(directory), options);
+  const store = new LogStore(openLogDirectory(directory), options);
   for (let index = 0; index < count; index++) {
     const [name, id, at] = [`writer-${index % ORIGINS}`, Math.floor(index / ORIGINS) + 1, PUBLISHED_AT + index];
     const cluster = { publishedAt: at, requestId: '', requestIndex: 0, previous: undefined };

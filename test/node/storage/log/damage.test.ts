@@ -307,8 +307,9 @@ function findRecoveryError(seed: number): string | undefined {
   const history: string[] = [];
   let [saved, now, disk] = [0, 0, new TestLogDisk()];
   for (let crash = 0; crash < CRASHES; crash++) {
-    const { store, read } = openLog(disk, { retention: { age: 40_000 }, now: () => now });
-    const expected = history.slice(read.start, read.start + read.texts.length);
+    const { store, read, contents } = openLog(disk, { retention: { age: 40_000 }, now: () => now });
+    const start = contents.segments[0]?.position ?? 0;
+    const expected = history.slice(start, start + read.texts.length);
     const metadata = store.metadata.get('last');
     if (read.texts.join() !== expected.join()) return `${crash}: ${read.texts.join()} instead of ${expected.join()}`;
     if (store.end < saved) return `${crash}: ${saved} messages were saved, but only ${store.end} were recovered`;

@@ -5,7 +5,6 @@ import { describe, expect, test } from 'vitest';
 import { rumor } from '../../../../src/core/protocol/packet.js';
 import { summarize } from '../../../../src/core/rumors/log-entry.js';
 import { portableCrc32 } from '../../../../src/node/storage/crc32.js';
-import { readLog, runSteps } from '../../../../src/node/storage/log/read-log.js';
 import {
   findRecordEnd,
   GROUP_HEADER_BYTES,
@@ -16,7 +15,7 @@ import {
 } from '../../../../src/node/storage/log/records.js';
 import { seededBytes } from '../../../support/bytes.js';
 import { unnumbered } from '../../../support/messages.js';
-import { message, openLog, RecordingReader, range, saveEach, textsOf } from './test-log.js';
+import { message, openLog, RecordingReader, range, readWholeLog, saveEach, textsOf } from './test-log.js';
 import { TestLogDisk } from './test-log-disk.js';
 
 const MESSAGES: readonly StoredEntry[] = [
@@ -81,7 +80,7 @@ describe('LogStore', () => {
         expect(error).toBeUndefined();
         if (syncsRead !== disk.syncs) {
           const read = new RecordingReader();
-          runSteps(readLog(disk.afterPowerLoss(), read));
+          readWholeLog(disk.afterPowerLoss(), read);
           [syncsRead, onDisk] = [disk.syncs, new Set(read.texts)];
         }
         expect(onDisk).toContain(text);
@@ -104,7 +103,7 @@ describe('LogStore', () => {
       if (id % 3 === 0) store.flush();
       if (id % 2 === 0) disk.step();
       const read = new RecordingReader();
-      runSteps(readLog(disk.afterPowerLoss(), read));
+      readWholeLog(disk.afterPowerLoss(), read);
       expect(read.messages.length).toBeGreaterThanOrEqual(store.savedEnd);
     }
     disk.run();

@@ -32,10 +32,11 @@ describe('log segments', () => {
     expect(total).toBeLessThanOrEqual(100_000 + 13_100);
     expect(total).toBeGreaterThanOrEqual(100_000);
     expect(total).toBe(store.bytes);
-    const { store: again, read } = openLog(disk.afterPowerLoss());
-    expect([read.start + read.messages.length, again.end]).toEqual([1_001, 1_001]);
-    expect(read.start).toBeGreaterThan(700);
-    expect([...read.nextIds]).toEqual([
+    const { store: again, read, contents } = openLog(disk.afterPowerLoss());
+    const start = contents.segments[0]?.position ?? -1;
+    expect([start + read.messages.length, again.end]).toEqual([1_001, 1_001]);
+    expect(start).toBeGreaterThan(700);
+    expect([...contents.firstIds]).toEqual([
       ['Bob', 6],
       ['Ann', read.messages.map(summarize)[0]?.id ?? 0],
     ]);

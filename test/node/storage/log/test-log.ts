@@ -2,23 +2,16 @@
 
 import { routeRumor, rumor } from '../../../../src/core/protocol/packet.js';
 import type { LogDisk } from '../../../../src/node/storage/log/log-disk.js';
-import { type LogStore, type LogStoreOptions, openLogStore } from '../../../../src/node/storage/log/log-store.js';
-import { type LogVisitor, readLog, runSteps } from '../../../../src/node/storage/log/read-log.js';
+import { LogStore, type LogStoreOptions } from '../../../../src/node/storage/log/log-store.js';
+import { type LogContents, type LogVisitor, readLog } from '../../../../src/node/storage/log/read-log.js';
 import type { MessageRecord, StoredEntry } from '../../../../src/node/storage/log/records.js';
 import { textOf } from '../../../support/messages.js';
 import type { TestLogDisk } from './test-log-disk.js';
 
 /** A `LogVisitor` that records everything that it receives. */
 export class RecordingReader implements LogVisitor {
-  start = -1;
-  nextIds: ReadonlyMap<string, number> = new Map();
   readonly messages: StoredEntry[] = [];
   readonly positions: (number | undefined)[] = [];
-
-  onStart(position: number, nextIds: ReadonlyMap<string, number>): void {
-    this.start = position;
-    this.nextIds = nextIds;
-  }
 
   onMessage(record: MessageRecord, position: number | undefined): void {
     this.messages.push(record.read());
@@ -30,17 +23,24 @@ export class RecordingReader implements LogVisitor {
   }
 }
 
+/** Reads a whole log without pausing. */
+export function readWholeLog(disk: LogDisk, visitor: LogVisitor): LogContents {
+  const steps = readLog(disk, visitor);
+  for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
+}
+
 export interface OpenedLog {
   readonly store: LogStore;
   readonly read: RecordingReader;
+  readonly contents: LogContents;
 }
 
 /** Opens a log with test defaults, and reads all of its messages. */
 export function openLog(disk: LogDisk, options: Partial<LogStoreOptions> = {}): OpenedLog {
   const read = new RecordingReader();
   const all = { sync: 'always', retention: {}, now: () => 1_000, random: () => 0x1234_5678, ...options } as const;
-  runSteps(readLog(disk, read));
-  return { store: openLogStore(disk, all), read };
+  const contents = readWholeLog(disk, read);
+  return { store: new LogStore(disk, all), read, contents };
 }
 
 /** Returns the text of an entry, or an empty string for a route rumor or a gap. */
