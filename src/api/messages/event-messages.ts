@@ -77,7 +77,7 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
   'search-ended': ({ search, reason }) => ({ searchId: search, searchEndReason: toSearchEndReason(reason) }),
   'peer-discovered': ({ peer }) => ({ peer: formatAddress(peer) }),
   'peer-removed': ({ peer }) => ({ peer: formatAddress(peer) }),
-  gap: (event) => ({ ...splitOrigin(event.origin), gap: toGap(event) }),
+  gap: (event) => ({ ...splitOrigin(event.origin), gap: toGap({ ...event, reason: 'unavailable' }) }),
   member: ({ member, reason }) => ({ origin: member.name, epoch: member.epoch, text: member.address, reason }),
   'join-refused': ({ reason, address }) => ({ reason, text: address }),
   dropped: ({ from, reason, bytes, message }) => ({
