@@ -332,6 +332,25 @@ describe('downloads', () => {
     expect([...harness.files.running]).toEqual([]);
   });
 
+  test('the reply to a probe goes to the probing download, although an older download needs the same block', () => {
+    const { harness, bob, metahash } = startDownload(seededBytes(CHUNK_BYTES), ['Gone']);
+    harness.holders = [
+      { node: 'Silent', chunks: [1, 2, 3] },
+      { node: 'Bob', chunks: [] },
+    ];
+    const longer = bob.share('longer', seededBytes(3 * CHUNK_BYTES));
+    const download = harness.files.download(longer, 'longer', []);
+    harness.wait(400);
+    harness.replyFrom(bob, bytesOfHash(metahash), 'Gone');
+    harness.replyFrom(bob, bytesOfHash(longer), 'Silent');
+    harness.takeRequests();
+    const takeBobs = () => harness.takeRequests().filter(({ destination }) => destination === 'Bob');
+    let probe: DataRequest | undefined;
+    for (; probe === undefined && !download.hasEnded; [probe] = takeBobs()) harness.wait(10);
+    harness.replyFrom(bob, (probe as DataRequest).hashValue);
+    expect(takeBobs()).toHaveLength(2);
+  });
+
   test.each([1, 4 * MiB + 1])(
     'a stalled download of %i bytes completes once its node shares the same content',
     (size) => {
