@@ -76,11 +76,12 @@ describe('splitBudget', () => {
 describe('collectResults', () => {
   const file = (name: string, chunks: number, of = chunks) => ({
     name,
-    metahash: 'c3'.repeat(32),
+    metahash: `c${of % 10}`.repeat(32),
     chunkMap: Array.from({ length: chunks }, (_, at) => at + 1),
     chunkCount: of,
     fullMapLength: of,
     isTree: false,
+    isComplete: chunks === of,
   });
 
   test('search results list each matching file that has at least one chunk, along with its available chunks', () => {

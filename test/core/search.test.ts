@@ -152,11 +152,19 @@ describe('search replies', () => {
     expect(one.matches).toEqual([]);
   });
 
-  test('a partial copy under another name does not hide the complete file of the same node', () => {
+  test('a search ignores a result whose chunk numbers would not fit the API', () => {
     const { node, one } = startSearch();
-    node.receive(a, reply('Ann', 'f1', X, [1, 2], 2), reply('Ann', 'f2', X, [1], 2));
-    expect(one.fullMatchCount).toBe(1);
-    expect(node.node.services.matchIndex.holders(X)).toMatchObject([{ chunks: [1, 2] }]);
+    node.receive(a, reply('Ann', 'f1', X, [2 ** 40], 2 ** 40));
+    expect(one.matches).toEqual([]);
+  });
+
+  test('the chunks of large files count toward the limit of a search, but every node remains a source', () => {
+    const { node, one } = startSearch();
+    const parts = Array.from({ length: 512 }, (_, index) => index + 1);
+    const trees = [searchResult('f1', bytesOf(X), parts, 512)];
+    for (let index = 0; index < 12; index++) node.receive(a, { ...searchReply(`Node ${index}`, 'Me', 5, []), trees });
+    expect(one.matches.reduce((sum, { chunks }) => sum + chunks.length, 0)).toBe(LIMITS.searchResultChunks);
+    expect(node.node.services.matchIndex.holders(X)).toHaveLength(12);
   });
 
   test('a late search reply is still reported and indexed, and can complete a search that has timed out', () => {

@@ -117,6 +117,7 @@ interface SearchableFile {
   /** The file's metahash, as 64 hex digits. */
   readonly metahash: string;
   readonly chunkCount: number;
+  readonly isComplete: boolean;
   /** One-based numbers of the stored chunks, in ascending order. */
   readonly chunkMap: readonly number[];
   /** Number of entries in the chunk map of the complete file. */
@@ -141,10 +142,13 @@ export function* collectResults(
 ): Generator<ResultBatch> {
   let batch: ResultBatch | undefined;
   let bytesLeft = bytes;
-  for (const file of localFiles) {
+  const files = [...localFiles];
+  const complete = new Map(files.filter((file) => file.isComplete).map((file) => [file.metahash, file]));
+  for (const file of files) {
     const { name, metahash, fullMapLength, isTree } = file;
-    // Read `chunkMap` only for matching files, because the getter rebuilds the list on each access.
-    const chunkMap = matchesSearch(keywords, name, metahash) ? file.chunkMap : [];
+    if (!matchesSearch(keywords, name, metahash)) continue;
+    // A canceled download under another name must not hide the complete file, whose chunks the node serves anyway.
+    const { chunkMap } = file.isComplete ? file : (complete.get(metahash) ?? file);
     if (chunkMap.length === 0) continue;
     const size = RESULT_OVERHEAD_BYTES + utf8Length(name) + chunkMap.length * (fullMapLength < 128 ? 1 : 2);
     if (batch !== undefined && size > bytesLeft) {

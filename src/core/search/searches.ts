@@ -9,6 +9,7 @@
 // `SearchManager` sends the rounds and assigns replies to searches. `Search` stores the matches of one search.
 // `MatchIndex` stores the matches of all searches, so that downloads can find sources.
 
+import { CHUNK_BYTES, MAX_METAFILE_CHUNKS } from '../files/blocks.js';
 import { type Flooding, NEARBY_HOPS, NEARBY_TIMEOUTS } from '../flooding.js';
 import { HASH_BYTES, toHex } from '../hashing/hash.js';
 import { MAX_RESPONSE_DELAY_MS } from '../peers/round-trip-time.js';
@@ -16,7 +17,7 @@ import type { Context } from '../protocol/context.js';
 import { invalidRequest, limitError } from '../protocol/errors.js';
 import type { DropReason, Match, SearchEndReason } from '../protocol/events.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
-import { type SearchReply, type SearchResult, searchRequest, TREE_PART } from '../protocol/packet.js';
+import { type SearchReply, type SearchResult, searchRequest } from '../protocol/packet.js';
 import type { SecureRandom } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
@@ -100,8 +101,8 @@ export class SearchManager implements Timer {
     if (this.searches.length === 0) return 'unsolicited';
     const changed = new Set<Search>();
     const matches = [
-      ...results.map((each) => readMatch(each, origin)),
-      ...trees.map((each) => readTreeMatch(each, origin)),
+      ...results.map((each) => readMatch(each, origin, 1)),
+      ...trees.map((each) => readMatch(each, origin, MAX_METAFILE_CHUNKS)),
     ];
     for (const match of matches) if (match !== undefined && origin !== this.context.name) this.addMatch(match, changed);
     for (const search of changed) {
@@ -171,16 +172,16 @@ export class SearchManager implements Timer {
 
   private addMatch(match: StoredMatch, changed: Set<Search>): void {
     this.matchIndex.put(match);
-    let isNew = false;
+    let added: Match | undefined;
     for (const search of this.searchesFor(match)) {
       const exceeded = this.ensureMatchCapacity() ? search.exceededLimit : 'searchResultChunks';
       if (exceeded !== undefined) this.context.outbox.onLimit?.(exceeded);
       if (exceeded !== undefined || !search.add(match)) continue;
-      isNew = true;
+      added = search.matches.at(-1);
       changed.add(search);
     }
-    if (isNew && this.context.outbox.wants('found'))
-      this.context.outbox.emit({ kind: 'found', match: inChunks(match) });
+    if (added !== undefined && this.context.outbox.wants('found'))
+      this.context.outbox.emit({ kind: 'found', match: added });
   }
 
   /**
@@ -296,7 +297,7 @@ export class Search {
    */
   readonly matches: Match[] = [];
   private readonly newest = new Map<string, Match>();
-  /** The match that describes each node's copy of a file (see `supersedes`), keyed by metahash and then by node name. */
+  /** The newest match of each node for a file, keyed by metahash and then by node name. */
   private readonly files = new Map<string, Map<string, Match>>();
   /** Approximate memory use of the matches, measured in chunk map entries (see `weightOf`). */
   weight = 0;
@@ -326,11 +327,12 @@ export class Search {
     const key = `${match.metahash} ${match.fileName.length} ${match.fileName} ${match.node}`;
     const known = this.newest.get(key);
     if (known !== undefined && hasSameChunks(known, match)) return false;
-    this.weight += weightOf(match);
+    const listed = inChunks(match);
+    this.weight += weightOf(listed);
     this.newest.set(key, match);
-    this.matches.push(inChunks(match));
+    this.matches.push(listed);
     const holders = this.files.get(match.metahash) ?? new Map<string, Match>();
-    if (supersedes(match, holders.get(match.node))) this.files.set(match.metahash, holders.set(match.node, match));
+    this.files.set(match.metahash, holders.set(match.node, match));
     return true;
   }
 }
@@ -338,14 +340,22 @@ export class Search {
 /**
  * Converts a search result to a match, or returns undefined if the result is invalid. A chunk map that contains 0 is
  * treated as zero-based, which is the convention of reference nodes.
+ *
+ * @param unitChunks Number of chunks that one entry of the chunk map stands for.
  */
-function readMatch({ fileName, metafileHash, chunkMap, chunkCount }: SearchResult, node: string): Match | undefined {
+function readMatch(result: SearchResult, node: string, unitChunks: number): StoredMatch | undefined {
+  const { fileName, metafileHash, chunkMap, chunkCount, treeChunkCount = 0 } = result;
   if (metafileHash.length !== HASH_BYTES || chunkMap.length > LIMITS.chunkMapEntries) return undefined;
   if (fileName === '' || utf8Length(fileName) > LIMITS.nameBytes) return undefined;
+  if (chunkCount * unitChunks * CHUNK_BYTES > LIMITS.fileBytes) return undefined;
   const offset = chunkMap.includes(0) ? 1 : 0;
-  const chunks = new Set(chunkMap.map((chunk) => chunk + offset).filter((chunk) => chunk <= chunkCount));
-  if (chunks.size === 0) return undefined;
-  return { fileName, metahash: toHex(metafileHash), node, chunks: [...chunks].sort((a, b) => a - b), chunkCount };
+  const chunks = [...new Set(chunkMap.map((chunk) => chunk + offset).filter((chunk) => chunk <= chunkCount))];
+  if (chunks.length === 0) return undefined;
+  const match = { fileName, metahash: toHex(metafileHash), node, chunks: chunks.sort((a, b) => a - b), chunkCount };
+  if (unitChunks === 1) return match;
+  // Without a valid number of chunks, the last part counts as full.
+  const isValid = Math.ceil(treeChunkCount / unitChunks) === chunkCount;
+  return { ...match, treeChunkCount: isValid ? treeChunkCount : chunkCount * unitChunks };
 }
 
 /** A match in the units of its chunk map, which are 2 MiB parts if `treeChunkCount` is set. */
@@ -354,38 +364,15 @@ interface StoredMatch extends Match {
   readonly treeChunkCount?: number;
 }
 
-/** Reads the result for a file that is larger than 2 MiB. Without a valid number of chunks, the last part counts as full. */
-function readTreeMatch(result: SearchResult, node: string): StoredMatch | undefined {
-  const match = readMatch(result, node);
-  if (match === undefined || match.chunkCount * TREE_PART.bytes > LIMITS.fileBytes) return undefined;
-  const { treeChunkCount = 0 } = result;
-  const isValid = Math.ceil(treeChunkCount / TREE_PART.chunks) === match.chunkCount;
-  return { ...match, treeChunkCount: isValid ? treeChunkCount : match.chunkCount * TREE_PART.chunks };
-}
-
-/** Converts a match for clients. It lists the chunks on demand, because the list takes up to 1 MB for a large file. */
+/** Converts a match for clients, which count in chunks. */
 function inChunks({ treeChunkCount, ...match }: StoredMatch): Match {
   if (treeChunkCount === undefined) return match;
-  return {
-    ...match,
-    chunkCount: treeChunkCount,
-    get chunks() {
-      const chunks: number[] = [];
-      for (const part of match.chunks) {
-        const last = Math.min(part * TREE_PART.chunks, treeChunkCount);
-        for (let chunk = (part - 1) * TREE_PART.chunks + 1; chunk <= last; chunk++) chunks.push(chunk);
-      }
-      return chunks;
-    },
-  };
-}
-
-/**
- * Returns whether a match replaces the known match for the same content and node. A node can list a complete file and,
- * under another name, a canceled download of the same content. The latter must not hide the complete file.
- */
-function supersedes(match: Match, known: Match | undefined): boolean {
-  return known === undefined || known.fileName === match.fileName || match.chunks.length >= known.chunks.length;
+  const chunks: number[] = [];
+  for (const part of match.chunks) {
+    const last = Math.min(part * MAX_METAFILE_CHUNKS, treeChunkCount);
+    for (let chunk = (part - 1) * MAX_METAFILE_CHUNKS + 1; chunk <= last; chunk++) chunks.push(chunk);
+  }
+  return { ...match, chunks, chunkCount: treeChunkCount };
 }
 
 /** Estimates the memory use of a match as a number of chunk map entries, including a fixed overhead. */
@@ -427,7 +414,6 @@ export class MatchIndex {
   put(match: Match): void {
     const holders = this.files.get(match.metahash) ?? new Map<string, Match>();
     const replaced = holders.get(match.node);
-    if (!supersedes(match, replaced)) return;
     this.weight += weightOf(match) - (replaced === undefined ? 0 : weightOf(replaced));
     this.files.delete(match.metahash);
     this.files.set(match.metahash, holders.set(match.node, match));
