@@ -1,7 +1,8 @@
 // Simulates searches and private messages that must reach every connected node (R23 to R26 and Q20 in
 // docs/reference/protocol.md). The unicast simulation covers random topologies and faults.
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { LocalFile } from '../../src/core/files/catalog.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
@@ -50,6 +51,17 @@ describe('searches in the default mode', () => {
     expect(search(network, 'film').matches).toEqual([
       { fileName: 'film', metahash: 'a1'.repeat(32), node: 'n3', chunks, chunkCount },
     ]);
+  });
+
+  test('a canceled download under another name does not hide the complete file of the same node', () => {
+    const network = open('line', 3);
+    share(network, 2, 'notes');
+    const { files } = network.node(2);
+    const [complete] = files.localFiles;
+    const partial = LocalFile.partial('notes copy', 'a1'.repeat(32), 2, 9_000);
+    partial.addChunk(0);
+    vi.spyOn(files, 'localFiles', 'get').mockReturnValue([complete as LocalFile, partial]);
+    expect(search(network, 'notes').fullMatchCount).toBe(1);
   });
 
   test('a search that finds nothing ends within three seconds, and costs at most ten packets per link', () => {
@@ -134,6 +146,21 @@ describe('private messages to many new destinations at once', () => {
     const network = open('line', 5);
     startDiscoveries(network, [...absentNames(1_000), 'n5']);
     expect(network.runUntil(() => network.node(1).routes.nextHop('n5') !== undefined, 6_000)).toBe(true);
+  });
+
+  test("a download's discovery does not wait for the queued discoveries of clients", { tags: ['slow'] }, () => {
+    const network = open('line', 5);
+    startDiscoveries(network, absentNames(1_000));
+    // The search for the metahash gets no reply, so only a discovery can find the route.
+    network.act(1, ({ files }) => files.download('a1'.repeat(32), 'copy', ['n5']));
+    expect(network.runUntil(() => network.node(1).routes.nextHop('n5') !== undefined, 1_000)).toBe(true);
+  });
+
+  test('the discoveries that clients have given up do not delay a later discovery', { tags: ['slow'] }, () => {
+    const network = open('line', 5);
+    for (const name of absentNames(1_000)) network.act(1, ({ services }) => services.findRoute(name, () => {})?.());
+    startDiscoveries(network, ['n5']);
+    expect(network.runUntil(() => network.node(1).routes.nextHop('n5') !== undefined, 1_000)).toBe(true);
   });
 
   test('a message that exceeds the limit on discoveries fails with that reason', { tags: ['slow'] }, () => {
