@@ -1,9 +1,9 @@
 // The catalog of a node's files. The catalog records which chunks of each file are stored, and is used to answer
 // searches. The chunks themselves are in the host's block store (see file-host.ts).
 
+import { MAX_METAFILE_CHUNKS } from '../hashing/blocks.js';
 import { limitError, type PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
-import { MAX_METAFILE_CHUNKS } from './blocks.js';
 
 /** A file that this node stores completely or in part. */
 export class LocalFile {

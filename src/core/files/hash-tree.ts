@@ -1,9 +1,8 @@
-// Reads the Merkle tree of a file. See blocks.ts for the block formats.
+// Reads the Merkle tree of a file. See hashing/blocks.ts for the block formats.
 //
 // `HashTree` walks the tree depth-first during a download and yields one `FilePart` per metafile. It does not keep
 // the whole tree in memory.
 
-import { toHex } from '../hashing/hash.js';
 import {
   CHUNK_BYTES,
   type ExpectedBlock,
@@ -11,7 +10,8 @@ import {
   fileBytesPerBlock,
   type HashBlock,
   readHashBlock,
-} from './blocks.js';
+} from '../hashing/blocks.js';
+import { toHex } from '../hashing/hash.js';
 
 const MISSING = 0;
 const REQUESTED = 1;

@@ -9,8 +9,8 @@
 // `SearchManager` sends the rounds and assigns replies to searches. `Search` stores the matches of one search.
 // `MatchIndex` stores the matches of all searches, so that downloads can find sources.
 
-import { CHUNK_BYTES, MAX_METAFILE_CHUNKS } from '../files/blocks.js';
 import { type Flooding, NEARBY_HOPS, NEARBY_TIMEOUTS } from '../flooding.js';
+import { CHUNK_BYTES, MAX_METAFILE_CHUNKS } from '../hashing/blocks.js';
 import { HASH_BYTES, toHex } from '../hashing/hash.js';
 import { MAX_RESPONSE_DELAY_MS } from '../peers/round-trip-time.js';
 import type { Context } from '../protocol/context.js';

@@ -5,7 +5,7 @@ import { useSignal } from '@preact/signals';
 import { Download, FolderOpen, Search } from 'lucide-preact';
 import { useEffect } from 'preact/hooks';
 import { readAll } from '../../../clients/typescript/src/values.js';
-import { CHUNK_BYTES } from '../../core/files/blocks.js';
+import { CHUNK_BYTES } from '../../core/hashing/blocks.js';
 import type { DownloadProgress as Progress } from '../../gen/web/peerster/v1/node_pb.js';
 import { formatBytes } from '../../text/format.js';
 import { Badge, Card, EmptyState, LoadingState } from '../ui/components.js';

@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { readHashBlock } from '../../../src/core/files/blocks.js';
 import { HashTree } from '../../../src/core/files/hash-tree.js';
+import { readHashBlock } from '../../../src/core/hashing/blocks.js';
 import { toHex } from '../../../src/core/hashing/hash.js';
 import { type SearchResult, searchReply, searchResult } from '../../../src/core/protocol/packet.js';
 import { HashTreeBuilder } from '../../../src/node/storage/blobs/hash-tree-builder.js';

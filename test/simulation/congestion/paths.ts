@@ -2,7 +2,7 @@
 // docs/studies/congestion.md explains the formula of `limitsOf`.
 
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
-import { CHUNK_BYTES } from '../../../src/core/files/blocks.js';
+import { CHUNK_BYTES } from '../../../src/core/hashing/blocks.js';
 import { IP_UDP_HEADER_BYTES } from '../../../src/core/protocol/limits.js';
 import { COURSE_MODE, clusterMode, PLAIN_MODE } from '../../../src/core/protocol/node-mode.js';
 import { Random } from '../../../src/core/protocol/random.js';

@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { strategyFactoryFromFunction } from '../../../src/core/dissemination/custom-strategy.js';
-import { CHUNK_BYTES } from '../../../src/core/files/blocks.js';
+import { CHUNK_BYTES } from '../../../src/core/hashing/blocks.js';
 import { fromHex } from '../../../src/core/hashing/hash.js';
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';

@@ -1,7 +1,7 @@
 // Builds the Merkle tree of a file that is being shared, without keeping the whole tree in memory. See
-// src/core/files/blocks.ts for the block formats.
+// src/core/hashing/blocks.ts for the block formats.
 
-import { CHUNK_BYTES, maxHashesPerBlock, writeTreeBlock } from '../../../core/files/blocks.js';
+import { CHUNK_BYTES, maxHashesPerBlock, writeTreeBlock } from '../../../core/hashing/blocks.js';
 import { HASH_BYTES } from '../../../core/hashing/hash.js';
 
 /** The unfinished block at one level of a hash tree that is being built. */

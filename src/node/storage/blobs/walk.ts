@@ -8,7 +8,7 @@ import {
   fileBytesPerBlock,
   type HashBlock,
   readHashBlock,
-} from '../../../core/files/blocks.js';
+} from '../../../core/hashing/blocks.js';
 import { toHex } from '../../../core/hashing/hash.js';
 
 /** Synchronous access to a block store. */

@@ -2,11 +2,11 @@
 // log-disks.ts.
 
 import { concatenate } from '../../../core/collections.js';
-import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import type { LocalFile } from '../../../core/files/catalog.js';
 import type { AssemblyRequest, FileHost } from '../../../core/files/file-host.js';
 import type { FileSharing, SharedFile } from '../../../core/files/files.js';
 import { HashTree } from '../../../core/files/hash-tree.js';
+import { CHUNK_BYTES } from '../../../core/hashing/blocks.js';
 import { fromHex, toHex } from '../../../core/hashing/hash.js';
 import { sha256 } from '../../../core/hashing/sha256.js';
 import { PeersterError } from '../../../core/protocol/errors.js';

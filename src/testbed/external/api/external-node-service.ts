@@ -24,7 +24,7 @@ import type { ServiceHandlers } from '../../../api/rpc-method.js';
 import { fitRequestId, IdempotencyCache } from '../../../api/server/idempotency-cache.js';
 import type { NodeHandler, ReadonlyServiceContext } from '../../../api/service-context.js';
 import { sanitizeFileName } from '../../../core/files/base-name.js';
-import { CHUNK_BYTES } from '../../../core/files/blocks.js';
+import { CHUNK_BYTES } from '../../../core/hashing/blocks.js';
 import { fingerprint } from '../../../core/hashing/fingerprint.js';
 import { fromHex, toHex } from '../../../core/hashing/hash.js';
 import { MIN_EVIDENCE_AGE_MS } from '../../../core/peers/reachability.js';

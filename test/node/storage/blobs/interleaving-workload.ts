@@ -10,7 +10,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { CHUNK_BYTES } from '../../../../src/core/files/blocks.js';
+import { CHUNK_BYTES } from '../../../../src/core/hashing/blocks.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { EmbeddedNode } from '../../../../src/index.js';
 import { seededBytes } from '../../../support/bytes.js';

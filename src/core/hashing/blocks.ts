@@ -5,8 +5,8 @@
 // - A tree block lists the hashes of up to 255 metafiles or lower tree blocks. Tree blocks are a protocol extension
 //   that arranges files larger than 2 MiB in a Merkle tree.
 
-import { HASH_BYTES } from '../hashing/hash.js';
 import { LIMITS } from '../protocol/limits.js';
+import { HASH_BYTES } from './hash.js';
 
 /** Size of every chunk except the last chunk of a file, in bytes. This is also the maximum size of any block. */
 export const CHUNK_BYTES = 8_192;
