@@ -185,6 +185,19 @@ describe('holding packets', () => {
     expect(node.receive(a, routeReply(unanswered)).node.routes.nextHop('Eve')).toBe(a);
   });
 
+  test.each([
+    ['a slow path', 8_000, 16_000],
+    ['a long pause', 28_000, 20_000],
+  ])('after a route reply that was delayed by %s, a node waits twice as long, up to 20 s', (_, delay, timeout) => {
+    const node = relay();
+    node.run(({ services }) => services.router.findRoute('Bob', () => {}));
+    const id = node.takePackets('routeRequest')[0]?.packet.id as number;
+    node.wait(delay).receive(b, routeReply(id)).clear();
+    node.run(({ services }) => services.sendPrivate('hi', 'Bob'));
+    expect(node.wait(timeout - 1).takeEvents('route-repair')).toEqual([]);
+    expect(node.wait(1).takeEvents('route-repair')).toMatchObject([{ destination: 'Bob', step: 'no-ack' }]);
+  });
+
   test('a node reports a private message that it gives up on, and then stays silent', () => {
     const node = relay();
     node.run(({ services }) => services.sendPrivate('hi', 'Bob'));

@@ -7,8 +7,10 @@ export const GRANULARITY_MS = 2;
  * covers a round trip of 10 s, and an initial window and a file block at 9,600 bit/s.
  */
 export const MAX_RESPONSE_DELAY_MS = 30_000;
+/** The longest supported round-trip time. */
+export const MAX_ROUND_TRIP_MS = 10_000;
 /** Longest time by which a datagram can be overtaken: half of the longest supported round trip. */
-const MAX_REORDERING_MS = 5_000;
+const MAX_REORDERING_MS = MAX_ROUND_TRIP_MS / 2;
 /** Maximum round-trip time of a short path, including the neighbor's processing time. */
 const SHORT_PATH_MS = 20;
 /** Time after a loss at which a path counts as lossless again. */
