@@ -90,7 +90,7 @@ export class MissingRumors implements Timer {
   }
 
   private ask(missing: Missing, now: number): void {
-    const nextId = this.rumors.find(missing.origin)?.nextId ?? 1;
+    const nextId = this.rumors.nextIdOf(missing.origin);
     missing.holders = missing.holders.filter((holder) => holder.nextId > nextId);
     const [first] = missing.holders;
     if (first === undefined) return;
