@@ -11,6 +11,7 @@ function restartWithoutLinks(restarted: number, side: readonly number[] = []): R
     names: nodes.map((node) => `n${node}`),
     state: (node: number) => (node === restarted && network.now === 0 ? 'down' : 'up'),
     neighbors: (node: number) => nodes.filter((other) => other !== node && ![node, other].includes(restarted)),
+    node: (node: number) => ({ membership: { isJoining: node === restarted } }),
   };
   const features = { has: (feature: string) => feature === 'self-organization' };
   const reachability = new Reachability(network as unknown as EmulatedEngine, features as unknown as Features);
