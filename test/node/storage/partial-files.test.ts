@@ -1,9 +1,9 @@
 import { once } from 'node:events';
-import { readdirSync, writeFileSync } from 'node:fs';
-import { basename } from 'node:path';
+import { chownSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { build } from 'esbuild';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { makePartialFilePath } from '../../../src/node/storage/partial-files.js';
 import { newDirectory } from '../../support/test-directory.js';
 
@@ -21,3 +21,19 @@ test('a worker thread keeps the partial files of the other threads in its proces
   expect(await once(new Worker(outputFiles[0]?.text ?? '', { eval: true }), 'exit')).toEqual([0]);
   expect(readdirSync(directory)).toEqual([basename(partial)]);
 });
+
+// Only root can create a directory for another user.
+test.runIf(process.getuid?.() === 0)(
+  'a process removes the orphaned temporary directories of its own user only',
+  async () => {
+    const directory = newDirectory();
+    vi.stubEnv('TMPDIR', directory);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const deadProcess = basename(makePartialFilePath(directory)).replace(/^\.peerster-(\w+)-.*/, '$1_99999999_');
+    for (const kind of ['own', 'foreign']) mkdirSync(join(directory, `peerster-${kind}-${deadProcess}`));
+    chownSync(join(directory, `peerster-foreign-${deadProcess}`), 61_002, 61_002);
+    vi.resetModules(); // Only the first call in a process removes orphans.
+    (await import('../../../src/node/storage/partial-files.js')).makeTemporaryDirectory('new');
+    expect(readdirSync(directory).map((name) => name.split('-')[1])).toEqual(['foreign', 'new']);
+  },
+);
