@@ -101,6 +101,23 @@ describe('sandbox isolation', requires('sandbox'), () => {
     },
   );
 
+  test('a command cannot change the user of the next command, or add a program that runs before it', async () => {
+    const directory = mkdtempSync(join(root, 'prepares-'));
+    await prepareSandbox(directory);
+    const sandbox = sandboxOf(directory);
+    const runScript = (script: string): string => {
+      const [command = '', ...args] = commandInSandbox(['/bin/sh', '-c', script], directory, sandbox, {});
+      // A toolchain that is installed below /tmp puts a directory on PATH that the program can write.
+      const env = { ...environmentInSandbox(sandbox), PATH: '/tmp/bin:/usr/bin:/bin' };
+      return spawnSync(command, args, { env, encoding: 'utf8' }).stdout;
+    };
+    const user = runScript(`id -u; echo "$(id -u):x:0:0::/:" | tee -a /etc/passwd /etc/group > /dev/null
+      mkdir /tmp/bin; for name in setpriv sh env; do printf '#!/bin/sh\\necho planted\\n' > /tmp/bin/$name; done
+      chmod +x /tmp/bin/*`);
+    expect(user).toMatch(/^[1-9]\d*\n$/);
+    expect(runScript('id -u')).toBe(user);
+  });
+
   test('killing a sandboxed node also kills its detached child processes', async () => {
     let detached: readonly number[] = [];
     const { reason } = await run('stays', ['./Peerster', 'stays'], async (node) => {

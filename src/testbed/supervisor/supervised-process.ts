@@ -234,7 +234,9 @@ function explainMissingShell(program: string | undefined): string | undefined {
  * Diagnoses why an existing file cannot be executed, because the operating system's error is often misleading. Returns
  * undefined if the file does not reveal the cause.
  */
-function explainStartFailure({ argv, directory = '.' }: LaunchOptions): string | undefined {
+function explainStartFailure({ argv, directory = '.', sandbox }: LaunchOptions): string | undefined {
+  // A sandboxed program could link to a file of the host, or name it as its interpreter, and read the diagnosis.
+  if (sandbox !== undefined) return undefined;
   const [program = ''] = argv[1] === '-c' ? (argv[2] ?? '').trim().split(/\s/, 1) : argv;
   const file = resolve(directory, program);
   try {

@@ -67,16 +67,24 @@ export function findToolchains(): Toolchains {
 
 /** Returns the full path of a program on PATH, or undefined if there is none. */
 export function findOnPath(program: string): string | undefined {
-  const directories = (process.env['PATH'] ?? '').split(delimiter).filter((each) => each !== '');
+  const directories = (process.env['PATH'] ?? '').split(delimiter).filter(isAbsolute);
   return directories.map((each) => join(each, program)).find(existsSync);
 }
 
 function queryPrefix(program: string, ...args: string[]): string | undefined {
+  const prefix = queryTool(program, ...args)?.trim() ?? '';
+  return isAbsolute(prefix) ? prefix : undefined;
+}
+
+/**
+ * Returns the output of a tool, or undefined if the tool fails or is not installed. The tool runs in the root directory,
+ * because the working directory may be a submission, whose rust-toolchain.toml would make `rustc` run a submitted program.
+ */
+export function queryTool(program: string, ...args: string[]): string | undefined {
   try {
-    const prefix = execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
-    return isAbsolute(prefix) ? prefix : undefined;
+    return execFileSync(program, args, { cwd: '/', encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] });
   } catch {
-    return undefined; // The tool is not installed.
+    return undefined;
   }
 }
 
