@@ -1,7 +1,7 @@
 // NodeService for external nodes, which have no gRPC API of their own. Commands run the external program's client.
 // Queries are answered from the packets and output lines that the testbed has observed.
 
-import { createReadStream, createWriteStream } from 'node:fs';
+import { createWriteStream } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -46,6 +46,7 @@ import { makePartialFilePath } from '../../../node/storage/partial-files.js';
 import { SYSTEM_CLOCK } from '../../../node/udp/system-clock.js';
 import type { Engine } from '../../engines/engine.js';
 import type { ExternalNode } from '../../engines/external/external-node.js';
+import { openProgramFile, withProgramPath } from '../../supervisor/program-files.js';
 
 /** Creates the NodeService handlers for an external node. */
 export function createExternalNodeService(
@@ -234,7 +235,7 @@ const NOT_A_FILE = ['UNKNOWN_FILE', 'INVALID_FILE'];
 
 /** The files of an external node, which the EPFL course (CS-438) places in `_SharedFiles` and `_Downloads`. */
 class ExternalNodeFiles {
-  /** Files that were shared or downloaded through this API, by path. */
+  /** Files that were shared or downloaded through this API, by their path within the node's directory. */
   private readonly filesByPath = new Map<string, api.NodeFile>();
 
   constructor(readonly node: ExternalNode) {}
@@ -254,11 +255,12 @@ class ExternalNodeFiles {
     checkPathScope(first, call);
     const shared = join(this.node.directory, '_SharedFiles');
     if (first?.$case === 'name')
-      await this.writeShared(join(shared, sanitizeFileName(first.value)), readUploadData(stream, call.signal));
+      await this.writeShared(sanitizeFileName(first.value), readUploadData(stream, call.signal));
     else if (first?.$case !== 'path')
       throw invalidRequest('the first request must contain either a file path, or a file name followed by data');
     const name = first.$case === 'name' ? sanitizeFileName(first.value) : first.value;
-    const file = await this.indexFile(await resolvePathInDirectory(shared, name), name);
+    await resolvePathInDirectory(shared, name); // Rejects a path outside the directory.
+    const file = await this.indexFile(join('_SharedFiles', name), name);
     if (file === undefined) throw new PeersterError('UNKNOWN_FILE', `file ${name} in ${shared} is missing or empty`);
     await this.node.callClient({ file: name });
     return { file };
@@ -269,8 +271,8 @@ class ExternalNodeFiles {
     const [path] = [...this.filesByPath].find(([, file]) => file.metahash === metahash.toLowerCase()) ?? [];
     if (path === undefined)
       throw new PeersterError('UNKNOWN_FILE', 'no file with this metahash was shared or downloaded through this API');
-    for await (const data of createReadStream(path, { highWaterMark: READ_CHUNK_BYTES }))
-      yield { data: data as Buffer };
+    const file = await openProgramFile(this.node.directory, path);
+    for await (const data of file.createReadStream({ highWaterMark: READ_CHUNK_BYTES })) yield { data: data as Buffer };
   }
 
   /** Describes a file, and registers it unless its metahash is not `wanted`. Returns undefined if it is missing or empty. */
@@ -278,7 +280,7 @@ class ExternalNodeFiles {
     const indexer = new HashTreeBuilder(sha256, () => {});
     let isEmpty = true;
     try {
-      const content = (await openFile(path, name)).createReadStream();
+      const content = (await openProgramFile(this.node.directory, path)).createReadStream();
       for await (const chunk of splitStreamIntoPieces(content, CHUNK_BYTES)) isEmpty = indexer.add(chunk).length === 0;
     } catch (error) {
       if (!(error instanceof PeersterError) || !NOT_A_FILE.includes(error.code)) throw error;
@@ -298,12 +300,12 @@ class ExternalNodeFiles {
   }
 
   /** Writes a shared file atomically, by renaming a temporary file once it is complete. */
-  private async writeShared(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
+  private async writeShared(name: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
     ensureDirectory(join(this.node.directory, '_SharedFiles'));
     const partialPath = makePartialFilePath(this.node.directory);
     try {
       await pipeline(Readable.from(pieces, { objectMode: false }), createWriteStream(partialPath));
-      await rename(partialPath, path);
+      await withProgramPath(this.node.directory, join('_SharedFiles', name), (path) => rename(partialPath, path));
     } finally {
       await rm(partialPath, { force: true });
     }
@@ -354,7 +356,7 @@ const download: NodeHandler<'downloadFile', ExternalNodeFiles> = async function*
     yield { event: { $case: 'started', value: { name } } };
     while (!signal.aborted) {
       node.ending.throwIfAborted();
-      const file = await files.indexFile(join(node.directory, '_Downloads', name), name, metahash);
+      const file = await files.indexFile(join('_Downloads', name), name, metahash);
       if (file?.metahash === metahash) return yield { event: { $case: 'file', value: file } };
       if (last?.kind === 'reconstructed') throw corruptFileError(name, file?.metahash);
       if (performance.now() - progressAt > DOWNLOAD_IDLE_TIMEOUT_MS)
