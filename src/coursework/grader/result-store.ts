@@ -1,12 +1,13 @@
 // Caches the result of each submission on disk, so that the grader reruns only the submissions whose inputs have
 // changed. A result is valid as long as its fingerprint matches.
 
-import { createHash, type Hash } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { readdir, readFile, readlink } from 'node:fs/promises';
+import { lstat, readdir, readFile, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ensureDurableDirectory } from '../../node/storage/ensure-directory.js';
 import { replaceFile, WORLD_READABLE_MODE } from '../../node/storage/partial-files.js';
+import { MAX_COPY_BYTES } from '../../testbed/external/build/build-program.js';
 import type { Submission } from './find-submissions.js';
 import type { SubmissionResult } from './grade-class.js';
 import { type GradingConfig, getCommandOverrides } from './grading-file.js';
@@ -82,22 +83,26 @@ export async function hashGradingInputs(
   return createHash('sha256').update(all).digest('hex');
 }
 
-/** Returns a hash of the paths, file contents and link targets in a directory tree, excluding `.git`. */
-async function hashDirectory(directory: string): Promise<string> {
+/**
+ * Returns a hash of the paths, file contents and link targets in a directory tree, excluding `.git`. Contents beyond
+ * `MAX_COPY_BYTES` are not read, because the build rejects such a submission anyway.
+ */
+async function hashDirectory(root: string): Promise<string> {
   const hash = createHash('sha256');
-  await addDirectory(hash, directory, '');
-  return hash.digest('hex');
-}
-
-async function addDirectory(hash: Hash, root: string, path: string): Promise<void> {
-  // Treat an unreadable directory as empty. The build step reports the error.
-  const entries = await readdir(join(root, path), { withFileTypes: true }).catch(() => []);
-  for (const entry of entries.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
-    const child = join(path, entry.name);
-    if (entry.name === '.git') continue;
-    hash.update(`\0${child}\0`);
-    if (entry.isDirectory()) await addDirectory(hash, root, child);
-    else if (entry.isSymbolicLink()) hash.update(await readlink(join(root, child)).catch(() => ''));
-    else if (entry.isFile()) hash.update(await readFile(join(root, child)).catch(() => ''));
+  const directories = [''];
+  let bytes = 0;
+  for (const directory of directories) {
+    // Treat anything unreadable as empty. The build step reports the error.
+    const names = await readdir(join(root, directory)).catch(() => []);
+    for (const name of names.filter((each) => each !== '.git').toSorted()) {
+      const path = join(root, directory, name);
+      const entry = await lstat(path).catch(() => undefined);
+      hash.update(`\0${join(directory, name)}\0`);
+      if (entry?.isFile()) bytes += entry.size;
+      if (entry?.isDirectory()) directories.push(join(directory, name));
+      else if (entry?.isSymbolicLink()) hash.update(await readlink(path).catch(() => ''));
+      else if (entry?.isFile() && bytes <= MAX_COPY_BYTES) hash.update(await readFile(path).catch(() => ''));
+    }
   }
+  return hash.digest('hex');
 }

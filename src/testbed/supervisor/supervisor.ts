@@ -3,8 +3,9 @@
 // The supervisor spawns every child itself, so it knows all of them. When the IPC channel to its parent closes for any
 // reason, including SIGKILL, the supervisor kills all process groups and removes the registered directories.
 
-import { chmod, readdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { execFile } from 'node:child_process';
+import { rm } from 'node:fs/promises';
+import { promisify } from 'node:util';
 import type { SupervisorCommand, SupervisorMessage } from './protocol.js';
 import { SupervisedProcess } from './supervised-process.js';
 
@@ -70,17 +71,13 @@ function start(
   }
 }
 
-/** Removes a directory recursively, even if a program has removed the permissions from some of its subdirectories. */
+/**
+ * Removes a directory recursively. Node.js fails if a program has removed the permissions of a subdirectory, or has
+ * nested directories beyond the maximum length of a path. The system's tools handle both.
+ */
 export async function removeDirectory(directory: string): Promise<void> {
-  const options = { recursive: true, force: true, maxRetries: 3 };
-  await rm(directory, options).catch(async () => {
-    await restorePermissions(directory);
-    await rm(directory, options);
+  await rm(directory, { recursive: true, force: true, maxRetries: 3 }).catch((error: unknown) => {
+    if (process.platform === 'win32') throw error;
+    return promisify(execFile)('/bin/sh', ['-c', 'chmod -R u+rwx "$0"; rm -rf "$0"', directory]);
   });
-}
-
-async function restorePermissions(directory: string): Promise<void> {
-  await chmod(directory, 0o700);
-  for (const entry of await readdir(directory, { withFileTypes: true }))
-    if (entry.isDirectory()) await restorePermissions(join(directory, entry.name));
 }

@@ -10,7 +10,7 @@ import { PeersterError } from '../../../../core/protocol/errors.js';
 import { makeTemporaryDirectory } from '../../../../node/storage/partial-files.js';
 import { STRING_OR_COMMENT_PATTERN } from './course-programs.js';
 import { noRecipeError } from './recipe.js';
-import { directoryOf, joinPath, type SourceTree } from './source-tree.js';
+import { directoryOf, INSPECTION_TIMEOUT_MS, joinPath, type SourceTree } from './source-tree.js';
 
 /** The parts of a go.mod file that the Go recipe uses. */
 export interface GoMod {
@@ -45,6 +45,7 @@ export function readGoMod(tree: SourceTree, path: string): GoMod {
       cwd,
       env,
       encoding: 'utf8',
+      timeout: INSPECTION_TIMEOUT_MS, // The time limit of the inspection cannot interrupt another process.
     });
     if (error !== undefined)
       throw new PeersterError(

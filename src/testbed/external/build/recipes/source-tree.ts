@@ -64,3 +64,6 @@ export function findDirectoryWith(names: readonly string[], tree: SourceTree, pa
     if (directory === '') return undefined;
   }
 }
+
+/** Time limit for parsing one program's files, in milliseconds. Real programs take well under a second. */
+export const INSPECTION_TIMEOUT_MS = 10_000;
