@@ -10,7 +10,7 @@ export const TRAFFIC_REQUIREMENTS = {
   X9: 'A node must not put both a list and a range in one Status.',
   G1: 'A node must number its own rumors from 1, without gaps.',
   G2: 'A node must have stored every rumor that its version vector covers.',
-  G3: 'A node must store a rumor with the next expected ID and forward it to one other peer.',
+  G3: 'A node must store a rumor with the next expected ID and forward it to one peer.',
   G5: 'A node must acknowledge each rumor by sending a Status to the sender.',
   G10: 'A node must send a peer the first rumor that the peer is missing.',
   G13: 'A node must flip the coin only once for each acknowledgment of a rumor.',

@@ -468,14 +468,15 @@ type Difference = readonly [wrong: readonly SentDatagram[], missing: readonly Se
  * - A node does not have to respond to a Status while a rumor to its sender is in flight. It may also resend that
  *   rumor.
  * - If the sender is missing rumors from several origins, the node may choose any of those origins.
- * - A node may always forward the datagram that it just received.
+ * - A node may always forward the datagram that it just received, and may forward a rumor to its sender.
  */
 function differenceOf(input: Input, own: NodeResponse, correct: NodeResponse): Difference {
   const sender = input.event === 'datagram' ? addresses.nodeOf(input.from) : undefined;
   const isStatus = input.event === 'datagram' && datagramKind(input.data) === 'status';
   const relevantOf = (sent: readonly SentDatagram[]): readonly SentDatagram[] =>
     isStatus ? sent.filter(({ to }) => to === sender).slice(0, 1) : sent;
-  const keyOf = ({ to, bytes }: SentDatagram): string => `${to === sender} ${canonicalizeDatagram(bytes)}`;
+  const keyOf = ({ to, bytes }: SentDatagram): string =>
+    `${to === sender && (isStatus || datagramKind(bytes) !== 'rumor')} ${canonicalizeDatagram(bytes)}`;
   const without = (some: readonly SentDatagram[], others: readonly SentDatagram[]): readonly SentDatagram[] => {
     const known = new Set(others.map(keyOf));
     return some.filter((each) => !known.has(keyOf(each)));

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
-import { isRumor, routeRumor, rumor, status } from '../../../../src/core/protocol/packet.js';
+import { isRumor, routeRumor, rumor, status, want } from '../../../../src/core/protocol/packet.js';
 import type {
   ProgramEvent,
   ProgramProcess,
@@ -159,6 +159,21 @@ end: 3 s
     'wrong n2 n3: rumor n1 2 “B”',
     'correct n2 n3: rumor n1 2 “b”',
   ]);
+});
+
+test('no counterexample is built for a node that forwards a rumor to its sender', async () => {
+  const respond = (event: ProgramEvent): ProgramResponse => {
+    const packet = event.event === 'datagram' ? decode(event.data, 'course') : undefined;
+    if (event.event !== 'datagram' || typeof packet !== 'object' || !isRumor(packet)) return { actions: [], lines: [] };
+    const replies = [event.data, encode(status([want('n1', 2)]), 'course')];
+    return { actions: replies.map((data) => ({ kind: 'send', data, to: event.from })), lines: [] };
+  };
+  const scenario = read(`${PROGRAM_BETWEEN_BUILT_INS}
+settings: { extensions: 0, antiEntropy: 0, coin: 0 }
+timeline: { at: 0, publish: { from: n1, text: a } }
+end: 500 ms
+`);
+  expect(await counterexampleOf(scenario, respond)).toBeUndefined();
 });
 
 test('the counterexample for an incorrect response includes the timers that fired before it', async () => {
