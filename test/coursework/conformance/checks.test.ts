@@ -5,6 +5,7 @@ import {
   dataReply,
   privateMessage,
   routeRumor,
+  rumor,
   searchReply,
   searchResult,
   status,
@@ -53,6 +54,43 @@ test('a route rumor does not count as a second copy of an unacknowledged rumor (
   const harness: ScriptedHarness = new ScriptedHarness((packet) => packet.kind === 'rumor' && harness.emit(packet, 1));
   harness.emit(routeRumor(harness.name, 1), 2);
   expect(await harness.findViolation('G7')).toBe('G7');
+});
+
+describe('a node that can forward a rumor to its sender', () => {
+  test.each([
+    [19, undefined],
+    [20, 'G3'],
+  ])('and does so %i times in a row has the violation %s', async (draws, violated) => {
+    const harness: ScriptedHarness = new ScriptedHarness(
+      (packet, from) => packet.kind === 'rumor' && harness.emit(packet, packet.id <= draws ? from : 1),
+    );
+    expect(await harness.findViolation('G3')).toBe(violated);
+  });
+
+  test('meets G6, because the sender acknowledges the rumors too', async () => {
+    let nextId = 1;
+    let acknowledgedBelow = 1;
+    const harness: ScriptedHarness = new ScriptedHarness((packet, from) => {
+      if (packet.kind === 'status' && from === 0) acknowledgedBelow = getNextId(packet, 'Ann');
+      if (packet.kind !== 'rumor' || packet.id !== nextId) return;
+      harness.emit(packet, from);
+      harness.emit(status([want('Ann', ++nextId)]), from);
+      harness.after(1_000, () => packet.id >= acknowledgedBelow && harness.emit(packet, 1));
+    });
+    expect(await harness.findViolation('G6')).toBeUndefined();
+  });
+
+  test.each([
+    [1_000, undefined],
+    [Infinity, 'A3'],
+  ])('and then ignores requests for the rumor for %d ms has the violation %s', async (timeout, violated) => {
+    const harness: ScriptedHarness = new ScriptedHarness((packet, from) => {
+      if (packet.kind === 'rumor') for (const reply of [packet, status([want('Ann', 2)])]) harness.emit(reply, from);
+      else if (harness.now > timeout) harness.emit(rumor('Ann', 1, 'hello'), from);
+    });
+    harness.after(900, () => harness.emit(status([want('Ann', 2)]), 0));
+    expect(await harness.findViolation('A3')).toBe(violated);
+  });
 });
 
 test('a node that answers every DataRequest with wrong data violates F2', async () => {

@@ -66,6 +66,7 @@ const VARIANTS = [
   'abandons a download after a corrupted block',
   'lists chunks in descending order',
   'stops a search before the budget reaches 32',
+  'gives the sender a share of the budget',
 ] as const;
 
 type Deviation = keyof typeof FAULTS | (typeof VARIANTS)[number];
@@ -216,7 +217,8 @@ class ModelNode extends ScriptedHarness {
   }
 
   private spread(request: SearchRequest, sender?: number): void {
-    const others = [0, 1, 2].filter((peer) => peer < this.peerCount && peer !== sender);
+    const excluded = this.has('gives the sender a share of the budget') ? undefined : sender;
+    const others = [0, 1, 2].filter((peer) => peer < this.peerCount && peer !== excluded);
     for (const [i, peer] of others.entries()) {
       const extra = this.has('drops the remainder of the budget') ? 0 : i;
       const budget = Math.floor((request.budget - 1 + extra) / others.length);
@@ -230,7 +232,7 @@ class ModelNode extends ScriptedHarness {
     if (this.now - (this.acceptedAt.get(id) ?? -Infinity) < 500) return;
     this.acceptedAt.set(id, this.now);
     const results = [...this.files].flatMap(([key, name]) => {
-      const matches = keywords.filter((keyword) => new RegExp(keyword.replace('*', '.*')).test(name));
+      const matches = keywords.filter((keyword) => name.includes(keyword));
       if (matches.length < (this.has('requires every keyword to match') ? keywords.length : 1)) return [];
       const chunks = this.listChunks(key);
       const isListed = (chunk: string) => this.blocks.has(chunk) || this.has('lists chunks that it has not received');

@@ -75,7 +75,8 @@ const forwardingCheck: Check = {
   async run(harness) {
     const peers = [0, 1, 2].map((number) => harness.peer(number));
     const receivers = new Set<unknown>();
-    for (let id = 1; id <= FORWARDED_RUMOR_COUNT; id++) {
+    const isOnlySender = () => receivers.size === 1 && receivers.has(peers[0]);
+    for (let id = 1; id <= (isOnlySender() ? MAX_DRAWS : MIN_FORWARDED_RUMORS); id++) {
       const sent = rumor('Ann', id, `${LONG_TEXT} ${id}`);
       harness.peer(0).send(sent);
       const recipients = () =>
@@ -91,16 +92,13 @@ const forwardingCheck: Check = {
     const texts = peers.flatMap((peer) => peer.rumors().flatMap((each) => (each.origin === 'Ann' ? textOf(each) : [])));
     if (!texts.every((text) => text.startsWith(LONG_TEXT)))
       throw new ViolationError('G3', 'each rumor to be forwarded with its text unchanged');
-    if (receivers.size === 1 && receivers.has(peers[0]))
-      throw new ViolationError(
-        'G3',
-        `at least one of ${FORWARDED_RUMOR_COUNT} rumors to be forwarded to a peer other than the sender`,
-      );
+    if (isOnlySender())
+      throw new ViolationError('G3', `at least one of ${MAX_DRAWS} rumors to be sent to a peer other than the sender`);
   },
 };
 
-/** Number of rumors in the forwarding check. The number is below the limit on rumors in flight to one peer (L2). */
-const FORWARDED_RUMOR_COUNT = 4;
+/** Minimum number of rumors in the forwarding check. It is below the limit on rumors in flight to one peer (L2). */
+const MIN_FORWARDED_RUMORS = 4;
 
 const randomPeerCheck: Check = {
   requirements: { P6: 'A node must choose peers at random.' },
@@ -115,8 +113,8 @@ const randomPeerCheck: Check = {
 };
 
 /**
- * Maximum number of rumors to send when testing that the node picks peers at random. With two peers, a correct node
- * picks the same peer every time with probability 2^-19.
+ * Maximum number of rumors to send when testing that the node picks peers at random. A correct node fails an attempt if
+ * it picks the same peer every time, which has a probability of at most 2^-19 for P6, 2^-20 for P1 and 3^-20 for G3.
  */
 const MAX_DRAWS = 20;
 
@@ -158,7 +156,10 @@ async function tolerateSlowStart(harness: Harness, runSeries: () => Promise<void
   }
 }
 
-/** Maximum number of requests in a series. Anti-entropy is too unlikely to pick the requesting peer this often. */
+/**
+ * Maximum number of requests in a series. Anti-entropy is too unlikely to pick the requesting peer this often. Chance
+ * can only make a faulty node pass a series, and cannot make a correct node fail.
+ */
 const MAX_SERIES_LENGTH = 24;
 
 /**

@@ -1,5 +1,9 @@
 // Conformance checks for dissemination: the coin flips of rumor mongering, anti-entropy, and broadcast in simple mode
 // (sections G, A and S of docs/reference/protocol.md).
+//
+// The checks see heads only if the rumor reaches another peer. With seven peers, that has probability 1/2 for most
+// nodes, 6/13 for a node that can draw the same peer again, and 5/12 for a node that skips the rumor's sender (L8). The
+// probabilities of false alarms in this file apply to one attempt, and assume 5/12 unless they mention a fair coin.
 import { rumor, type Status, simple, status, want } from '../../../core/protocol/packet.js';
 import { LONG_TEXT, SHORTEST_ACK_TIMEOUT_MS } from '../fixtures.js';
 import {
@@ -19,7 +23,7 @@ import {
   ViolationError,
 } from '../requirement.js';
 
-/** Maximum number of flips to wait for heads. A fair coin shows only tails with probability 2^-24. */
+/** Maximum number of flips to wait for heads. A correct node shows none with a probability below 3 · 10^-6. */
 const MAX_CONSECUTIVE_TAILS = 24;
 /** Maximum plausible number of transmissions of one rumor. A fair coin exceeds it with probability 2^-40. */
 const MAX_TRANSMISSIONS = 40;
@@ -31,9 +35,9 @@ const RUMOR_GAP_MS = 50;
 
 /**
  * Parameters of the sequential test of the coin. After n flips, the coin is biased if the fraction of heads differs from
- * 1/2 by more than `maxDeviation` / √n. By Hoeffding's inequality, this ever happens to a fair coin with a probability
- * below 2 · 300 · exp(−2 · 3.2²) < 10^-6. The test usually ends much earlier, as soon as `minFlips` flips are within
- * `fairDeviation` of 1/2. It detects a probability of 1/4 or 3/4 in about 99 of 100 attempts.
+ * 1/2 by more than `maxDeviation` / √n. The test usually ends much earlier, as soon as `minFlips` flips are within
+ * `fairDeviation` of 1/2. Summed over all sequences of flips, the probability of a false alarm is 2 · 10^-9 for a fair
+ * coin, 6 · 10^-7 for 6/13 and 3.3 · 10^-4 for 5/12. The test detects 1/4 or 3/4 in about 99 of 100 attempts.
  */
 const COIN_TEST = { minFlips: 100, maxFlips: 300, fairDeviation: 0.07, maxDeviation: 3.2 } as const;
 
@@ -110,8 +114,8 @@ function countRumorsWithSeveralRecipients({ peers }: Harness): number {
 
 /**
  * Parameters of the check for early coin flips. A node that flips too early forwards about half of the rumors, and a
- * correct node forwards none. Fewer than `minForwarded` early copies are tolerated, because the node or the checker may
- * stall. The check ends after half of the rumors if there has been no early copy.
+ * correct node forwards none, so chance causes no false alarm. Fewer than `minForwarded` early copies are tolerated,
+ * because the node or the checker may stall. The check ends after half of the rumors if there has been no early copy.
  */
 const EARLY_FLIP_TEST = { rumors: 24, minForwarded: 5 } as const;
 
@@ -197,6 +201,7 @@ function getQuietPeriod({ deadlines }: Harness): number {
 }
 /**
  * Minimum number of late rumors that counts as a violation. A single late rumor may be due to a delayed acknowledgment.
+ * Chance causes no false alarm, because a correct node has no coin left to flip.
  */
 const MIN_LATE_RUMORS = 2;
 
@@ -205,44 +210,40 @@ const MIN_LATE_RUMORS = 2;
  * them.
  */
 const BATCH_RUMOR_COUNT = 24;
-/**
- * Indexes of the receiving peers. With four receivers, the rumors in flight to each peer usually stay within the limit
- * (L2).
- */
-const RECEIVERS = [1, 2, 3, 4];
 
 const cumulativeAckCheck: Check = {
   requirements: { G6: 'A node must treat a Status as an acknowledgment of all rumors that it covers.' },
-  setup: { configuredPeers: 1 + RECEIVERS.length },
+  // With this many peers, the rumors in flight to each peer usually stay within the limit (L2).
+  setup: { configuredPeers: SCRIPTED_PEER_COUNT },
   async run(harness) {
     const sender = harness.peer(0);
-    const receivers = RECEIVERS.map((number) => harness.peer(number));
     for (let id = 1; id <= BATCH_RUMOR_COUNT; id++) sender.send(rumor('Ann', id, `text ${id}`));
     const coversAll = (reply: Status) => getNextId(reply, 'Ann') > BATCH_RUMOR_COUNT;
     if ((await harness.waitFor(() => sender.statuses().find(coversAll))) === undefined)
       throw harness.createMissingAckError(sender, 0);
-    const arrived = () => receivers.reduce((sum, peer) => sum + peer.rumors().length, 0);
+    const arrived = () => harness.peers.reduce((sum, peer) => sum + peer.rumors().length, 0);
     await harness.waitFor(() => arrived() >= BATCH_RUMOR_COUNT, harness.deadlines.profile.ack / 2);
     if (arrived() < BATCH_RUMOR_COUNT / 2) throw createFailedPrerequisiteError('G3');
     const syncedPeers = new SyncedPeers(harness, status([want('Ann', BATCH_RUMOR_COUNT + 1)]));
-    for (const peer of receivers) peer.send(syncedPeers.vector());
+    for (const peer of harness.peers) peer.send(syncedPeers.vector());
     await syncedPeers.expectQuiet(getQuietPeriod(harness));
     await expectNoMoreRumors(harness, syncedPeers, 'G6');
   },
 };
 
 /**
- * Number of rumors that the G7 check leaves unacknowledged. A correct node fails the check only if every coin flip
- * comes up tails, which has probability 2^-12. In addition, a violation counts only if it recurs in several attempts.
+ * Number of rumors that the G7 check leaves unacknowledged. A correct node fails an attempt if none of them reaches
+ * another peer, which has probability (7/12)^16 < 2 · 10^-4.
  */
-const UNACKED_RUMOR_COUNT = 12;
+const UNACKED_RUMOR_COUNT = 16;
 
 const ackTimeoutCheck: Check = {
   requirements: { G7: 'A node must flip the coin when the acknowledgment of a rumor times out.' },
+  setup: { configuredPeers: SCRIPTED_PEER_COUNT },
   async run(harness) {
     for (let id = 1; id <= UNACKED_RUMOR_COUNT; id++) harness.peer(0).send(rumor('Ann', id, `text ${id}`));
     const listRumors = (peer: ScriptedPeer) => [...new Set(peer.rumors().map(({ origin, id }) => `${origin} ${id}`))];
-    const sent = () => getConfiguredPeers(harness).flatMap(listRumors);
+    const sent = () => harness.peers.flatMap(listRumors);
     const wasForwarded = () => new Set(sent()).size < sent().length;
     // A node may send rumors one at a time, each after the previous rumor times out. Keep waiting while it makes
     // progress.
@@ -293,14 +294,14 @@ const antiEntropyReplyCheck: Check = {
     const { deadlines } = harness;
     if ((await harness.waitFor(() => only.statuses(mark)[0], deadlines.afterPeriods(1))) === undefined)
       throw new InconclusiveError('the node sent no anti-entropy Status');
-    // The Status names the origin, because G9 and G16 cover omitted origins.
-    only.send(status([want('Ann', 1)]));
-    await harness.expect(
-      'A3',
-      ['the rumor that the peer reported as missing', rumor('Ann', 1, 'hello')],
-      () => only.rumors(mark).length > 0,
-      deadlines.reply,
-    );
+    // A node that has sent the rumor back to its sender (G3) may ignore requests until that copy times out (G8).
+    for (const end = harness.now + deadlines.afterAckTimeout; harness.now < end; ) {
+      // The Status names the origin, because G9 and G16 cover omitted origins.
+      only.send(status([want('Ann', 1)]));
+      if (await harness.waitFor(() => only.rumors(mark).length > 0, SHORTEST_ACK_TIMEOUT_MS / 2)) return;
+    }
+    const expected = ['the rumor that the peer reported as missing', rumor('Ann', 1, 'hello')] as const;
+    throw timingViolation('A3', expected, deadlines.afterAckTimeout);
   },
 };
 

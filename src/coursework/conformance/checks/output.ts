@@ -80,6 +80,7 @@ const coinLineCheck: Check = {
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
     const heads = () => harness.lines().some((line) => /^FLIPPED COIN sending rumor to \S+\s*$/.test(line));
+    // A fair coin shows no heads with probability 2^-20, which leaves the attempt without a result.
     for (let id = 1; id <= 20 && !heads(); id++) await syncedPeers.spread(rumor('Ann', id, `text ${id}`));
     const wasForwarded =
       syncedPeers.deliveries.length > new Set(syncedPeers.deliveries.map(({ rumor: { id } }) => id)).size;
