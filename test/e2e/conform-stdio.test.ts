@@ -7,7 +7,9 @@ import { createHarnessOptions } from '../../src/coursework/conformance/harness/h
 import { getRetestSelection } from '../../src/coursework/conformance/report.js';
 import type { Requirement } from '../../src/coursework/conformance/requirement.js';
 import { type ConformanceResult, runConformance } from '../../src/coursework/conformance/run-conformance.js';
+import { gradeClass } from '../../src/coursework/grader/grade-class.js';
 import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/external/external-program.js';
+import { conformance, grading, submission } from '../coursework/grader/submissions.js';
 import { GO_MUTANTS, ONLY_ON_SOCKETS } from '../fixtures/mutants.js';
 import { requires } from '../support/requires.js';
 import { buildGoNode } from './tools.js';
@@ -186,6 +188,19 @@ describe('conformance checks of the Go stdio node', requires('go'), () => {
     const { requirements } = await checkNode('-mutant=no-timeout', 'G6,G13');
     const hidden = { state: 'skipped', reason: { kind: 'blocked', by: 'G7' } };
     expect(requirements).toMatchObject([hidden, hidden]);
+  });
+
+  test.each([
+    [1, 7],
+    [2, 3],
+    [3, 3],
+  ])('a node without anti-entropy loses only the points for A1 in homework %i', async (homework, cost) => {
+    const config = grading(`homework: ${homework}`);
+    const { requirements } = await checkNode('-mutant=no-anti-entropy', [...config.requirements.keys()].join());
+    const result = submission('ann', { conformance: { ...conformance({}), requirements } });
+    expect(gradeClass(config, [result]).grades[0]?.failures).toMatchObject([
+      { title: expect.stringMatching(/^A1 failed/), cost },
+    ]);
   });
 
   test('two conformance runs of the same node produce identical results and evidence', async () => {

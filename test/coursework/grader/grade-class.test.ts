@@ -172,6 +172,20 @@ describe('requirement scoring', () => {
     expect(failures[0]?.details).toHaveLength(4);
   });
 
+  test('gradeClass reports a violation in a network as feedback if the checks of the requirement passed', () => {
+    const observe = (G5: 'passed' | { note: string }) => ({
+      ...withRuns(run({ result: { outcome: 'FAIL', violations: [violation('G5')] } })),
+      conformance: conformance({ G1: 'passed', G5 }),
+    });
+    const grade = gradeOf(BOTH, observe('passed'));
+    expect([grade.total, grade.parts[1]?.explanation]).toEqual([30, 'passed: G1 G5']);
+    expect(grade.failures).toMatchObject([{ cost: 0, command: expect.stringContaining('peerster network run') }]);
+    expect(renderStudentPage(grading(BOTH), grade)).toMatch(
+      /No points were deducted.*G5 passed its checks, but was violated in a network.*no points deducted/s,
+    );
+    expect(gradeOf(BOTH, observe({ note: 'the check stopped early' })).total).toBe(20);
+  });
+
   test('gradeClass deducts the points assigned to a requirement even if the course treats it as optional', () => {
     const observed = { conformance: conformance({ F15: 'warning', G5: 'passed' }) };
     expect(gradeOf(only('F15: 4, G5: 6'), observed).total).toBe(6);
