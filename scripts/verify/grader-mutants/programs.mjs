@@ -66,10 +66,31 @@ const CONTROL_EDITS = {
       '            self.accept(rumor, sender)\n        self.send_status(sender)\n        self.send_status(sender)',
     ],
   ],
+  "control: node.py with the handout's draw from all peers": [
+    ['node.py', 'self.random_peer(sender), rumor)', 'self.random_peer(), rumor)'],
+  ],
+  'control: node.py with a timer without jitter': [
+    ['node.py', 'self.every(self.anti_entropy, lambda: self.send_status(self.random_peer()))', 'self.tick()'],
+    [
+      'node.py',
+      '    def on_send(',
+      `    def tick(self):
+        if self.anti_entropy > 0:
+            self.set_timer(self.anti_entropy, self.tick)
+            self.send_status(self.random_peer())
+
+    def on_send(`,
+    ],
+  ],
   'control: the guide': [['search.py', 'run(SearchNode)', 'run(SearchNode)']],
   'control: the guide with long timeouts and the hop limit of 2018': [
     ['coin.py', 'ACKNOWLEDGMENT_TIMEOUT = 1', 'ACKNOWLEDGMENT_TIMEOUT = 2'],
     ['routing.py', 'HOP_LIMIT = 10', 'HOP_LIMIT = 11'],
+  ],
+  'control: the guide without wildcards that counts the sender': [
+    ['rumors.py', 'self.random_peer(sender)', 'self.random_peer()'],
+    ['search.py', 'fnmatchcase(name, f"*{keyword}*")', 'keyword in name'],
+    ['search.py', 'self.spread_request(request, sender)', 'self.spread_request(request)'],
   ],
   'control: the guide with reversed orders and fast retries': [
     ['status.py', 'in self.rumors.items()', 'in reversed(self.rumors.items())'],
