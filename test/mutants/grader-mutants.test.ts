@@ -25,28 +25,19 @@ describe('the summary of the kill rates', () => {
   const killed = (length: number) => Array.from({ length }, (_, at) => kill(`killed ${at}`));
   const list = (name: string, isWrong: boolean) => ({ name, isWrong, reason: 'A reason.' });
 
-  test('passes at the target, and counts only wrong mutants', () => {
-    const results = [
-      ...killed(8),
-      { ...survive('advisory'), warnings: ['S3'] },
-      survive('wrong'),
-      survive('legal'),
-      { ...survive('control'), isControl: true },
-    ];
-    const { lines, problems } = summarize(
-      results,
-      [list('advisory', true), list('wrong', true), list('legal', false)],
-      true,
-    );
+  test('passes at the target, and counts neither correct mutants nor warnings', () => {
+    const advisory = Array.from({ length: 13 }, (_, at) => ({ ...survive(`advisory ${at}`), warnings: ['S3'] }));
+    const results = [...killed(87), ...advisory, survive('legal'), { ...survive('control'), isControl: true }];
+    const survivors = [...advisory.map(({ name }) => list(name, true)), list('legal', false)];
+    const { lines, problems } = summarize(results, survivors, true);
     expect(problems).toEqual([]);
-    expect(lines.join('\n')).toContain('peerster conform with warnings kills 9 of 10 (90.0%)');
-    expect(lines.join('\n')).toContain('peerster conform without warnings kills 8 of 10 (80.0%)');
+    expect(lines.join('\n')).toContain('peerster conform kills 87 of 100 (87.0%)');
   });
 
   test('fails below a target, unless only some mutants have run', () => {
-    const results = [...killed(6), survive('wrong'), ...killed(2).map((each) => ({ ...each, grade: undefined }))];
+    const results = [...killed(3), survive('wrong'), ...killed(1).map((each) => ({ ...each, grade: undefined }))];
     expect(summarize(results, [list('wrong', true)], true).problems).toEqual([
-      'peerster conform with warnings misses its target of 90%',
+      'peerster conform misses its target of 87%',
       'the default grade misses its target of 70%',
     ]);
     expect(summarize(results, [list('wrong', true)], false).problems).toEqual([]);

@@ -1,25 +1,10 @@
 // Computes the kill rates of the graders, and compares the survivors with survivors.yaml.
 
+/** The graders, with their minimum kill rates in percent. A warning of `conform` does not count as a kill. */
 const GRADERS = /** @type {const} */ ([
-  { key: 'conform', title: 'peerster conform' },
-  { key: 'grade', title: 'the default grade' },
+  { key: 'conform', title: 'peerster conform', target: 87 },
+  { key: 'grade', title: 'the default grade', target: 70 },
 ]);
-
-/**
- * The reported kill rates, with their targets in percent. The target of `conform` includes warnings, because no check
- * may fail a node for a requirement that is not part of the course.
- *
- * @type {readonly { title: string, target: number, kills: (result: Result) => boolean }[]}
- */
-const RATES = [
-  {
-    title: 'peerster conform with warnings',
-    target: 90,
-    kills: ({ conform, warnings }) => conform !== undefined || warnings.length > 0,
-  },
-  { title: 'peerster conform without warnings', target: 0, kills: ({ conform }) => conform !== undefined },
-  { title: 'the default grade', target: 70, kills: ({ grade }) => grade !== undefined },
-];
 
 /** @typedef {import('./graders.js').Verdicts & { name: string, isControl: boolean }} Result */
 
@@ -59,7 +44,8 @@ export function summarize(results, survivors, isComplete) {
   const crashing = wrong.filter(({ conform }) => conform === 'crash');
   const running = wrong.filter((result) => !crashing.includes(result));
   lines.push('', `${wrong.length} wrong mutants, ${correct.length - controls} correct mutants, ${controls} controls`);
-  for (const { title, target, kills } of RATES) {
+  for (const { key, title, target } of GRADERS) {
+    const kills = (/** @type {Result} */ result) => result[key] !== undefined;
     const rates = `${formatRate(wrong, kills)}; without the mutants that crash, ${formatRate(running, kills)}`;
     lines.push(`${title} kills ${rates}`);
     if (isComplete && 100 * wrong.filter(kills).length < target * wrong.length)

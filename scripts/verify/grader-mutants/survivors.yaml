@@ -39,6 +39,9 @@ legal:
     mutants:
       - "node.py on_rumor: self.accept(rumor, None)"
       - 'node.py accept: self.send_rumor("MONGERING with", self.random_peer(None), rumor)'
+  - reason: Q3 allows a node to give the sender of a search request a share of the budget.
+    mutants:
+      - "search.py on_search_request: self.spread_request(request, None)"
   - reason: Some nodes of the 2018 course decrement the hop limit before they compare it with 0.
     mutants:
       - "node.py on_private: if message.hop_limit > 1"
