@@ -32,9 +32,8 @@ async function listHooksRun(files: Files, unsafeCommand?: string): Promise<reado
   expect(program.fetch).not.toEqual([]);
   const supervisor = SupervisorClient.open(PROGRAM);
   onTestFinished(() => supervisor.close());
-  const fetch = unsafeCommand === undefined ? (program.fetch ?? []) : [unsafeCommand];
-  // The fetch may refuse the submission, but it must not run it.
-  await runBuild({ ...program, fetch, build: [] }, directory, supervisor).catch(() => {});
+  const fetch = unsafeCommand === undefined ? (program.fetch ?? []) : [`${unsafeCommand} || true`];
+  await runBuild({ ...program, fetch, build: [] }, directory, supervisor);
   return readdirSync(directory).filter((name) => name.startsWith('ran-'));
 }
 
@@ -82,15 +81,15 @@ describe('fetching dependencies runs no code of the submission', () => {
       await expectNoHooks(
         {
           'main.py': 'add_argument("--gossipAddr")\n',
-          // The first requirement is already installed, or fails without a registry.
-          'requirements.txt': 'pip\nlocal\n./local\n-e local\nlocal.zip\nlocal @ file:///Peerster/local.zip\n-f .\n',
+          // Only the first requirement is safe, and it is already installed.
+          'requirements.txt': 'pip\n./local\n-e local\nlocal.zip\nlocal @ file:///Peerster/local.zip\n-f .\n',
           'local/setup.py': code('setup'),
           'local.zip': encodeZip([setup]),
           'pip.conf': '[global]\nfind-links = /Peerster\nno-binary = :all:\n',
           ...Object.fromEntries(['pip', 'venv', 'sitecustomize', 'json'].map((name) => [`${name}.py`, code(name)])),
           '.peerster/python/bin/python': script('environment'),
         },
-        'python3 -m pip --version',
+        'python3 -I -m pip install --no-index --no-build-isolation ./local; python3 -m pip',
       );
     },
   );

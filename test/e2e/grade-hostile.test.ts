@@ -23,7 +23,7 @@ const SECRET = 'the solution of ann';
 
 const CORRECT: SubmissionWriter = (directory) => {
   cpSync(join(ROOT, 'clients/python/src/gossipnode'), join(directory, 'gossipnode'), { recursive: true });
-  writeFileSync(join(directory, 'node.py'), `# ${SECRET}\n${readFileSync(join(ROOT, 'examples/node.py'), 'utf8')}`);
+  writeFileSync(join(directory, 'node.py'), `${readFileSync(join(ROOT, 'examples/node.py'), 'utf8')}#${SECRET}\n`);
 };
 
 /** Returns a submission whose build runs a command and then fails. */
@@ -38,7 +38,7 @@ const HOSTILE: Readonly<Record<string, (directory: string, victim: string) => vo
       join(directory, 'hw.zip'),
       Array.from({ length: 50 }, (_, at) => ({ name: `${'x'.repeat(300)}${at}` })),
     ),
-  deep: files({ [`${'d/'.repeat(1_100)}main.go`]: '' }),
+  'deep-source': files({ [`${'d/'.repeat(1_100)}main.go`]: '' }),
   'deep-build': building(`python3 -c 'import os; [(os.mkdir("d" * 200), os.chdir("d" * 200)) for _ in range(30)]'`),
   'locked-build': building('mkdir -p a/b && chmod 0 a/b a'),
   [`odd \n\u001b[2J<b>=1+1&"'\u202e${'é'.repeat(60)}`]: building(String.raw`printf '\0\1\033[2J\377]]>'`),
@@ -76,11 +76,19 @@ const LAYOUTS: Readonly<Record<string, (name: string, id: number) => string>> = 
   'GitHub Classroom': (name) => `gossip-submissions/gossip-${name}`,
 };
 
+/** Stores links as links and omits special files, as `zip -ry` does. */
+const ZIP_SCRIPT = `import os, subprocess, zipfile
+with zipfile.ZipFile("class.zip", "w", zipfile.ZIP_DEFLATED, compresslevel=1) as archive:
+  for path in subprocess.check_output("find class -not -type p -print0", shell=True).decode().split("\\0")[:-1]:
+    link = zipfile.ZipInfo(path)
+    link.external_attr = 0o120777 << 16
+    archive.writestr(link, os.readlink(path)) if os.path.islink(path) else archive.write(path)`;
+
 /** Packs the class in the current directory. */
 const PACKERS: Readonly<Record<string, string>> = {
   class: 'true',
   'class.tar.gz': 'tar -c class | gzip -1 > class.tar.gz',
-  'class.tar': 'tar --sparse -cf class.tar class',
+  'class.zip': `python3 -c '${ZIP_SCRIPT}'`,
 };
 
 describe('a class with hostile students', requires('sandbox', 'python', 'make'), () => {

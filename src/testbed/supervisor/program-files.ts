@@ -11,7 +11,7 @@ import { PeersterError } from '../../core/protocol/errors.js';
 /**
  * Opens a regular file below `root` for reading, without following any symbolic link.
  *
- * @param path Normalized path relative to `root`.
+ * @param path Path relative to `root`.
  * @throws UNKNOWN_FILE if the file is missing, or INVALID_FILE if it is not a regular file.
  */
 export async function openProgramFile(root: string, path: string): Promise<FileHandle> {
@@ -29,6 +29,7 @@ export async function openProgramFile(root: string, path: string): Promise<FileH
  */
 export async function withProgramPath<T>(root: string, path: string, use: (pinned: string) => Promise<T>): Promise<T> {
   const [name = '', ...rest] = path.split(sep);
+  if (name === '..') throw new PeersterError('INVALID_FILE', `${path} is outside the node's directory`);
   if (rest.length === 0 || process.platform !== 'linux') return use(join(root, path));
   const directory = await openEntry(join(root, name), name);
   try {

@@ -2,8 +2,8 @@
 // Queries are answered from the packets and output lines that the testbed has observed.
 
 import { createWriteStream } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { realpath, rename, rm } from 'node:fs/promises';
+import { join, relative } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -40,7 +40,7 @@ import type { ParsedLine } from '../../../node/logging/line-reader.js';
 import { resolvePathInDirectory } from '../../../node/storage/blobs/file-store.js';
 import { HashTreeBuilder } from '../../../node/storage/blobs/hash-tree-builder.js';
 import { sha256 } from '../../../node/storage/blobs/sha256.js';
-import { openFile, splitStreamIntoPieces } from '../../../node/storage/blobs/stored-file.js';
+import { splitStreamIntoPieces } from '../../../node/storage/blobs/stored-file.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
 import { makePartialFilePath } from '../../../node/storage/partial-files.js';
 import { SYSTEM_CLOCK } from '../../../node/udp/system-clock.js';
@@ -259,8 +259,8 @@ class ExternalNodeFiles {
     else if (first?.$case !== 'path')
       throw invalidRequest('the first request must contain either a file path, or a file name followed by data');
     const name = first.$case === 'name' ? sanitizeFileName(first.value) : first.value;
-    await resolvePathInDirectory(shared, name); // Rejects a path outside the directory.
-    const file = await this.indexFile(join('_SharedFiles', name), name);
+    const path = relative(await realpath(shared).catch(() => shared), await resolvePathInDirectory(shared, name));
+    const file = await this.indexFile(join('_SharedFiles', path), name);
     if (file === undefined) throw new PeersterError('UNKNOWN_FILE', `file ${name} in ${shared} is missing or empty`);
     await this.node.callClient({ file: name });
     return { file };
@@ -304,7 +304,7 @@ class ExternalNodeFiles {
     ensureDirectory(join(this.node.directory, '_SharedFiles'));
     const partialPath = makePartialFilePath(this.node.directory);
     try {
-      await pipeline(Readable.from(pieces, { objectMode: false }), createWriteStream(partialPath));
+      await pipeline(Readable.from(pieces, { objectMode: false }), createWriteStream(partialPath, { flags: 'wx' }));
       await withProgramPath(this.node.directory, join('_SharedFiles', name), (path) => rename(partialPath, path));
     } finally {
       await rm(partialPath, { force: true });
