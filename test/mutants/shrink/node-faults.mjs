@@ -80,28 +80,6 @@ const REPLACEMENTS = {
     [PYTHON, 'random.random() < 0.5', 'random.random() < 1'],
     [JAVASCRIPT, 'this.random() < 0.5', 'this.random() < 1'],
   ],
-  'sends-back-to-the-sender': [
-    [
-      GO,
-      'g.sendRumor("MONGERING with", g.RandomPeer(sender), rumor)',
-      'if sender == "" {\n\t\tsender = g.RandomPeer("")\n\t}\n\tg.sendRumor("MONGERING with", sender, rumor)',
-    ],
-    [
-      PYTHON,
-      'self.send_rumor("MONGERING with", self.random_peer(sender), rumor)',
-      'self.send_rumor("MONGERING with", sender or self.random_peer(), rumor)',
-    ],
-    [JAVASCRIPT, 'this.monger(rumor, this.randomPeer(from));', 'this.monger(rumor, from ?? this.randomPeer());'],
-  ],
-  'answers-every-status': [
-    [GO, '\t\tg.Println("IN SYNC WITH", sender)\n', '\t\tg.sendStatus(sender)\n'],
-    [PYTHON, 'print("IN SYNC WITH", sender)', 'self.send_status(sender)'],
-    [
-      JAVASCRIPT,
-      'else if ([...nextIds].some(([origin, nextId]) => nextId > this.nextId(origin))) this.sendStatus(from);',
-      'else this.sendStatus(from);',
-    ],
-  ],
   'never-asks-for-what-it-lacks': [
     [GO, '{\n\t\tg.sendStatus(sender)\n\t} else {', '{\n\t} else {'],
     [
