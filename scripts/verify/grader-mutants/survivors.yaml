@@ -76,7 +76,6 @@ wrong:
       - "search.py on_result: self.found[key] = chunks => pass"
       - "search.py on_result: len(self.full) == ENOUGH => True"
       - "search.py on_result: if len(self.full) != ENOUGH"
-      - "search.py on_result: self.full = None => pass"
       - "search.py spread_request: budget > 0 => True"
       - "search.py spread_request: if budget > -1"
       - "search.py spread_request: if budget >= 0"
