@@ -68,8 +68,14 @@ describe('fetching dependencies runs no code of the submission', () => {
         '.npmrc': settings,
         tool: script('setting'),
       },
-      'npm install --offline',
+      'NODE_OPTIONS= npm install --offline',
     );
+  });
+
+  test('npm starts no program even if it ignores its flags, as npm 10 does', requires('sandbox'), async () => {
+    const manifest = JSON.stringify({ dependencies: { a: 'file:a' }, scripts: { prepare: mark('prepare') } });
+    const files = { 'main.js': 'argv.gossipAddr', 'package.json': manifest, 'a/package.json': '{}' };
+    expect(await listHooksRun(files, 'npm install --offline')).toEqual([]);
   });
 
   test(

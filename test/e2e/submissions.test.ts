@@ -253,7 +253,7 @@ writeFileSync('dist/main.mjs', readFileSync('src/main.mts', 'utf8').replace(/: R
     async () => {
       const manifest = JSON.stringify({ dependencies: { lib: 'git+file:///Peerster/lib.git' } });
       const { steps } = await run(write('gil', { 'package.json': manifest, 'main.js': 'argv.gossipAddr' }), ONE_NODE);
-      expect(steps).toMatch(/command (\S+\/)?false /);
+      expect(steps).toContain('the sandbox does not fetch or build Git dependencies');
     },
   );
 
