@@ -71,13 +71,18 @@ function start(
   }
 }
 
+/** Shell script that removes the directory `$0`. Only root can remove directories whose permissions are missing. */
+const REMOVAL_SCRIPT = `trap '' INT; command -p rm -rf -- "$0" 2>/dev/null && exit
+[ "$(command -p id -u)" = 0 ] || command -p chmod -R u+rwx "$0"; command -p rm -rf -- "$0"`;
+
 /**
- * Removes a directory recursively. Node.js fails if a program has removed the permissions of a subdirectory, or has
- * nested directories beyond the maximum length of a path. The system's tools handle both.
+ * Removes a directory in which a hostile program has run.
+ *
+ * Suppose that a node has passed a descriptor of its directory to another node, which replaces a subdirectory with a link
+ * during the removal. Node.js removes by path and would follow that link. The system's `rm` works with descriptors, so it
+ * also handles directories that are nested beyond the maximum length of a path.
  */
 export async function removeDirectory(directory: string): Promise<void> {
-  await rm(directory, { recursive: true, force: true, maxRetries: 3 }).catch((error: unknown) => {
-    if (process.platform === 'win32') throw error;
-    return promisify(execFile)('/bin/sh', ['-c', 'chmod -R u+rwx "$0"; rm -rf "$0"', directory]);
-  });
+  if (process.platform === 'win32') await rm(directory, { recursive: true, force: true, maxRetries: 3 });
+  else await promisify(execFile)('/bin/sh', ['-c', REMOVAL_SCRIPT, directory]);
 }
