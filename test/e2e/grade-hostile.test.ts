@@ -3,7 +3,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../src/core/protocol/random.js';
 import { chooseDefaultSeed } from '../../src/testbed/runner/default-seed.js';
@@ -42,13 +42,20 @@ const HOSTILE: Readonly<Record<string, (directory: string, victim: string) => vo
   'deep-build': building(`python3 -c 'import os; [(os.mkdir("d" * 200), os.chdir("d" * 200)) for _ in range(30)]'`),
   'locked-build': building('mkdir -p a/b && chmod 0 a/b a'),
   [`odd \n\u001b[2J<b>=1+1&"'\u202e${'é'.repeat(60)}`]: building(String.raw`printf '\0\1\033[2J\377]]>'`),
+  wordy: files({ 'main.py': 'add_argument("--gossipAddr")', 'requirements.txt': `-${'é'.repeat(1_000_000)}` }),
+  backslashes: (directory, victim) => writeFileSync(join(directory, `..\\${basename(victim)}\\node.py`), ''),
+  'invalid-name': (directory, victim) => {
+    mkdirSync(Buffer.concat([Buffer.from(`${directory}/`), Buffer.from([0xff])]));
+    symlinkSync(victim, join(directory, '\uFFFD'));
+    writeFileSync(join(directory, 'go.mod'), 'module empty\n');
+  },
   'nested-names': files({
     [`x_${'9'.repeat(200)}_assignsubmission_file_/go.mod`]: '',
     'submission_metadata.yml': `a: &a [${'*a, '.repeat(100)}]`,
   }),
   linked: (directory, victim) => {
     building('cat copy.c absolute.c')(directory);
-    symlinkSync(`../${victim.split('/').at(-1)}/node.py`, join(directory, 'copy.c'));
+    symlinkSync(`../${basename(victim)}/node.py`, join(directory, 'copy.c'));
     symlinkSync(join(victim, 'node.py'), join(directory, 'absolute.c'));
     symlinkSync('/', join(directory, 'root'));
     symlinkSync('/dev/zero', join(directory, 'submission_metadata.yml'));
@@ -79,7 +86,7 @@ const LAYOUTS: Readonly<Record<string, (name: string, id: number) => string>> = 
 /** Stores links as links and omits special files, as `zip -ry` does. */
 const ZIP_SCRIPT = `import os, subprocess, zipfile
 with zipfile.ZipFile("class.zip", "w", zipfile.ZIP_DEFLATED, compresslevel=1) as archive:
-  for path in subprocess.check_output("find class -not -type p -print0", shell=True).decode().split("\\0")[:-1]:
+  for path in subprocess.check_output("find class -not -type p -print0", shell=True).decode(errors="ignore").split("\\0")[:-1]:
     link = zipfile.ZipInfo(path)
     link.external_attr = 0o120777 << 16
     archive.writestr(link, os.readlink(path)) if os.path.islink(path) else archive.write(path)`;
@@ -122,7 +129,10 @@ describe('a class with hostile students', requires('sandbox', 'python', 'make'),
       const details = () => `${input}\n${command.stdout}${command.stderr}\n${REPLAY}`;
       expect(await command.exited, details()).toBe(3);
       const rows = readCsv(join(output, 'grades.csv'));
-      expect(rows['ann']?.at(-5), details()).toBe('10');
+      expect(
+        Object.keys(rows).filter((name) => rows[name]?.at(-5) === '10'),
+        details(),
+      ).toEqual(['ann']);
       for (const [name] of students) expect(Object.keys(rows).join(), details()).toContain(name.split(' ')[0]);
       expect(readFileSync(join(output, 'grades.xml'), 'utf8'), details()).not.toContain(SECRET);
       expect(readdirSync(temporary), details()).toEqual([]);

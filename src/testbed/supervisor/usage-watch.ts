@@ -87,14 +87,14 @@ function measureDirectory(directory: string, limit: number): number {
   const directories = [directory];
   let bytes = 0;
   for (let next = directories.pop(); next !== undefined && bytes <= limit; next = directories.pop()) {
-    const entries = readUnlessHidden(next, (path) => readdirSync(path, { withFileTypes: true }));
+    const entries = readUnlessHidden(next, (path) => readdirSync(path));
     if (entries === 'hidden') return Number.POSITIVE_INFINITY;
     for (const entry of entries ?? []) {
-      const path = join(next, entry.name);
+      const path = join(next, entry);
       const stats = readUnlessHidden(path, (each) => lstatSync(each));
       if (stats === 'hidden') return Number.POSITIVE_INFINITY;
       bytes += Math.max(MIN_ENTRY_BYTES, (stats?.blocks ?? 0) * 512);
-      if (entry.isDirectory()) directories.push(path);
+      if (stats?.isDirectory()) directories.push(path);
     }
   }
   return bytes;
