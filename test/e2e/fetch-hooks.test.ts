@@ -1,5 +1,6 @@
 // Checks that fetching dependencies, which has network access, runs no code of the submission. Each submission tries the
 // documented hooks of one package manager. All dependencies are local, so the tests need no registry.
+// cspell:ignore sitecustomize toolexec nfsmonitor
 
 import { readdirSync } from 'node:fs';
 import { chmod } from 'node:fs/promises';

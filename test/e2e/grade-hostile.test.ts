@@ -1,5 +1,6 @@
 // Grades one correct student beside hostile students in each layout of a class. Whatever the others submit, the correct
 // student must get the usual points, every student must get a row, and the grader must leave nothing behind.
+// cspell:ignore compresslevel
 
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
@@ -33,7 +34,7 @@ const building = (command: string): SubmissionWriter =>
 /** The hostile students by name. Each function also receives the directory of the correct student. */
 const HOSTILE: Readonly<Record<string, (directory: string, victim: string) => void>> = {
   bomb: (directory) => writeZip(join(directory, 'hw.zip'), [{ name: 'main.go', claimedSize: 2 ** 31 }]),
-  unextractable: (directory) =>
+  'long-names': (directory) =>
     writeZip(
       join(directory, 'hw.zip'),
       Array.from({ length: 50 }, (_, at) => ({ name: `${'x'.repeat(300)}${at}` })),
