@@ -5,6 +5,7 @@ import { Worker } from 'node:worker_threads';
 import { build } from 'esbuild';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { makePartialFilePath } from '../../../src/node/storage/partial-files.js';
+import { requires } from '../../support/requires.js';
 import { newDirectory } from '../../support/test-directory.js';
 
 test('a worker thread keeps the partial files of the other threads in its process', { tags: ['slow'] }, async () => {
@@ -22,18 +23,14 @@ test('a worker thread keeps the partial files of the other threads in its proces
   expect(readdirSync(directory)).toEqual([basename(partial)]);
 });
 
-// Only root can create a directory for another user.
-test.runIf(process.getuid?.() === 0)(
-  'a process removes the orphaned temporary directories of its own user only',
-  async () => {
-    const directory = newDirectory();
-    vi.stubEnv('TMPDIR', directory);
-    onTestFinished(() => void vi.unstubAllEnvs());
-    const deadProcess = basename(makePartialFilePath(directory)).replace(/^\.peerster-(\w+)-.*/, '$1_99999999_');
-    for (const kind of ['own', 'foreign']) mkdirSync(join(directory, `peerster-${kind}-${deadProcess}`));
-    chownSync(join(directory, `peerster-foreign-${deadProcess}`), 61_002, 61_002);
-    vi.resetModules(); // Only the first call in a process removes orphans.
-    (await import('../../../src/node/storage/partial-files.js')).makeTemporaryDirectory('new');
-    expect(readdirSync(directory).map((name) => name.split('-')[1])).toEqual(['foreign', 'new']);
-  },
-);
+test('a process removes the orphaned temporary directories of its own user only', requires('root'), async () => {
+  const directory = newDirectory();
+  vi.stubEnv('TMPDIR', directory);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const deadProcess = basename(makePartialFilePath(directory)).replace(/^\.peerster-(\w+)-.*/, '$1_99999999_');
+  for (const kind of ['own', 'foreign']) mkdirSync(join(directory, `peerster-${kind}-${deadProcess}`));
+  chownSync(join(directory, `peerster-foreign-${deadProcess}`), 61_002, 61_002);
+  vi.resetModules(); // Only the first call in a process removes orphans.
+  (await import('../../../src/node/storage/partial-files.js')).makeTemporaryDirectory('new');
+  expect(readdirSync(directory).map((name) => name.split('-')[1])).toEqual(['foreign', 'new']);
+});
