@@ -118,6 +118,11 @@ describe('sandbox isolation', requires('sandbox'), () => {
     expect(runScript('id -u')).toBe(user);
   });
 
+  test('a program cannot take over process 1 of its sandbox', async () => {
+    const { lines } = await run('traces', ['sh', '-c', '(: <> /proc/1/mem) 2>/dev/null && echo open || echo denied']);
+    expect(lines.map(({ text }) => text)).toEqual(['denied']);
+  });
+
   test('killing a sandboxed node also kills its detached child processes', async () => {
     let detached: readonly number[] = [];
     const { reason } = await run('stays', ['./Peerster', 'stays'], async (node) => {

@@ -47,7 +47,7 @@ export function runSupervisor(parent: ParentProcess): Promise<void> {
       killAll();
       await Promise.all([...processes.values()].map(({ exited: gone }) => gone));
       // Ignore errors. If the parent is still running, it tries to remove the directories again.
-      await Promise.allSettled(directories.map(removeDirectory));
+      await Promise.allSettled(directories.map((directory) => removeDirectory(directory)));
       resolve();
     };
     parent.once('exit', killAll);
@@ -71,18 +71,19 @@ function start(
   }
 }
 
-/** Shell script that removes the directory `$0`. Only root can remove directories whose permissions are missing. */
-const REMOVAL_SCRIPT = `trap '' INT; command -p rm -rf -- "$0" 2>/dev/null && exit
-[ "$(command -p id -u)" = 0 ] || command -p chmod -R u+rwx "$0"; command -p rm -rf -- "$0"`;
-
 /**
  * Removes a directory in which a hostile program has run.
  *
  * Suppose that a node has passed a descriptor of its directory to another node, which replaces a subdirectory with a link
  * during the removal. Node.js removes by path and would follow that link. The system's `rm` works with descriptors, so it
  * also handles directories that are nested beyond the maximum length of a path.
+ *
+ * @param hasSurvivors Whether other processes of the program may be running. If so, subdirectories without permissions
+ *   remain, because `chmod` would follow such a link too.
  */
-export async function removeDirectory(directory: string): Promise<void> {
-  if (process.platform === 'win32') await rm(directory, { recursive: true, force: true, maxRetries: 3 });
-  else await promisify(execFile)('/bin/sh', ['-c', REMOVAL_SCRIPT, directory]);
+export async function removeDirectory(directory: string, hasSurvivors = false): Promise<void> {
+  if (process.platform === 'win32') return rm(directory, { recursive: true, force: true, maxRetries: 3 });
+  const remove = 'command -p rm -rf -- "$0"';
+  const retry = hasSurvivors ? 'true' : `{ command -p chmod -R u+rwx "$0"; ${remove}; }`;
+  await promisify(execFile)('/bin/sh', ['-c', `trap '' INT; ${remove} 2>/dev/null || ${retry}`, directory]);
 }

@@ -83,8 +83,7 @@ export class ExternalPrograms {
 
   /** Removes a directory returned by `createDirectory`, and its sandbox home. Its processes must have exited. */
   async removeDirectory(directory: string): Promise<void> {
-    await removeDirectory(directory);
-    await removeDirectory(sandboxOf(directory).home);
+    for (const each of [directory, sandboxOf(directory).home]) await removeDirectory(each, true);
   }
 
   /**
