@@ -231,7 +231,7 @@ function prepareModule(
         ]
       : [],
     trial: trialCommand(goMod),
-    fetchTrial: remote.length > 0 ? [`go get ${remote.join(' ')}`] : [],
+    fetchTrial: remote.length > 0 ? [`go get -- ${remote.join(' ')}`] : [],
     isVendored: needsFetch || hasVendorDirectory,
     steps: [
       ...(goMod ? [] : [describeGoMod(tree, module)]),
