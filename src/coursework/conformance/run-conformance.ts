@@ -683,6 +683,7 @@ export interface EvidenceEntry extends Pick<TranscriptEntry, 'at' | 'kind'>, Par
 
 /** Number of the latest transcript entries of each kind that evidence includes. A node can print millions of lines. */
 const MAX_EVIDENCE_ENTRIES = 500;
+const MAX_EVIDENCE_LINE_CHARS = 2_000;
 
 /**
  * Creates the evidence for a violation from a transcript.
@@ -699,7 +700,8 @@ function createEvidence(
   const latest = entries.toReversed().filter(({ kind }) => ++counts[kind] <= MAX_EVIDENCE_ENTRIES);
   const described = latest.toReversed().map((entry) => {
     const at = Math.round(entry.at);
-    return 'bytes' in entry ? { at, kind: entry.kind, peer: entry.peer, ...describe(entry.bytes) } : { ...entry, at };
+    if ('bytes' in entry) return { at, kind: entry.kind, peer: entry.peer, ...describe(entry.bytes) };
+    return { ...entry, at, text: entry.text.slice(0, MAX_EVIDENCE_LINE_CHARS) };
   });
   return { expected, ...(bytes && describe(bytes)), actual, entries: described };
 }

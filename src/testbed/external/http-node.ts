@@ -224,7 +224,7 @@ export class HttpInstance extends SupervisedInstance {
         ...(body !== undefined && { method: 'POST', body: isUpload ? withDelayedEof(body) : body, duplex: 'half' }),
         signal,
       });
-      const text = await response.text();
+      const text = await readBody(response);
       const problem = response.ok && (validate?.(text) ?? false);
       if (response.ok && problem === false) unsuccessful.delete(described);
       else
@@ -364,4 +364,18 @@ class ProcessedMessages extends SelfReportedState {
     }
     this.readCount = Math.max(this.readCount, messages.length);
   }
+}
+
+/** Maximum size of a response. The node chooses the size, and the testbed has no memory limit. */
+const MAX_RESPONSE_BYTES = 32 * 2 ** 20;
+
+async function readBody({ body }: Response): Promise<string> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of (body ?? []) as AsyncIterable<Uint8Array>) {
+    bytes += chunk.length;
+    if (bytes > MAX_RESPONSE_BYTES) throw new Error(`the response has more than ${MAX_RESPONSE_BYTES} bytes`);
+    chunks.push(chunk);
+  }
+  return new TextDecoder().decode(Buffer.concat(chunks));
 }

@@ -125,8 +125,9 @@ class SocketHarness extends Harness {
       throw new InconclusiveError(`the client command has no {${missing}} placeholder`, { kind: 'no-placeholder' });
     const argv = client.expand({ ui: String(this.resources.ports[1]), name: TESTED_NODE_NAME, ...call });
     this.record({ kind: 'client', text: argv.slice(1).join(' ') });
+    // Peerster's client has no sandbox. In the node's directory, it could load a submitted library.
     if (this.clientUnderTest === undefined)
-      return programs.supervisor.launch({ argv, directory }).exitWithin(program.limits.client);
+      return programs.supervisor.launch({ argv }).exitWithin(program.limits.client);
     return programs.supervisor.runClient({ argv, ...launchOptionsFor(program, directory) }, program.limits.client);
   }
 
