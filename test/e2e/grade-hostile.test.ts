@@ -5,6 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../src/core/protocol/random.js';
 import { chooseDefaultSeed } from '../../src/testbed/runner/default-seed.js';
@@ -39,6 +40,7 @@ const HOSTILE: Readonly<Record<string, (directory: string, victim: string) => vo
       join(directory, 'hw.zip'),
       Array.from({ length: 50 }, (_, at) => ({ name: `${'x'.repeat(300)}${at}` })),
     ),
+  truncated: (directory) => writeFileSync(join(directory, 'hw.tar.gz'), gzipSync(Buffer.alloc(9_999)).subarray(0, -12)),
   'deep-source': files({ [`${'d/'.repeat(1_100)}main.go`]: '' }),
   'deep-build': building(`python3 -c 'import os; [(os.mkdir("d" * 200), os.chdir("d" * 200)) for _ in range(30)]'`),
   'locked-build': building('mkdir -p a/b && chmod 0 a/b a'),
@@ -85,7 +87,8 @@ const LAYOUTS: Readonly<Record<string, (name: string, id: number) => string>> = 
 };
 
 /** Stores links as links and omits special files, as `zip -ry` does. */
-const ZIP_SCRIPT = `import os, subprocess, zipfile
+const ZIP_SCRIPT = `import os, subprocess, warnings, zipfile
+warnings.simplefilter("ignore")
 with zipfile.ZipFile("class.zip", "w", zipfile.ZIP_DEFLATED, compresslevel=1) as archive:
   for path in subprocess.check_output("find class -not -type p -print0", shell=True).decode(errors="ignore").split("\\0")[:-1]:
     link = zipfile.ZipInfo(path)
