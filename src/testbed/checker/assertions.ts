@@ -96,17 +96,16 @@ function describeUnsent({ unsent, names }: RecordedRun): string | undefined {
  * in milliseconds. A late delivery counts with its delay past the deadline, and a missing delivery with the time for
  * which the run waited. The result is the shortest of these times, or 0 for other assertions.
  */
-export function measureMiss(assertion: Assertion, run: RecordedRun): number {
+export function measureMiss(assertion: Assertion, run: RecordedRun, endedAt: number): number {
   const deadline = deadlineOf(assertion);
   if (deadline === undefined) return 0;
-  const { durationMs } = run.report();
   // If the nodes published nothing, they missed the whole run.
-  if (run.recorder.deliveryTable.published.length === 0) return durationMs;
+  if (run.recorder.deliveryTable.published.length === 0) return run.report().durationMs;
   let shortest = Infinity;
   for (const delivery of listDeliveries(deadline, run)) {
     if (isInTime(delivery)) continue;
     const { startedAt, dueAt, receivedAt } = delivery;
-    const missed = receivedAt === undefined ? run.warmUpEnd + durationMs - startedAt : receivedAt - dueAt;
+    const missed = receivedAt === undefined ? endedAt - startedAt : receivedAt - dueAt;
     shortest = Math.min(shortest, missed);
   }
   return Number.isFinite(shortest) ? Math.max(0, shortest) : 0;

@@ -263,6 +263,40 @@ describe.each(Object.entries(ASSERTIONS))('later actions and %s', { tags: ['slow
   });
 });
 
+describe('a call during the warm-up', () => {
+  const CALLS: Readonly<Record<string, (hosted: HostedNetwork) => unknown>> = {
+    'no call': () => {},
+    publish: ({ engine }) => engine.publish(2, 'early'),
+    link: (hosted) => commands.addLinks(hosted, [{ a: 'n2', b: 'n4' }]),
+    report: (hosted) => getReport(hosted, { network: '', failures: [] }, {} as never),
+  };
+  // The message is published at 2 s, into a partition that ends at 2.5 s.
+  const FILE = `nodes: 4\ntopology: ring\nlinks: { delay: 5 ms }\ntimeline:
+  - { at: 1900 ms, partition: [[n1], '*'], for: 600 ms }
+  - { at: 2 s, publish: { from: n1, text: late } }\n`;
+  const DEADLINES = ['converged: { by: $time }', 'coverage: { at: $time, atLeast: 100% }'];
+
+  async function runWithEarlyCall(assertion: string, call: (hosted: HostedNetwork) => unknown, durationMs: number) {
+    const network = await openScenario(read(`${FILE}assert: { ${assertion} }`), { seed: 1 });
+    const hosted = new HostedNetwork('test', network);
+    network.startSchedule(3_000);
+    await call(hosted);
+    await network.engine.time.until(() => false, durationMs);
+    return JSON.parse((await getReport(hosted, { network: '', failures: [] }, {} as never)).json).result as Result;
+  }
+
+  test.each(Object.entries(CALLS))('deadlines count from the end of the warm-up after %s', async (_, call) => {
+    for (const deadline of DEADLINES)
+      for (const [time, outcome] of [
+        ['2400 ms', 'FAIL'],
+        ['4900 ms', 'PASS'],
+      ] as const) {
+        const result = await runWithEarlyCall(deadline.replace('$time', time), call, 15_000);
+        expect.soft(result.outcome, `${deadline} at ${time}: ${result.reasons.join('; ')}`).toBe(outcome);
+      }
+  });
+});
+
 describe('failed actions', () => {
   const file = `${NETWORK}assert: noneLost\ntimeline: { at: 9 s, publish: { from: n2, text: more } }`;
 
