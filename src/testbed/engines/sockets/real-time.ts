@@ -7,6 +7,9 @@ import type { NetworkObservers } from '../network-observer.js';
 import type { Time } from '../time.js';
 import { TimeQueue } from '../time-queue.js';
 
+/** Maximum number of scheduled actions that run before the event loop handles I/O and signals again. */
+const MAX_ACTIONS_PER_SLICE = 20;
+
 /** Real time, measured in milliseconds since this object was created. */
 export class RealTime implements Time {
   readonly isVirtual = false;
@@ -19,6 +22,8 @@ export class RealTime implements Time {
   private readonly timers = new Set<() => void>();
   /** The scheduled actions. A canceled action has no `act`. */
   private readonly actions = new TimeQueue<{ act: (() => void) | undefined }>();
+  /** Whether the remaining due actions are waiting for the next event-loop iteration. */
+  private isYielding = false;
   /** For each pending wait, a function that makes the wait check its condition again. */
   private readonly waits = new Set<() => void>();
 
@@ -89,9 +94,9 @@ export class RealTime implements Time {
   at(at: number, act: () => void): () => void {
     const action = { act: act as (() => void) | undefined };
     this.actions.put(at, action);
-    // System timers for the same or nearby times can fire in any order, so each timer also runs the earlier actions.
+    // System timers for the same or nearby times can fire in any order, so the queue determines which action runs.
     const cancelTimer = this.setTimer(at, () => {
-      while (this.actions.next <= at && !this.closing.signal.aborted) this.actions.take(at)?.act?.();
+      if (!this.isYielding) this.runDueActions();
     });
     return () => {
       action.act = undefined;
@@ -103,6 +108,18 @@ export class RealTime implements Time {
   close(): void {
     for (const stop of this.timers) stop();
     this.closing.abort(new PeersterError('CLOSED', 'the network is closing'));
+  }
+
+  /**
+   * Runs the due actions in order, in slices. Each message of a burst schedules the next message for the same time, so
+   * a single loop would keep the process from reading responses and handling SIGTERM until the burst ends.
+   */
+  private runDueActions(): void {
+    const { actions, now } = this;
+    const isDue = (): boolean => actions.next <= now && !this.closing.signal.aborted;
+    for (let count = 0; count < MAX_ACTIONS_PER_SLICE && isDue(); count++) actions.take(now)?.act?.();
+    this.isYielding = isDue();
+    if (this.isYielding) setImmediate(() => this.runDueActions());
   }
 
   /** Calls `act` at network time `at`, and never earlier. Returns a function that cancels the call. */
