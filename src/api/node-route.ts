@@ -68,7 +68,10 @@ export class LocalNodeRoute implements NodeRoute {
     setMaxListeners(0, shutdownSignal); // Every waiting call may add a listener, so disable the listener limit.
     this.methods = new Map(serve(shutdownSignal).map((method) => [method.path, method]));
     // A route lasts only as long as its node. A restarted node gets a new route.
-    closing.addEventListener('abort', () => this.close(), { once: true, signal: shutdownSignal });
+    const close = (): void => this.close();
+    closing.addEventListener('abort', close);
+    // The `signal` option of `addEventListener` would leak, because Node.js can garbage collect its removal callback.
+    shutdownSignal.addEventListener('abort', () => closing.removeEventListener('abort', close));
   }
 
   call(path: string, requests: RequestBytes, context: CallContext): AsyncIterable<Uint8Array> {

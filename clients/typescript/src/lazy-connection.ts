@@ -158,8 +158,9 @@ class ActiveCalls {
     const { signal } = options;
     const call = new AbortController();
     this.controllers.add(call);
-    signal?.addEventListener('abort', () => call.abort(signal.reason), { signal: call.signal });
-    if (signal?.aborted) call.abort(signal.reason);
+    const cancel = (): void => call.abort(signal?.reason);
+    signal?.addEventListener('abort', cancel);
+    if (signal?.aborted) cancel();
     const onTrailer = (trailer: Metadata): void => {
       reportState(trailer);
       options.onTrailer?.(trailer);
@@ -171,7 +172,9 @@ class ActiveCalls {
       throw signal?.aborted && !(error instanceof PeersterError) ? signal.reason : error;
     } finally {
       this.controllers.delete(call);
-      call.abort(); // Removes the listener from the caller's signal, which may be long-lived.
+      // The `signal` option of `addEventListener` would leak, because Node.js can garbage collect its removal callback.
+      signal?.removeEventListener('abort', cancel);
+      call.abort();
     }
   }
 }

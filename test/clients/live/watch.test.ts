@@ -1,7 +1,7 @@
 // Tests that a watch in the TypeScript client survives lost connections and node crashes.
 
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
+import { getEventListeners, once } from 'node:events';
 import { promisify } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -161,4 +161,19 @@ test('a read times out although the server hangs and the garbage collector runs'
     clearInterval(collections);
     await network.program.kill();
   }
+});
+
+test('overlapping calls remove their abort listeners although the garbage collector runs', async () => {
+  setFlagsFromString('--expose-gc');
+  await using network = await startNetwork({ engine: 'local', nodes: 1 });
+  const node = network.node('n1');
+  const { signal } = new AbortController();
+  const sent = await node.send('first');
+  const waits = Array.from({ length: 5 }, () => node.awaitMessage({ ...sent, id: sent.id + 1 }, { signal }));
+  await node.info();
+  expect(getEventListeners(signal, 'abort')).toHaveLength(waits.length);
+  (runInNewContext('gc') as () => void)();
+  await node.send('second');
+  await Promise.all(waits);
+  expect(getEventListeners(signal, 'abort')).toEqual([]);
 });
