@@ -7,6 +7,7 @@ import type { NodeControl } from '../node/control/node-control.js';
 import { findReadinessProblem } from '../node/control/readiness.js';
 import { whenAborted } from '../node/when-aborted.js';
 import type { ServiceHandlers } from './rpc-method.js';
+import { truncateStatusMessage } from './status.js';
 
 /**
  * Creates the handlers of the standard gRPC health service, grpc.health.v1. The handlers report on `services` and on
@@ -30,7 +31,8 @@ export function createHealthService(
   };
   return {
     check: async ({ service }, { trailer }) => {
-      if (!names.includes(service)) throw new ServerError(Status.NOT_FOUND, `unknown service "${service}"`);
+      if (!names.includes(service))
+        throw new ServerError(Status.NOT_FOUND, truncateStatusMessage(`unknown service "${service}"`));
       const problem = findProblem();
       // The reason can include the name of a member, but metadata must be ASCII.
       if (problem !== undefined) trailer.set('not-serving-reason', problem.replace(/[^ -~]+/g, encodeURIComponent));

@@ -5,6 +5,7 @@ import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { type CallContext, ServerError, Status } from 'nice-grpc-common';
 import { ErrorInfo, RetryInfo } from 'nice-grpc-error-details';
 import { PeersterError } from '../core/protocol/errors.js';
+import { utf8Length } from '../core/protocol/utf8.js';
 import { ellipsize } from '../text/format.js';
 import { GRPC_STATUS_CODES } from './status-codes.js';
 
@@ -56,10 +57,11 @@ function canceledStatus(): DetailedStatus {
 }
 
 /**
- * Maximum lengths of a status message and of a metadata value, in characters. Both are sent in HTTP/2 trailers, which
- * clients limit to about 8 KiB.
+ * Maximum sizes of a status message, of one metadata value and of all values together, in UTF-8 bytes. They are sent in
+ * HTTP/2 trailers, which clients limit to 8 KiB. The message is sent percent-encoded, which can triple its size, and
+ * again in Base64 together with the metadata.
  */
-const MAX_LENGTH = { message: 600, metadataValue: 1_000 };
+const MAX_BYTES = { message: 600, metadataValue: 1_000, metadata: 2_800 };
 
 function createStatus(
   code: Status,
@@ -67,10 +69,8 @@ function createStatus(
   text: string,
   metadata: Readonly<Record<string, string>> = {},
 ): DetailedStatus {
-  const truncated = Object.fromEntries(
-    Object.entries(metadata).map(([name, value]) => [name, truncate(value, MAX_LENGTH.metadataValue)]),
-  );
-  const message = truncate(text, MAX_LENGTH.message);
+  const truncated = truncateMetadata(metadata);
+  const message = truncateStatusMessage(text);
   const info = ErrorInfo.encode({ $type: ErrorInfo.$type, reason, domain: 'peerster', metadata: truncated }).finish();
   const details = new Map<string, Uint8Array>([[ErrorInfo.$type, info]]);
   const seconds = metadata['retryAfterSeconds'];
@@ -89,9 +89,28 @@ function encodeStatus(code: Status, message: string, details: ReadonlyMap<string
   return writer.finish();
 }
 
+/** Truncates the message of a gRPC status so that it fits into the trailers. */
+export function truncateStatusMessage(text: string): string {
+  return truncate(text, MAX_BYTES.message);
+}
+
+/** Truncates metadata so that it fits into the trailers. Long values share the space that the short values leave. */
+function truncateMetadata(metadata: Readonly<Record<string, string>>): Record<string, string> {
+  const truncated = { ...metadata };
+  const entries = Object.entries(metadata).sort(([, a], [, b]) => utf8Length(a) - utf8Length(b));
+  let freeBytes = MAX_BYTES.metadata;
+  for (const [index, [name, value]] of entries.entries()) {
+    const share = Math.max(0, Math.floor(freeBytes / (entries.length - index)));
+    truncated[name] = truncate(value, Math.min(share, MAX_BYTES.metadataValue));
+    freeBytes -= utf8Length(truncated[name]);
+  }
+  return truncated;
+}
+
 /** Truncates a string and replaces unpaired surrogates, which would make the transport's percent-encoding throw. */
-function truncate(text: string, maxLength: number): string {
-  return ellipsize(text, maxLength).replace(/\p{Surrogate}/gu, '\uFFFD');
+function truncate(text: string, maxBytes: number): string {
+  const { read } = new TextEncoder().encodeInto(text, new Uint8Array(maxBytes));
+  return ellipsize(text, read).replace(/\p{Surrogate}/gu, '\uFFFD');
 }
 
 /** Returns the error with which calls fail when the server shuts down. */

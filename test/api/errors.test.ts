@@ -2,8 +2,9 @@
 
 import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
 import * as fc from 'fast-check';
-import { Status } from 'nice-grpc';
+import { type CallContext, Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
+import { createHealthService } from '../../src/api/health-service.js';
 import { toStatus } from '../../src/api/status.js';
 import { type ErrorCode, PeersterError } from '../../src/core/protocol/errors.js';
 import { NodeServiceDefinition } from '../../src/gen/peerster/v1/node.js';
@@ -79,6 +80,28 @@ test('toStatus truncates long messages and replaces unpaired surrogates', async 
     // Base64 encoding increases the size by a third, and clients accept only about 8 KiB of trailers.
     expect(details.length).toBeLessThan(6_000);
   }
+});
+
+/** The limit of gRPC clients for trailers, minus an allowance for the field names and the other fields. */
+const MAX_STATUS_BYTES = 8_192 - 1_000;
+
+test.each(['x', '%', 'é', '漢', '🦎'])('toStatus fits long texts of "%s" into the trailers', (character) => {
+  const text = character.repeat(3_000);
+  for (const count of [1, 3, 10]) {
+    const values = Object.fromEntries(Array.from({ length: count }, (_, index) => [`value${index}`, text]));
+    const { error, details } = toStatus(new PeersterError('INVALID_ADDRESS', text, { ...values, last: 'intact' }));
+    const bytes = Buffer.from(details);
+    expect(encodeURI(error.details).length + bytes.toString('base64').length).toBeLessThan(MAX_STATUS_BYTES);
+    expect(error.details).toMatch(new RegExp(`^${character}{100,}…$`, 'u'));
+    expect(bytes.toString()).toContain('intact');
+  }
+});
+
+test('a health check fits the name of an unknown service into the trailers', async () => {
+  const { check } = createHealthService([], new AbortController().signal);
+  await expect(check({ service: '漢'.repeat(3_000) }, {} as CallContext)).rejects.toMatchObject({
+    details: expect.stringMatching(/^unknown service "漢{1,200}…$/),
+  });
 });
 
 /** Calls a method with arbitrary request bytes, and resolves to the final status, which may be OK. */
