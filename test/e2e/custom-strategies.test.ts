@@ -45,6 +45,14 @@ test.each([
   },
 );
 
+test('an infinite loop stops the program although its standard error has no reader', {
+  tags: ['extended'],
+}, async () => {
+  const program = programs.start(['network', 'run', writeNetwork(ENDLESS), '--engine', 'local']);
+  program.child.stderr?.destroy();
+  expect(await program.exited).toBe(1);
+});
+
 test('the processes engine passes parameters to a custom strategy, and an exception in the strategy fails the run', async () => {
   const strategy = `export const parameters = { fanOut: 2 };
 export default (node) => ({

@@ -270,7 +270,14 @@ function exitWithStuckCall(): never {
   const places = (inside === undefined ? all : [inside])
     .map(([path, compiled]) => sourceLocation(stack, path, compiled))
     .join(', ');
-  writeSync(2, `peerster: ${places}: a strategy call did not return after ${MAX_CALL_CPU_MS / 1_000} s of CPU time\n`);
-  closeSync(2); // Prevent Node.js from printing that it is waiting for the debugger to disconnect.
+  try {
+    writeSync(
+      2,
+      `peerster: ${places}: a strategy call did not return after ${MAX_CALL_CPU_MS / 1_000} s of CPU time\n`,
+    );
+    closeSync(2); // Prevent Node.js from printing that it is waiting for the debugger to disconnect.
+  } catch {
+    // Standard error may have no reader. An exception would leave the process paused in the debugger forever.
+  }
   process.exit(1);
 }
