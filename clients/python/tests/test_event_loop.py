@@ -347,3 +347,24 @@ def test_asyncio_runs_plain_and_coroutine_handlers(create_network: StartNetwork,
 
     with create_network(nodes=2) as network:
         asyncio.run(main(network))
+
+
+@pytest.mark.parametrize("is_in_handler", [False, True])
+def test_concurrent_starts_keep_their_applications(create_network: StartNetwork, is_in_handler: bool) -> None:
+    async def main(address: str, name: str) -> None:
+        async with await aio.Network.open(address, name) as network, aio.EventLoop(network) as loop:
+            results: list[Any] = []
+
+            async def start_both() -> None:
+                starts = loop.start(lambda _: "server", "n1"), loop.start(lambda _: "client", "n2")
+                results.extend(await asyncio.gather(*starts))
+
+            if is_in_handler:
+                loop.call_later(1, start_both)
+                await loop.run_for(2)
+            else:
+                await start_both()
+            assert results == [{"n1": "server"}, {"n2": "client"}]
+
+    with create_network(nodes=2) as network:
+        asyncio.run(main(network.address, network.name))

@@ -308,6 +308,7 @@ class EventLoop:
         self._outputs: list[pb.HandlerOutput] = []
         self._full_requests: deque[pb.RunEventLoopRequest] = deque()  # Earlier outputs, which fill whole requests.
         self._stream_lock = Lock()
+        self._start_lock = Lock()
         self._test_threads: set[threading.Thread] = set()  # The threads that have run the loop.
         self._network_id = ""
         self._node_change_count = 0
@@ -368,17 +369,21 @@ class EventLoop:
         if self._is_running and not is_in_handler:
             raise invalid_state("the event loop is already running: call start from a handler, or between runs")
         instances: dict[str, Instance] = {}
-        self._register(factory, instances, to.nodes(*nodes or ["*"]))
-        if not is_in_handler:
-            self.run_until(lambda: self._starting_count == 0)
+        selection = to.nodes(*nodes or ["*"])
+        if is_in_handler:
+            self._register(factory, instances, selection)
+        else:
+            with self._start_lock:  # Each call runs the loop, so concurrent calls take turns.
+                self._register(factory, instances, selection)
+                self.run_until(lambda: self._starting_count == 0)
         return MappingProxyType(instances)
 
     @uninterrupted
     def _register(
         self, factory: Callable[[Application], object], instances: dict[str, Any], nodes: pb.NodeSelection
     ) -> None:
-        self._exchange(start=pb.StartApplications(factory_id=len(self._factories), nodes=nodes))
-        self._factories.append((factory, instances))
+        self._factories.append((factory, instances))  # Reserves the ID before a concurrent call can take it.
+        self._exchange(start=pb.StartApplications(factory_id=len(self._factories) - 1, nodes=nodes))
         if isinstance(self._target, Network) and self._virtual_start is not None and not self._is_closed:
             self._target._wait_checks.add(self._check_wait)
         self._is_batch_stale = True
