@@ -54,6 +54,22 @@ async def fail() -> None:
     raise KeyError("deliberate")
 
 
+@pytest.mark.parametrize("is_blocking", [False, True])
+def test_a_sleep_never_ends_early(network: Network, is_blocking: bool) -> None:
+    async def main(app: Application) -> list[int]:
+        durations = []
+        for delay in 0.1, 0.100_000_001, 0.100_000_4, 0.100_000_6:
+            start = time.monotonic_ns()
+            if is_blocking:
+                time.sleep(delay)
+            else:
+                await asyncio.sleep(delay)
+            durations.append(time.monotonic_ns() - start)
+        return durations
+
+    assert run(network, main) == [[100_000_000, 100_001_000, 100_001_000, 100_001_000]] * 2
+
+
 def test_sleeps_locks_and_timeouts_use_virtual_time(network: Network) -> None:
     async def main(app: Application) -> float:
         async def hold() -> None:

@@ -18,6 +18,7 @@ import ctypes
 import errno
 import inspect
 import itertools
+import math
 import re
 import socket
 import sys
@@ -161,6 +162,12 @@ def _check_interruption(task: object) -> None:
         task.result()
 
 
+def _round_up_delay(seconds: float) -> float:
+    """Rounds up to whole microseconds. The server rounds to the nearest microsecond, which could end a sleep early."""
+    nanoseconds = round(min(seconds, _MAX_DELAY_SECONDS) * SECOND_NS)  # Removes floating-point noise.
+    return max(math.ceil(nanoseconds / 1_000) / 1e6, _MIN_DELAY_SECONDS)
+
+
 def _unsupported(feature: str, advice: str) -> Any:
     def fail(*args: object, **options: object) -> NoReturn:
         raise NotImplementedError(f"asyncio_application does not support {feature}: {advice}")
@@ -250,12 +257,12 @@ class _Loop(asyncio.BaseEventLoop):
         handle = asyncio.TimerHandle(when, callback, args, self, context)
         if not self._is_dead:
             now = self.time()
-            delay, spin_start = min(when - now, _MAX_DELAY_SECONDS), None
+            delay, spin_start = when - now, None
             if delay <= 0:
                 spin_start = now if self._spin_start is None else self._spin_start
                 delay = min((now - spin_start) * _SPIN_DELAY_FRACTION, _MAX_SPIN_DELAY_SECONDS)
             run = partial(self.run_tasks, handle, spin_start)
-            self._timers[id(handle)] = self.app.call_later(max(delay, _MIN_DELAY_SECONDS), run)
+            self._timers[id(handle)] = self.app.call_later(_round_up_delay(delay), run)
         return handle
 
     def _timer_handle_cancelled(self, handle: asyncio.TimerHandle) -> None:
@@ -286,7 +293,7 @@ class _Loop(asyncio.BaseEventLoop):
         elif self._is_dead:
             raise asyncio.CancelledError
         elif seconds:
-            cast(Network, self.app._loop._target).advance(max(seconds, _MIN_DELAY_SECONDS))
+            cast(Network, self.app._loop._target).advance(_round_up_delay(seconds))
 
     def add_signal_handler(self, sig: int, callback: Any, *args: Any) -> None:  # type: ignore[override]
         """Accepts a handler that never runs. A node stops without a signal, and real signals belong to the test."""
