@@ -3,7 +3,7 @@ import { awaitVersionVector, ChangeNotifier } from '../../../src/node/control/ch
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { startUdpNode } from '../../api/embedded-node/test-nodes.js';
 
-/** Returns the message with which a wait for a rumor that nobody has sent times out. */
+/** Returns the message with which a wait for a rumor that no node has sent times out. */
 function describeTimeout(node: UdpNode): Promise<string> {
   const wait = { timeout: 0, signal: new AbortController().signal };
   return awaitVersionVector(node, new ChangeNotifier(node, wait.signal), [{ origin: 'X', lastId: 1 }], wait).then(
