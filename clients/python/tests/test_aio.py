@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from datetime import timedelta
 
 import pytest
 
@@ -16,7 +17,8 @@ def test_asyncio_client_controls_a_network_and_its_nodes() -> None:
 
 
 async def drive_a_network() -> None:
-    async with await Network.start(topology="line", nodes=3, seed=7, settings={"searchTimeout": 300}) as network:
+    settings = {"searchTimeout": timedelta(milliseconds=300)}
+    async with await Network.start(topology="line", nodes=3, seed=7, settings=settings) as network:
         async with await network["n3"].watch() as watch:
             await network["n1"].send("hello")
             assert await network.await_converged() == {"n1": 1}

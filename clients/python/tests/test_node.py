@@ -6,6 +6,7 @@ import asyncio
 import socket
 import threading
 from contextlib import closing
+from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
@@ -240,7 +241,7 @@ def test_close_returns_if_grpc_waits_for_an_interrupted_call(monkeypatch: pytest
     "engine", ["emulated", *(pytest.param(e, marks=pytest.mark.slow) for e in ("local", "processes"))]
 )
 def test_shutdown_fails_if_no_peer_takes_a_message(peerster_network: StartNetwork, engine: Any) -> None:
-    network = peerster_network(nodes=2, engine=engine, settings={"drainTimeout": 300})
+    network = peerster_network(nodes=2, engine=engine, settings={"drainTimeout": timedelta(milliseconds=300)})
     network.partition(["n1"], ["n2"])
     network["n1"].send("hello")
     with pytest.raises(PeersterError) as raised:

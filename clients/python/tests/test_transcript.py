@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
+
 import pytest
 
 from peerster import (
@@ -21,7 +23,7 @@ from .proxy import Proxy
 
 CONTENT = bytes(place % 251 for place in range(20_000))
 METAHASH = "1804cd34f9d6cc735b70b634786f9d5a42243d0da1ecd5f1e681d718a370899e"
-SETTINGS = {"antiEntropy": 1_000, "searchTimeout": 3_000}
+SETTINGS = {"antiEntropy": timedelta(seconds=1), "searchTimeout": timedelta(seconds=3)}
 
 
 def test_transcript(peerster_network: StartNetwork, engine: EngineName) -> None:

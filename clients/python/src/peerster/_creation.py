@@ -6,6 +6,7 @@ import os
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from datetime import timedelta
 from pathlib import Path
 from typing import SupportsIndex, TypedDict
 
@@ -103,7 +104,7 @@ class CreationKeywords(TypedDict, total=False):
     files: Sequence[str]
     engine: Engine | EngineName | None
     seed: int | None
-    settings: Mapping[str, float] | None
+    settings: Mapping[str, float | timedelta] | None
     strategy: StrategyName | os.PathLike[str] | None
     course: bool
     cluster: str | None
@@ -141,7 +142,7 @@ def build_create_request(
     files: Sequence[str] = (),
     engine: Engine | EngineName | None = None,
     seed: int | None = None,
-    settings: Mapping[str, float] | None = None,
+    settings: Mapping[str, float | timedelta] | None = None,
     strategy: StrategyName | os.PathLike[str] | None = None,
     course: bool = False,
     cluster: str | None = None,
@@ -185,7 +186,8 @@ def build_create_request(
     if files:
         raise ValueError("files requires file: pass the network file that references these files")
     links = to.build(pb.LinkSettings, delay=None if delay is None else _delay_message(delay), loss=loss or 0)
-    request.MergeFrom(to.build(pb.CreateNetworkRequest, settings=settings or {}, links=links, default_jitter=True))
+    values = to.settings(settings)
+    request.MergeFrom(to.build(pb.CreateNetworkRequest, settings=values, links=links, default_jitter=True))
     node_count = _DEFAULT_NODE_COUNT if nodes is None else nodes
     if not isinstance(node_count, SupportsIndex):
         raise TypeError(f"invalid nodes {nodes!r}: must be an integer; to name the nodes, pass links as the topology")

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
-from datetime import datetime, timezone
+from datetime import datetime, timedelta, timezone
 from enum import Enum
 from functools import cache, partial
 from operator import attrgetter
@@ -47,8 +47,9 @@ def _last_ids(entries: Sequence[pb.VersionVectorEntry]) -> dict[str, int]:
     return last_ids
 
 
-def settings(entries: Iterable[pb.Setting]) -> dict[str, float]:
-    return {entry.name: entry.value for entry in entries}
+def settings(entries: Iterable[pb.Setting]) -> dict[str, float | timedelta]:
+    """Returns the settings in the form that ``Network.start`` accepts."""
+    return {entry.name: timedelta(milliseconds=entry.value) if entry.unit == "ms" else entry.value for entry in entries}
 
 
 def active_fault(fault: npb.Fault) -> models.ActiveFault:

@@ -8,7 +8,7 @@ rumor. Its keys are node names, or ``name@epoch`` if a name has several epochs.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from peerster.enums import (
     DeliveryStatus,
@@ -369,7 +369,7 @@ class NodeInfo:
         course: True if the node is in the course mode.
         version: Version of Peerster.
         strategy: Dissemination strategy: ``"tree"``, ``"mongering"``, ``"simple"`` or the path of a custom strategy.
-        settings: Protocol settings by name, in the units listed in docs/reference/settings.md.
+        settings: Protocol settings by name (docs/reference/settings.md). A duration is a ``timedelta``.
         start_time: Time at which the node started.
         counters: Traffic counters.
         resume_token: Opaque token that resumes a watch after the last message in the log.
@@ -393,7 +393,7 @@ class NodeInfo:
     course: bool
     version: str
     strategy: str
-    settings: dict[str, float]
+    settings: dict[str, float | timedelta]
     start_time: datetime | None
     counters: Counters
     resume_token: str
@@ -628,7 +628,7 @@ class NetworkInfo:
         nodes: The first 1,000 nodes. ``Network.node_statuses`` returns all nodes.
         links: The first 10,000 links.
         faults: Active faults.
-        settings: Protocol settings by name, in the units listed in docs/reference/settings.md.
+        settings: Protocol settings by name (docs/reference/settings.md). A duration is a ``timedelta``.
     """
 
     name: str
@@ -652,7 +652,7 @@ class NetworkInfo:
     nodes: list[NodeStatus]
     links: list[Link]
     faults: list[ActiveFault]
-    settings: dict[str, float]
+    settings: dict[str, float | timedelta]
 
 
 @dataclass(frozen=True)

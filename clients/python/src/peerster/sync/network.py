@@ -15,6 +15,7 @@ import sys
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from datetime import timedelta
 from functools import partial
 from pathlib import Path
 from types import TracebackType
@@ -166,7 +167,7 @@ class Network:
             engine: Engine that runs the nodes. Defaults to emulated, unless ``file``, ``external`` or ``attach``
                 implies another.
             seed: Seed for all randomness. Defaults to the network file's seed or a random seed.
-            settings: Protocol settings by name, in the units listed in docs/reference/settings.md.
+            settings: Protocol settings by name (docs/reference/settings.md). A duration must be a ``timedelta`` or 0.
             strategy: Dissemination strategy: ``"tree"``, ``"mongering"``, ``"simple"`` or the ``Path`` of a custom
                 strategy. Defaults to the network file's strategy, to mongering in the course mode, and to tree
                 otherwise.
@@ -343,7 +344,7 @@ class Network:
         name: str = "",
         *,
         neighbors: Nodes = (),
-        settings: Mapping[str, float] | None = None,
+        settings: Mapping[str, float | timedelta] | None = None,
         strategy: StrategyName | None = None,
     ) -> Node:
         """Adds a node to the network and returns it.
@@ -351,15 +352,14 @@ class Network:
         Args:
             name: Name of the node. Defaults to ``n`` followed by the node's number.
             neighbors: Nodes to link the new node to. Ranges and patterns are not supported.
-            settings: Protocol settings that override the network's settings.
+            settings: Protocol settings that override the network's settings. A duration must be a ``timedelta`` or 0.
             strategy: Dissemination strategy. Defaults to the network's strategy.
 
         Raises:
             PeersterError: NAME_IN_USE if a current or removed node has the name.
         """
-        node = to.build(
-            pb.NewNode, name=name, neighbors=to.names(neighbors), settings=settings or {}, strategy=strategy or ""
-        )
+        values = to.settings(settings)
+        node = to.build(pb.NewNode, name=name, neighbors=to.names(neighbors), settings=values, strategy=strategy or "")
         request = pb.AddNodesRequest(network=self.name, nodes=[node])
         response = self._call(self.rpc.AddNodes, request, _START_TIMEOUT_SECONDS)
         self._update_cache(response.nodes)
