@@ -43,6 +43,26 @@ const OVERRIDABLE_OPTIONS = /<(number|n|port|seconds|duration|ms|fraction|dir)>/
 /** The options whose variables apply despite --ignore-env. They let a user see more output from the nodes of a test. */
 const ALWAYS_READ_OPTIONS = new Set(['--output', '--log-level']);
 
+/**
+ * The conflicts that commands check themselves, in addition to those that `Option.conflicts` declares. Each entry has
+ * a command, an option, and the options that the option conflicts with. test/cli/arguments.test.ts finds missing entries.
+ */
+const CHECKED_CONFLICTS: readonly (readonly [command: string, option: string, others: readonly string[]])[] = [
+  ['download', '--cancel', ['--as', '--from', '--output']],
+  ['grade', '--grading', ['--profile', '--homework']],
+  ['network create', '--attach', ['--engine']],
+  ['network fault', '--into', ['--out-of']],
+  ['network fault', '--on', ['--into', '--out-of']],
+  ['network render', '--port', ['--tls']],
+  ['network run', '--attach', ['--engine', '--node', '--custom-metrics']],
+  ['network run', '--compare', ['--strategy']],
+  ['network run', '--repeat', ['--runs']],
+  ['network run', '--sandbox', ['--in-place']],
+  ['network up', '--attach', ['--engine', '--node', '--ui-port']],
+  ['node', '--course', ['--join', '--membership', '--cluster', '--cluster-key']],
+  ['node', '--simple', ['--join', '--membership', '--cluster', '--cluster-key', '--strategy']],
+];
+
 /** The options with which servers set the address of their API. Commands that call a server take --address instead. */
 const ADDRESS_SYNONYMS = /^--?(ui-?)?(port|addr|host)$/i;
 
@@ -349,18 +369,45 @@ function hasVariable(option: Option, command: Parser): boolean {
   return option.long !== '--network' || fullName(command) !== 'peerster network create';
 }
 
-function readEnvironment(command: Parser, { env }: Io): void {
+/**
+ * Sets options from their variables, unless the command line has the option or a conflicting option. A conflict is
+ * reported, because the user may rely on the variable. For example, `send --lines` overrides PEERSTER_SEND_TO, so it
+ * publishes to all nodes.
+ */
+function readEnvironment(command: Parser, io: Io): void {
+  const isOnCommandLine = (option: Option) => command.getOptionValueSource(option.attributeName()) === 'cli';
+  // An option that is turned off conflicts with nothing, and --engine=attached is the engine that --attach implies.
+  const chosen = command.options.filter((option) => {
+    const value: unknown = command.getOptionValue(option.attributeName());
+    return isOnCommandLine(option) && Boolean(value) && !(option.long === '--engine' && value === 'attached');
+  });
   const isRead = ({ long = '' }: Option) => !command.getOptionValue('ignoreEnv') || ALWAYS_READ_OPTIONS.has(long);
   for (const option of command.options.filter((each) => hasVariable(each, command) && isRead(each))) {
     const variable = optionVariable(option, command);
-    const text = readEnvVar(env, variable);
-    const isOnCommandLine = command.getOptionValueSource(option.attributeName()) === 'cli';
-    if (text !== undefined && !isOnCommandLine)
+    const text = readEnvVar(io.env, variable);
+    if (text === undefined || isOnCommandLine(option)) continue;
+    const isOff = !option.required && parseBoolean(text) === false;
+    const other = isOff
+      ? undefined
+      : chosen.find((each) => excludes(command, each, option) || excludes(command, option, each));
+    if (other === undefined)
       command.setOptionValueWithSource(option.attributeName(), parseValue(option, variable, text), 'env');
+    else io.err(`${fullName(command)}: ignoring ${variable}, because it conflicts with ${other.long}\n`);
   }
 }
 
-/** Throws UsageError if options conflict. Commander's own check runs before the environment variables are read. */
+/** Reports whether `option` is declared to conflict with `other`. Only one option of a pair declares the conflict. */
+function excludes(command: Parser, option: Option, other: Option): boolean {
+  return (
+    (option as Option & { conflictsWith: string[] }).conflictsWith.includes(other.attributeName()) ||
+    CHECKED_CONFLICTS.some(
+      ([name, first, others]) =>
+        fullName(command) === `peerster ${name}` && first === option.long && others.includes(other.long ?? ''),
+    )
+  );
+}
+
+/** Throws UsageError if variables conflict. Commander's own check runs before the environment variables are read. */
 function checkConflicts(command: Parser): void {
   const sourceOf = (option: Option) => command.getOptionValueSource(option.attributeName());
   const nameOf = (option: Option) => (sourceOf(option) === 'env' ? optionVariable(option, command) : option.long);

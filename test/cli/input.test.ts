@@ -181,10 +181,11 @@ test.each([
   expect([status, stderr]).toEqual([2, `peerster ${argv[0]}: ${message}\n`]);
 });
 
-test('an environment variable is refused if its option conflicts with another option', async () => {
-  const io = new FakeIo({ PEERSTER_ADDRESS: server.address, PEERSTER_SEND_TO: 'n2' }, inputChunks('secret\n'));
-  expect(await main(['send', '--lines', '-'], io)).toBe(2);
-  expect(io.stderr).toBe('peerster send: --lines cannot be used with PEERSTER_SEND_TO\n');
+test('two environment variables are refused if their options conflict', async () => {
+  const env = { PEERSTER_ADDRESS: server.address, PEERSTER_SEND_TO: 'n2', PEERSTER_SEND_LINES: 'true' };
+  const io = new FakeIo(env, inputChunks('secret\n'));
+  expect(await main(['send', '-'], io)).toBe(2);
+  expect(io.stderr).toBe('peerster send: PEERSTER_SEND_LINES cannot be used with PEERSTER_SEND_TO\n');
 });
 
 test('network check reports a custom strategy that does not exist', async () => {
