@@ -127,7 +127,7 @@ func must[T any](value T, err error) func(*testing.T) T {
 func TestShutdownFailsIfNoPeerTakesMessage(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
-	node := peerstertest.StartNode(t, "alice", "--peers=127.0.0.1:9", "--set=drainTimeout=100")
+	node := peerstertest.StartNode(t, "alice", "--peers=127.0.0.1:9", "--set=drainTimeout=100ms")
 	must(node.Send(ctx, "hello"))(t)
 	if err := node.Shutdown(ctx); peerster.ReasonOf(err) != peerster.ReasonHandoverFailed {
 		t.Fatalf("got %v", err)

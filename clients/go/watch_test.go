@@ -58,7 +58,7 @@ func TestWatchDeliversOnceAcrossDisconnectsAndRestarts(t *testing.T) {
 	t.Parallel()
 	const disconnects, killInterval = 20, 7
 	ctx, publisher := testContext(t), peerstertest.StartNode(t, "keeper", "--cluster=test")
-	flags := []string{"--peers=" + must(publisher.Info(ctx))(t).GossipAddress, "--gossip-addr=127.0.0.1:0", "--set=antiEntropy=100", "--cluster=test"}
+	flags := []string{"--peers=" + must(publisher.Info(ctx))(t).GossipAddress, "--gossip-addr=127.0.0.1:0", "--set=antiEntropy=100ms", "--cluster=test"}
 	node := peerstertest.StartNode(t, "alice", flags...)
 	// Reuse the gossip address so that the publisher still knows the restarted node.
 	flags[1] = "--gossip-addr=" + must(node.Info(ctx))(t).GossipAddress

@@ -137,12 +137,13 @@ network file. The GetNode RPC returns the values that a node uses. The names of 
 | --- | --- |
 | boolean | \`true\` or \`false\`, or 1 or 0. |
 | integer | A whole number: a count, a rate per second or a factor. |
-| duration | Whole milliseconds, or a number with a [unit](units.md) such as \`1.5s\`, which is rounded to milliseconds. |
+| duration | A number with a [unit](units.md) such as \`500ms\` or \`1.5s\`, which is rounded to milliseconds. Only 0 needs no unit. |
 | size | Whole bytes, or a number with a [unit](units.md) such as \`8KiB\`, which is rounded to bytes. |
 | probability | A fraction such as \`0.2\`, or a percentage such as \`20%\`. |
 
-Units and percentages apply to flags and network files. The library takes numbers and booleans. The gRPC API and the
-stdio protocol carry every setting as a number, with 1 for true and 0 for false.
+Units and percentages apply to flags and network files. In the Python client, a duration is a \`timedelta\` or 0.
+The library takes numbers and booleans. The TypeScript and Go clients, the gRPC API and the stdio protocol carry every
+setting as a number, with 1 for true and 0 for false. In all of these, a duration is a number of milliseconds.
 
 ${Object.entries(SETTING_DEFINITIONS).map(formatSetting).join('\n\n')}
 

@@ -170,7 +170,7 @@ describe('peerster node flags', () => {
   });
 
   test('the -set flag overrides protocol settings, and the last value wins', () => {
-    expect(read('-course', '-antiEntropy=5', '-set=antiEntropy=250,coin=0.25', '-set', 'coin=1').settings).toEqual({
+    expect(read('-course', '-antiEntropy=5', '-set=antiEntropy=250ms,coin=0.25', '-set', 'coin=1').settings).toEqual({
       antiEntropy: 250,
       routeRumorInterval: 0,
       coin: 1,
@@ -202,7 +202,7 @@ describe('peerster node flags', () => {
     const message =
       'setting coin applies only to the mongering strategy, but nodes use tree by default; add --strategy=mongering';
     expect(() => read('-set=coin=0.3')).toThrow(message);
-    expect(() => read('-course', '-set=treeGraftTimeout=20')).toThrow(
+    expect(() => read('-course', '-set=treeGraftTimeout=20ms')).toThrow(
       /^setting treeGraftTimeout applies only to the tree strategy, .*; add --strategy=tree$/,
     );
     expect(read('-strategy=tree', '-set=coin=0.3').settings).toMatchObject({ coin: 0.3 });

@@ -203,7 +203,10 @@ describe('peerster network run --compare', () => {
   });
 
   test('notes about unused settings refer to the strategy that actually runs', { tags: ['slow'] }, async () => {
-    const network = file('patient.yaml', `${NETWORK}strategy: mongering\nsettings: { treeGraftTimeout: 5, coin: 0.2 }`);
+    const network = file(
+      'patient.yaml',
+      `${NETWORK}strategy: mongering\nsettings: { treeGraftTimeout: 5 ms, coin: 0.2 }`,
+    );
     const { io } = await run(network, '--strategy', 'tree');
     expect(io.stdout.match(/^note: .*/gm)).toEqual([
       'note: setting coin applies only to the mongering strategy, but nodes use tree',

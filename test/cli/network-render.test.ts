@@ -97,7 +97,7 @@ test('render --set applies overrides to both the manifests and the printed run c
     'antiEntropy=2 s',
   );
   expect([status, io.stderr]).toEqual([0, '']);
-  expect(readFileSync(join(directory, 'changed/compose.yaml'), 'utf8')).toMatch(/-name=n4.*antiEntropy=2000/);
+  expect(readFileSync(join(directory, 'changed/compose.yaml'), 'utf8')).toMatch(/-name=n4.*antiEntropy=2000ms/);
   expect(io.stdout).toContain(
     "peerster network run ../ring.yaml --attach nodes.yaml --set nodes=4 --set 'antiEntropy=2 s'\n",
   );

@@ -85,7 +85,7 @@ describe('peerster network run', () => {
       'run',
       path,
       '--set',
-      'antiEntropy=300',
+      'antiEntropy=300ms',
       '--set',
       'antiEntropyJitter=20%',
       '--json',
@@ -93,7 +93,7 @@ describe('peerster network run', () => {
     expect([status, io.stderr]).toEqual([0, '']);
     const { provenance, summary } = JSON.parse(io.stdout);
     expect(provenance.settings).toMatchObject({ coin: 0.25, antiEntropy: 300, antiEntropyJitter: 0.2 });
-    expect(provenance.command).toMatch(/ --set antiEntropy=300 --set antiEntropyJitter=20%$/);
+    expect(provenance.command).toMatch(/ --set antiEntropy=300ms --set antiEntropyJitter=20%$/);
     const plain = await network('run', path, '--json');
     expect(summary.metrics).not.toEqual(JSON.parse(plain.io.stdout).summary.metrics);
   });
@@ -109,7 +109,7 @@ describe('peerster network run', () => {
       'coin=0.9',
       'setting coin applies only to the mongering strategy, but nodes use tree by default; add strategy: mongering',
     ],
-    ['antiEntropy=often', 'antiEntropy=often: invalid value "often": must be a duration in whole milliseconds between'],
+    ['antiEntropy=often', 'antiEntropy=often: invalid value "often": must be a duration with a unit'],
   ])('network run rejects --set %s with status 2 before running anything', async (setting, message) => {
     const { status, io } = await network('run', file('kept.yaml', PASSING_NETWORK), '--set', setting);
     expect([status, io.stdout]).toEqual([2, '']);

@@ -24,11 +24,11 @@ describe('peerster network shrink', () => {
     tags: ['slow'],
   }, async () => {
     const path = file('fails.yaml', FAILING_NETWORK);
-    const failed = await network('run', path, '--seed', '5', '--set', 'antiEntropy=700');
+    const failed = await network('run', path, '--seed', '5', '--set', 'antiEntropy=700ms');
     const command = /^to find a minimal reproduction, run: peerster network (shrink .*)\n$/m.exec(
       failed.io.stderr,
     )?.[1];
-    expect(command).toBe(`shrink ${path} --seed 5 --set antiEntropy=700`);
+    expect(command).toBe(`shrink ${path} --seed 5 --set antiEntropy=700ms`);
     const to = join(directory, 'small.yaml');
     const { status, io } = await network(...(command as string).split(' '), '--output', to);
     expect([status, io.stderr]).toEqual([0, '']);

@@ -68,7 +68,7 @@ test('a run within a parameter sweep has the same metrics as network run with th
   await sweep(
     file,
     '--vary',
-    'ackTimeout=300',
+    'ackTimeout=300ms',
     '--vary',
     'loss=30%',
     '--runs',
@@ -83,7 +83,7 @@ test('a run within a parameter sweep has the same metrics as network run with th
     'run',
     file,
     '--set',
-    'ackTimeout=300',
+    'ackTimeout=300ms',
     '--set',
     'loss=30%',
     '--seed',

@@ -6,10 +6,15 @@ import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { parseDelayRange, parseDurationMs, parseTimeLimit } from '../../src/cli/commander-command.js';
 import { parseRetention } from '../../src/cli/node/flags.js';
+import { PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
+import { DEFAULT_SETTINGS, SETTING_DEFINITIONS, SETTING_NAMES } from '../../src/core/protocol/settings.js';
 import { isLinkAttribute } from '../../src/testbed/scenario/topology/formats/named-graph.js';
 import { parseChurnTrace } from '../../src/testbed/scenario/traces.js';
+import { parseNetworkFileWithOverrides } from '../../src/testbed/scenario/yaml/overrides.js';
+import { writeSettings } from '../../src/testbed/scenario/yaml/parts/names.js';
 import { parseSetting } from '../../src/testbed/scenario/yaml/shape/setting-value.js';
 import { byteRange } from '../../src/testbed/scenario/yaml/shape/units.js';
+import { formatChangedSettings } from '../../src/testbed/supervisor/built-program.js';
 import { DURATION_UNITS, SIZE_UNITS } from '../../src/text/units.js';
 import { ROOT } from '../architecture/sources.js';
 import { grading } from '../coursework/grader/submissions.js';
@@ -130,6 +135,67 @@ describe('units', () => {
 
   test('the graph attribute delay_min is not read as a delay in minutes', () => {
     expect(['delay_us', 'delay_s', 'delay_min'].map(isLinkAttribute)).toEqual([true, true, false]);
+  });
+});
+
+const DURATION_SETTINGS = SETTING_NAMES.flatMap((name) => {
+  const definition = SETTING_DEFINITIONS[name];
+  return definition.type === 'duration' ? [{ name, strategy: 'tree', ...definition }] : [];
+});
+
+describe.each(DURATION_SETTINGS)('the duration setting $name', ({ name, min, max, strategy }) => {
+  const fileWith = (keys: string) =>
+    `{ nodes: 3, topology: ring, strategy: ${strategy}, assert: [noneLost], workload: { once: 0 }, ${keys} }`;
+  const settingsWith = (value: string) => `settings: { ${name}: ${value} }`;
+  const filesWith = (value: string) =>
+    [
+      settingsWith(value),
+      `overrides: [{ nodes: n1, ${settingsWith(value)} }]`,
+      `timeline: [{ at: 1 s, add: { name: n4, neighbors: n1, ${settingsWith(value)} } }]`,
+    ].map(fileWith);
+
+  /** Returns one function for each textual way to give the setting a value. `--vary` uses overrides, as `--set` does. */
+  const readersOf = (value: string): (() => unknown)[] => [
+    () => parseNodeFlags([`--strategy=${strategy}`, `--set=${name}=${value}`]),
+    () => parseNodeFlags([`--strategy=${strategy}`], { PEERSTER_SET: `${name}=${value}` }),
+    () => parseNetworkFileWithOverrides(fileWith('seed: 1'), 'file', [{ name, value }], () => ''),
+    () => grading(`networks: [{ name: ring, points: 1, network: ${fileWith(settingsWith(value))} }]`),
+    ...filesWith(value).map((file) => () => read(file)),
+  ];
+
+  test('refuses a bare number and suggests both units', () => {
+    const bare = String(Math.max(min, 1));
+    for (const reader of readersOf(bare)) expect(reader).toThrow(`write ${bare}ms or ${bare}s`);
+    for (const file of filesWith(bare)) expect(matchesNetworkSchema(parse(file)), file).toBe(false);
+  });
+
+  test('accepts a number with a unit, and a bare 0 if 0 is in its range', () => {
+    for (const value of [`${max}ms`, ...(min === 0 ? ['0'] : [])]) {
+      for (const reader of readersOf(value)) reader();
+      for (const file of filesWith(value)) expect(matchesNetworkSchema(parse(file)), file).toBe(true);
+    }
+    expect(matchesNetworkSchema(parse(fileWith(settingsWith('0'))))).toBe(min === 0);
+  });
+
+  test.each([min, min + 1, max - 1, max])('keeps the value %i in generated flags and network files', (ms) => {
+    const flag = `--set=${formatChangedSettings({ ...DEFAULT_SETTINGS, [name]: ms }, PLAIN_MODE)}`;
+    expect({ ...DEFAULT_SETTINGS, ...parseNodeFlags([`--strategy=${strategy}`, flag]).settings }[name]).toBe(ms);
+    const file = fileWith(`settings: ${JSON.stringify(writeSettings({ [name]: ms }))}`);
+    expect(read(file).settings[name]).toBe(ms);
+    expect(matchesNetworkSchema(parse(file))).toBe(true);
+  });
+});
+
+test('--anti-entropy and --rtimer override PEERSTER_SET, but not --set', () => {
+  const [flags, set] = [['--anti-entropy=2', '--rtimer=3'], 'antiEntropy=5s,routeRumorInterval=6s,fanOut=2'];
+  const fromSet = { antiEntropy: 5_000, routeRumorInterval: 6_000, fanOut: 2 };
+  const base = ['--strategy=mongering'];
+  expect(parseNodeFlags(base, { PEERSTER_SET: set }).settings).toEqual(fromSet);
+  expect(parseNodeFlags([...base, ...flags, `--set=${set}`]).settings).toEqual(fromSet);
+  expect(parseNodeFlags([...base, ...flags], { PEERSTER_SET: set }).settings).toEqual({
+    antiEntropy: 2_000,
+    routeRumorInterval: 3_000,
+    fanOut: 2,
   });
 });
 

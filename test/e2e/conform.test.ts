@@ -61,7 +61,7 @@ for (const { checks, requirements, tags } of [
 ])
   test.concurrent(`Peerster's own node passes ${checks}`, { tags }, async ({ expect }) => {
     const only = new Set(requirements);
-    const times = [`-set=ackTimeout=${PROFILE.ack}`, `-antiEntropy=${PROFILE.antiEntropy / 1_000}`];
+    const times = [`-set=ackTimeout=${PROFILE.ack}ms`, `-antiEntropy=${PROFILE.antiEntropy / 1_000}`];
     const results = await checkNode([process.execPath, PROGRAM, 'node', ...times].join(' '), '', { only });
     expect(listFailures(results)).toEqual([]);
     expect(countPassed(results)).toBeGreaterThanOrEqual(SAMPLE.length);

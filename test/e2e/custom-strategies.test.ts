@@ -85,7 +85,7 @@ test('a node with a custom strategy warns that rumor mongering settings have no 
   writeNetwork('export default () => ({ onRumor() {} });\n');
   const node = await programs.localNode(
     `--strategy=${join(directory, 'my-strategy.ts')}`,
-    '--set=fanOut=3,ackTimeout=500',
+    '--set=fanOut=3,ackTimeout=500ms',
   );
   await expect.poll(() => node.stderr).toContain('setting fanOut applies only to the mongering strategy');
   expect(node.stderr).toContain(`--strategy='${join(directory, 'my-strategy.ts')}?fanOut=3'`);

@@ -29,7 +29,7 @@ function clientOf({ info }: { info: { uiAddress: string } }) {
 
 /** Starts a member with one message, which the member's suspended seed cannot acknowledge. */
 async function startBlockedMember(...extraFlags: string[]) {
-  const flags = ['-cluster=test', '-set=linkTimeout=60000', ...extraFlags];
+  const flags = ['-cluster=test', '-set=linkTimeout=60000ms', ...extraFlags];
   const seed = await programs.node(...flags, '-name=seed', '-membership');
   const member = await programs.node(...flags, '-name=member', `-join=${seed.info.gossipAddress}`);
   const client = clientOf(member);
@@ -92,7 +92,7 @@ test('a second signal ends the handover, and the node reports the lost message w
 });
 
 test('Shutdown fails with DATA_LOSS if the node never reached its cluster', async () => {
-  const node = await programs.localNode('-cluster=test', `-join=${SILENT_SEED}`, '-set=drainTimeout=100');
+  const node = await programs.localNode('-cluster=test', `-join=${SILENT_SEED}`, '-set=drainTimeout=100ms');
   const client = clientOf(node);
   await client.sendMessage({ text: 'hello' });
   await expect(client.shutdown({})).rejects.toThrow('DATA_LOSS: stopped with 1 message');
@@ -122,7 +122,7 @@ test('close fails for remaining messages in memory, and does not warn about rema
 test.each(['SIGTERM', 'SIGINT'] as const)(
   'on %s, a plain node whose peer is silent exits with status 1',
   async (signal) => {
-    const node = await programs.node(`-peers=${SILENT_SEED}`, '-set=drainTimeout=300');
+    const node = await programs.node(`-peers=${SILENT_SEED}`, '-set=drainTimeout=300ms');
     await clientOf(node).sendMessage({ text: 'hello' });
     expect(await node.stop(signal)).toBe(1);
     expect(node.stderr).toContain('stopped with 1 message');
@@ -148,7 +148,7 @@ test('a node in simple mode stops without a handover', async () => {
 });
 
 test('the TypeScript client reports a failed handover', async () => {
-  await using node = await startNode({ peers: [SILENT_SEED], flags: ['--set=drainTimeout=100'] });
+  await using node = await startNode({ peers: [SILENT_SEED], flags: ['--set=drainTimeout=100ms'] });
   await node.send('hello');
   await expect(node.shutdown()).rejects.toMatchObject({ reason: 'HANDOVER_FAILED' });
 });

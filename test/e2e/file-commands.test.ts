@@ -119,7 +119,7 @@ describe('file commands', () => {
   });
 
   test('the share and download commands report each error in a single line', async () => {
-    const { info } = await programs.localNode('-set=downloadIdleTimeout=200');
+    const { info } = await programs.localNode('-set=downloadIdleTimeout=200ms');
     const at = ['--address', info.uiAddress];
     const hash = 'ab'.repeat(32);
     const failing = [

@@ -24,7 +24,7 @@ const COMMON = {
 
 describe('a node with --json', () => {
   test('--json writes every stdout and stderr line as a JSON object with the common fields', async () => {
-    const node = await programs.node('--json', '-v', '-log-level=debug', '-name=alice', '-set=antiEntropy=50');
+    const node = await programs.node('--json', '-v', '-log-level=debug', '-name=alice', '-set=antiEntropy=50ms');
     const other = await programs.localNode('-output=none', '-name=bob', `-peers=${node.info.gossipAddress}`);
     expect((await runCommand('send', 'two\nlines', '-a', node.info.uiAddress)).status).toBe(0);
     expect((await runCommand('send', 'hello', '-a', other.info.uiAddress)).status).toBe(0);

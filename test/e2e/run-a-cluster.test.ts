@@ -13,7 +13,7 @@ const programs = new TestProcesses();
 afterEach(() => programs.killAll());
 
 const settings = { keepaliveInterval: 100, linkTimeout: 700, failureDelay: 200 };
-const SET_FLAGS = Object.entries(settings).map(([name, value]) => `-set=${name}=${value}`);
+const SET_FLAGS = Object.entries(settings).map(([name, value]) => `-set=${name}=${value}ms`);
 const POLL = { timeout: 10_000 };
 
 test('members join with a key, reload it, refuse a duplicate name, fail and leave', { timeout: 30_000 }, async () => {

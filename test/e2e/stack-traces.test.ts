@@ -16,7 +16,7 @@ const NODE_ARGS = [
   '-UIPort=0',
   '--gossip-addr=127.0.0.1:0',
   '-peers=127.0.0.1:9',
-  '-set=antiEntropy=50',
+  '-set=antiEntropy=50ms',
   '-log-level=warn',
 ];
 const FAIL = `() => { throw new Error('injected'); }`;

@@ -26,7 +26,7 @@ const [serf, serfLocal, peerster] = await measureFailures({
 });
 // Scaling all timings by one factor scales the detection time, and keeps the number of keepalives per timeout.
 const factor = median(sorted(serf, 'detectionSeconds')) / median(sorted(peerster, 'detectionSeconds'));
-const flags = Object.entries(TIMINGS).map(([name, ms]) => `--set=${name}=${Math.round((ms * factor) / 10) * 10}`);
+const flags = Object.entries(TIMINGS).map(([name, ms]) => `--set=${name}=${Math.round((ms * factor) / 10) * 10}ms`);
 const [matched] = await measureFailures({ 'Peerster (matched)': { program: 'peerster', flags } });
 
 // These scenarios count packets and reports in clusters that use almost no CPU time, so they can run concurrently.

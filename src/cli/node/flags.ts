@@ -213,7 +213,7 @@ const OPTION_GROUPS = {
 
 const DESCRIPTION = [
   "Runs a node until it receives SIGTERM or Ctrl-C. The node prints its messages if standard output is a terminal, and logs to standard error. With --course or --output=text, it prints events in the EPFL course's format (RUMOR, PEERS, MONGERING, …).",
-  'Before it stops, the node hands over the messages that no remaining neighbor has, for at most 15 s (--set=drainTimeout=MS). A second signal ends the wait.',
+  'Before it stops, the node hands over the messages that no remaining neighbor has, for at most 15 s (--set=drainTimeout=DURATION). A second signal ends the wait.',
   'Every option also works with one dash, and boolean options accept =true and =false. The aliases are the names that the EPFL course uses.',
 ].join('\n\n');
 
@@ -235,7 +235,7 @@ Examples:
     --peers 127.0.0.1:5000,127.0.0.1:5002
   peerster node --name=alice --data=alice-data --gui-port=8080
   peerster node --ui-port=0 --gossip-addr=127.0.0.1:0 --ready \\
-    --course --set=coin=0.3,ackTimeout=500
+    --course --set=coin=0.3,ackTimeout=500ms
   peerster node --name=carol --gossip-addr=0.0.0.0:5000 --tag=role=worker \\
     --join=seeds.example.org:5000 --cluster-key=cluster.key
 
@@ -378,6 +378,7 @@ export function parseNodeArguments(parser: Parser): NodeArguments {
     isAliasUsed(parser, '-gossipAddr') && findClusterName(requested) === undefined && !requested.membership;
   const course = readBoolean(parser, 'course') ?? (isCourseScript || undefined);
   const changes = parseSettings(flags.set);
+  const overridesSet = (name: keyof NodeFlags) => isOnCommandLine(parser, name) && !isOnCommandLine(parser, 'set');
   const courseFeature = findCourseFeature(changes, flags.simple === true || flags.strategy === 'simple');
   const { mode, membership } = withUsageErrors(() =>
     resolveClusterOptions({ ...requested, course }, peers.length > 0, courseFeature),
@@ -397,6 +398,9 @@ export function parseNodeArguments(parser: Parser): NodeArguments {
       antiEntropy: flags.antiEntropy,
       routeRumorInterval: flags.rtimer,
       ...changes,
+      // --set takes precedence over these two options, but its variable does not.
+      ...(overridesSet('antiEntropy') && { antiEntropy: flags.antiEntropy }),
+      ...(overridesSet('rtimer') && { routeRumorInterval: flags.rtimer }),
     },
     seed: flags.seed === '' ? undefined : flags.seed,
     directories: {

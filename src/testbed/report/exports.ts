@@ -2,7 +2,7 @@
 
 import { type Options, stringify } from 'csv-stringify/sync';
 import { epochOf, nodeNameOf } from '../../core/protocol/epoch.js';
-import { settings } from '../../core/protocol/settings.js';
+import { SETTING_NAMES, settings } from '../../core/protocol/settings.js';
 import { VERSION } from '../../version.js';
 import { formatSeconds } from '../checker/format.js';
 import { type EvidenceItem, listEvidence } from '../checker/result.js';
@@ -11,6 +11,7 @@ import { modeOf, type Scenario } from '../scenario/scenario.js';
 import { collectScenarioNotes, strategyOf } from '../scenario/strategy.js';
 import { parseStrategyReference } from '../scenario/strategy-reference.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../scenario/traffic-requirements.js';
+import { formatSetting } from '../scenario/yaml/shape/setting-value.js';
 import type { StrategyRuns } from './comparison.js';
 import { escapeMarkup } from './format.js';
 import type { Provenance } from './provenance.js';
@@ -85,7 +86,8 @@ export function* deliveryCsvRows(network: ReportSource, { seed }: ScenarioRun, i
 
 /** Returns a CSV comment line with the version and settings that are needed to reproduce the rows. */
 function provenanceComment({ scenario }: ReportSource): string {
-  const all = Object.entries(settings(scenario.settings, modeOf(scenario))).map(([name, value]) => `${name}=${value}`);
+  const values = settings(scenario.settings, modeOf(scenario));
+  const all = SETTING_NAMES.map((name) => formatSetting(name, values[name]));
   return `# peerster ${VERSION}, Node ${process.version}, ${scenario.name.replaceAll(/[\r\n]+/g, ' ')}: ${all.join(' ')}`;
 }
 

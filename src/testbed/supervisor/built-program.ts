@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { NodeMode } from '../../core/protocol/node-mode.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
+import { formatSetting } from '../scenario/yaml/shape/setting-value.js';
 
 /**
  * Returns the path of the running script if it is the bundled executable. Returns undefined otherwise, for example in
@@ -49,5 +50,5 @@ export function formatChangedSettings(requested: Settings, mode: NodeMode): stri
   const differing = names.filter(
     (name) => requested[name] !== defaults[name] || name === 'antiEntropy' || name === 'routeRumorInterval',
   );
-  return differing.map((name) => `${name}=${requested[name]}`).join(',');
+  return differing.map((name) => formatSetting(name, requested[name])).join(',');
 }

@@ -219,7 +219,7 @@ nodes: 20
 topology: regular:4
 course: true
 links: { delay: 60-100 ms }
-settings: { antiEntropy: ${antiEntropy} }
+settings: { antiEntropy: ${antiEntropy} ms }
 warmUp: 0
 workload: { from: n1, once: 500 ms, text: hello }
 `;

@@ -42,7 +42,7 @@ async function connectThrough(proxy: TcpProxy): Promise<Node> {
 
 test('a watch in a cluster yields each rumor once despite lost connections and node crashes', async () => {
   const publisher = await start('publisher', { flags: ['--cluster=test'] });
-  const options = { peers: [publisher], flags: ['--cluster=test', '-set=antiEntropy=100'] };
+  const options = { peers: [publisher], flags: ['--cluster=test', '-set=antiEntropy=100ms'] };
   let node = await start('alice', options);
   // Reuse the gossip address after each crash, so that the publisher still reaches the node.
   options.flags.push(`--gossip-addr=${node.gossipAddress}`);

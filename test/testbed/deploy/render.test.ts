@@ -78,8 +78,8 @@ test('renderCompose creates one service for each node', () => {
     volumes: ['tls:/data/tls'],
     tmpfs: ['/tmp'],
   });
-  expect(services.ann?.command.join()).toContain('antiEntropy=2000');
-  expect(services.bob?.command.join()).not.toContain('antiEntropy=2000');
+  expect(services.ann?.command.join()).toContain('antiEntropy=2000ms');
+  expect(services.bob?.command.join()).not.toContain('antiEntropy=2000ms');
 });
 
 test('renderPodman creates one Pod per node, prefixed with the network name, and publishes its API on loopback only', () => {
@@ -224,7 +224,7 @@ overrides: { nodes: n3, settings: { coin: 0.2 }, strategy: mongering }
     ['lab-n4', 3],
   ]);
   expect(sets.map((set) => flagOf(set, 'strategy'))).toEqual(['tree', 'mongering', 'tree']);
-  expect(flagOf(sets[1], 'set')?.split(',')).toEqual(expect.arrayContaining(['antiEntropy=2000', 'coin=0.2']));
+  expect(flagOf(sets[1], 'set')?.split(',')).toEqual(expect.arrayContaining(['antiEntropy=2000ms', 'coin=0.2']));
   expect(flagOf(sets[1], 'name')).toBe('n3');
   expect(sets[2].spec.ordinals).toEqual({ start: 4 });
 });

@@ -75,8 +75,8 @@ test.each([
 });
 
 test("the column name of a setting includes the setting's unit", () => {
-  expect(parseParameter('ackTimeout=500,1 s').column).toBe('ackTimeout_ms');
-  expect(parseParameter('ackTimeout=500,1000').column).toBe('ackTimeout_ms');
+  expect(parseParameter('ackTimeout=500ms,1 s').column).toBe('ackTimeout_ms');
+  expect(parseParameter('antiEntropy=0,1000ms').column).toBe('antiEntropy_ms');
   expect(parseParameter('maxBundleBytes=500,1000').column).toBe('maxBundleBytes_bytes');
   expect(parseParameter('coin=0.2,0.5').column).toBe('coin');
 });

@@ -105,7 +105,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
 
   test('settings accept numbers, and time settings also accept durations with a unit', () => {
     expect(
-      read(`${SMALL}strategy: mongering\nsettings: {antiEntropy: 2.5 s, coin: 0.75, ackTimeout: 300}`).settings,
+      read(`${SMALL}strategy: mongering\nsettings: {antiEntropy: 2.5 s, coin: 0.75, ackTimeout: 300 ms}`).settings,
     ).toEqual({
       antiEntropy: 2_500,
       coin: 0.75,
@@ -114,7 +114,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
   });
 
   test('explicit settings override the defaults of a course profile', () => {
-    expect(read(`${SMALL}profile: 2019\nsettings: {ackTimeout: 300}`).settings).toMatchObject({
+    expect(read(`${SMALL}profile: 2019\nsettings: {ackTimeout: 300 ms}`).settings).toMatchObject({
       antiEntropy: 10_000,
       ackTimeout: 300,
     });

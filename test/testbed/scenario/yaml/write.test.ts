@@ -36,7 +36,7 @@ describe('formatNetworkFile', () => {
     'links: [{delay: {normal: {mean: 50 ms, jitter: 5 ms}}, on: b*}, {burstLoss: {goodToBad: 1%, badToGood: 0.2}, id: radio}]',
     'links: [{linkFailure: all, on: {of: ann}}, {bandwidth: {bytesPerSecond: 1000, queueBytes: 64}}, {slow: {delay: 2 s}, on: {into: ann}}]',
     'links: [{loss: 0.123456789, on: {oneWay: [ann, bob]}}, {corruption: 1, on: {across: [ann, "*"]}}, {duplication: 7%, on: {outOf: [ann, bob]}}]',
-    'settings: {antiEntropy: 250 ms, minStatusReplyInterval: 12, extensions: false}',
+    'settings: {antiEntropy: 250 ms, minStatusReplyInterval: 12 ms, extensions: false}',
     'strategy: {module: ./strategy.ts, parameters: {fanOut: 3}}',
     'overrides: [{nodes: ann, settings: {antiEntropy: 1 s}}, {nodes: [b*], strategy: mongering}]',
     'programs: {interface: stdio, node: node ./node.js, directory: mine, deliveryPattern: ^HAVE (.*), limits: {build: 1 min, memory: 64 MiB}}',

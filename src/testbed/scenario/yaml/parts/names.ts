@@ -74,9 +74,12 @@ export const nodeSettings: YamlSchema<Partial<Settings>> = record(
 function fieldOf(name: SettingName): Field<SettingValue> {
   const definition: SettingDefinition = SETTING_DEFINITIONS[name];
   const { type, description, default: value, strategy } = definition;
-  const unit = type === 'boolean' ? '' : ` Unit: ${settingUnit(definition)}.`;
+  const unit = type === 'boolean' || type === 'duration' ? '' : ` Unit: ${settingUnit(definition)}.`;
   const more = strategy === undefined ? '' : ` Applies only to the ${strategy} strategy.`;
-  return { shape: settingValue(name), description: `${description}${unit} Default: ${value}.${more}` };
+  return {
+    shape: settingValue(name),
+    description: `${description}${unit} Default: ${writeSetting(name, value)}.${more}`,
+  };
 }
 
 const tagValue = scalar(
@@ -122,6 +125,6 @@ export function writeSettings(settings: Partial<Settings>): object {
   );
 }
 
-function writeSetting(name: SettingName, value: SettingValue): unknown {
+function writeSetting(name: SettingName, value: SettingValue): SettingValue | string {
   return SETTING_DEFINITIONS[name].type === 'duration' ? writeDuration(value as number) : value;
 }

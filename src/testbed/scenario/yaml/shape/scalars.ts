@@ -59,7 +59,7 @@ export function parseText<T>(shape: ScalarSchema<T>, text: string): T | undefine
  * Equivalent to `isScalar` in the `yaml` package. It is reimplemented here because gossip nodes use this file to parse
  * their settings at startup, and should not have to load that package.
  */
-function isScalar(node: Node | null): node is Scalar {
+export function isScalar(node: Node | null): node is Scalar {
   return (node as Partial<Scalar> | null)?.value !== undefined;
 }
 
