@@ -62,8 +62,13 @@ export class LocalNodeRoute implements NodeRoute {
   /**
    * @param closing Signal that is aborted when the node closes.
    * @param serve Creates the node's methods, which must stop when the given signal is aborted.
+   * @param createError Creates the error with which the pending calls fail when the route closes.
    */
-  constructor(closing: AbortSignal, serve: (shutdownSignal: AbortSignal) => readonly RpcMethod[]) {
+  constructor(
+    closing: AbortSignal,
+    serve: (shutdownSignal: AbortSignal) => readonly RpcMethod[],
+    private readonly createError = closedError,
+  ) {
     const shutdownSignal = this.closeController.signal;
     setMaxListeners(0, shutdownSignal); // Every waiting call may add a listener, so disable the listener limit.
     this.methods = new Map(serve(shutdownSignal).map((method) => [method.path, method]));
@@ -79,6 +84,6 @@ export class LocalNodeRoute implements NodeRoute {
   }
 
   close(): void {
-    this.closeController.abort(closedError());
+    this.closeController.abort(this.createError());
   }
 }

@@ -13,7 +13,7 @@ import type { BindOptions } from './server/bind.js';
 import { type ListeningServer, listen } from './server/listen.js';
 import { createReflectionMethods } from './server/reflection.js';
 import { ServiceContext } from './service-context.js';
-import { closedError } from './status.js';
+import { nodeStoppedError } from './status.js';
 
 export type { GrpcServer } from './server/listen.js';
 
@@ -33,7 +33,7 @@ export interface ServeNodeOptions extends BindOptions, InstrumentationOptions {
 export function serveNode(control: NodeControl, options: ServeNodeOptions): Promise<ListeningServer> {
   const shutdown = new AbortController();
   setMaxListeners(0, shutdown.signal); // Every waiting call may add a listener, so disable the listener limit.
-  control.closing.addEventListener('abort', () => shutdown.abort(closedError()), { once: true });
+  control.closing.addEventListener('abort', () => shutdown.abort(nodeStoppedError(control.info.name)), { once: true });
   const service = createNodeService(new ServiceContext(control, options.version, shutdown.signal));
   const methods = [
     ...createNodeMethods(service, shutdown.signal, control).map((method) =>

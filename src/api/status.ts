@@ -117,3 +117,8 @@ function truncate(text: string, maxBytes: number): string {
 export function closedError(): PeersterError {
   return new PeersterError('CLOSED', 'the server is shutting down');
 }
+
+/** Returns the error with which the calls to a node fail when that node stops. */
+export function nodeStoppedError(name: string): PeersterError {
+  return new PeersterError('CLOSED', `${name} has stopped`);
+}

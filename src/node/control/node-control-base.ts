@@ -42,6 +42,7 @@ export abstract class NodeControlBase {
   private leaving: Promise<DrainReport | undefined> | undefined;
 
   abstract readonly clock: NodeClock;
+  abstract readonly info: { readonly name: string };
   protected abstract readonly node: Node;
 
   abstract command<T>(act: (node: Node) => T): T;
@@ -271,7 +272,7 @@ export abstract class NodeControlBase {
   }
 
   /** Aborts the `closing` signal and rejects pending `until` calls. Called when the node closes or crashes. */
-  markClosed(message = 'the node is closing'): void {
+  markClosed(message = `${this.info.name} has stopped`): void {
     this.closeController.abort(new PeersterError('CLOSED', message));
     for (const end of this.waiters.keys()) end(this.closing.reason as Error);
   }

@@ -67,7 +67,7 @@ export class GrpcProxy {
     if (code === status.UNAVAILABLE && metadata?.get(STATUS_DETAILS_KEY).length === 0) {
       return new PeersterError(
         'CLOSED',
-        `${this.name} is not responding at ${this.address}; it has just stopped or is still starting`,
+        `${this.name} has stopped or is still starting; it is not responding at ${this.address}`,
       );
     }
     copyMetadata(metadata, incoming.trailer);

@@ -11,6 +11,7 @@ import { createNodeMethods, LocalNodeRoute, type NodeRoute } from '../../api/nod
 import { createNodeService } from '../../api/node-service.js';
 import type { ServiceHandlers } from '../../api/rpc-method.js';
 import { ServiceContext } from '../../api/service-context.js';
+import { closedError, nodeStoppedError } from '../../api/status.js';
 import { isPlainText } from '../../core/protocol/content.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { NodeMode } from '../../core/protocol/node-mode.js';
@@ -210,6 +211,7 @@ class NodeRoutes {
   /** Routes by node index. `location` is the node's in-process object, or its `ip:port`. */
   private readonly byNode = new Map<number, { readonly location: object | string; readonly route: NodeRoute }>();
   private readonly tokenGuard = new ResumeTokenGuard();
+  private isClosed = false;
   private readonly stopObserving: () => void;
 
   constructor(
@@ -257,6 +259,7 @@ class NodeRoutes {
   }
 
   close(): void {
+    this.isClosed = true;
     this.stopObserving();
     for (const node of [...this.byNode.keys()]) this.closeRoute(node);
   }
@@ -290,11 +293,14 @@ class NodeRoutes {
     closing: AbortSignal,
     create: (shutdownSignal: AbortSignal, onPublish: PublishListener) => NodeService,
   ): NodeRoute {
-    return new LocalNodeRoute(closing, (shutdownSignal) =>
-      createNodeMethods(
-        recordCommands(node, this.commands, this.mode, (onPublish) => create(shutdownSignal, onPublish)),
-        shutdownSignal,
-      ),
+    return new LocalNodeRoute(
+      closing,
+      (shutdownSignal) =>
+        createNodeMethods(
+          recordCommands(node, this.commands, this.mode, (onPublish) => create(shutdownSignal, onPublish)),
+          shutdownSignal,
+        ),
+      () => (this.isClosed ? closedError() : nodeStoppedError(node.name)),
     );
   }
 

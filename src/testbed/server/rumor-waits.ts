@@ -10,6 +10,7 @@ import { fromGrpcError } from '../../../clients/typescript/src/errors.js';
 import { scheduleBeforeDeadline } from '../../api/call-context.js';
 import { toWaitOptions } from '../../api/methods/messages.js';
 import type { NodeRoute } from '../../api/node-route.js';
+import { nodeStoppedError } from '../../api/status.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { AwaitRumorsRequest, GetVersionVectorResponse, type VersionVectorEntry } from '../../gen/peerster/v1/node.js';
 import { originOf, splitOrigin } from '../../text/origin.js';
@@ -91,7 +92,7 @@ async function awaitAgreement(
     const limit = engine.time.isVirtual ? timeoutMs : Math.max(timeoutMs, REPORT_TIMEOUT_MS);
     const signal = AbortSignal.any([call.signal, deadline.signal]);
     const hasAgreed = await wait(hosted, { holds: () => true, scope }, limit, signal);
-    if (!isRunning(engine, node)) throw new PeersterError('CLOSED', `${engine.names[node]} has stopped`);
+    if (!isRunning(engine, node)) throw nodeStoppedError(engine.names[node] as string);
     if (hasAgreed) return;
   } catch (error) {
     if (!deadline.signal.aborted) throw error;

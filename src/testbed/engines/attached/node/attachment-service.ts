@@ -19,6 +19,7 @@ import type { ServeNodeOptions } from '../../../../api/serve-node.js';
 import { type ListeningServer, listen } from '../../../../api/server/listen.js';
 import { createReflectionMethods } from '../../../../api/server/reflection.js';
 import { ServiceContext } from '../../../../api/service-context.js';
+import { nodeStoppedError } from '../../../../api/status.js';
 import { formatAddress } from '../../../../core/protocol/address.js';
 import { invalidRequest, PeersterError } from '../../../../core/protocol/errors.js';
 import { validateTags } from '../../../../core/protocol/member.js';
@@ -195,10 +196,14 @@ export async function serveAttachableNode(node: AttachableNode, options: ServeNo
   const routeTo: AttachableServer['routeTo'] = (control, observer) => {
     calls = observer;
     for (const method of server.methods) calls?.add(method);
-    route = new LocalNodeRoute(control.closing, (signal) => {
-      const service = createNodeService(new ServiceContext(control, options.version, signal));
-      return createNodeMethods(service, signal, control, [AttachmentServiceDefinition.fullName]);
-    });
+    route = new LocalNodeRoute(
+      control.closing,
+      (signal) => {
+        const service = createNodeService(new ServiceContext(control, options.version, signal));
+        return createNodeMethods(service, signal, control, [AttachmentServiceDefinition.fullName]);
+      },
+      () => nodeStoppedError(control.info.name),
+    );
   };
   return { ...server, routeTo };
 }
