@@ -9,3 +9,6 @@ func WithStallTimeout(timeout time.Duration) WatchOption {
 
 // ReportRestart notifies the node's watches as Restart does, which cannot run in a synctest bubble.
 func (n *Node) ReportRestart() { n.watches().reportRestart() }
+
+// KillProcess kills the process that serves the node's API, as if that process had crashed.
+func KillProcess(node *Node) { node.monitor().process.Load().Kill() }

@@ -48,6 +48,9 @@ func (n *Node) Kill(ctx context.Context) error {
 		return n.network.Kill(ctx, n.Name())
 	case n.process != nil:
 		return n.process.inTurn(ctx, func() error {
+			if n.exits.describe() == "" {
+				n.exits.expectRestart()
+			}
 			if !n.process.current.Load().Kill() {
 				return invalidState("cannot kill %s: its process has already exited; call Restart first", n.Name())
 			}
@@ -86,6 +89,7 @@ func (n *Node) Restart(ctx context.Context, options ...RestartOption) error {
 
 func (n *Node) restartProcess(ctx context.Context) error {
 	previous := n.process.current.Load()
+	n.exits.expectRestart()
 	previous.Kill()
 	previous.Stop() // Releases the pipe to the old process.
 	process, _, err := n.process.launcher.Restart(ctx, n.process.args...)
@@ -98,6 +102,7 @@ func (n *Node) restartProcess(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	_, err = n.RPC.GetNode(ctx, &pb.GetNodeRequest{}, grpc.WaitForReady(true))
+	n.exits.process.Store(process)
 	n.watches().reportRestart()
 	return wrap(err)
 }

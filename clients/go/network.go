@@ -41,6 +41,7 @@ type Network struct {
 	connection  *grpc.ClientConn
 	clients     sync.Map // node name to *Node
 	watches     watchSet
+	exits       *exitMonitor // nil for a network from OpenNetwork
 	warn        func(note string)
 	beforeClose func()      // may be nil
 	afterRun    func(error) // may be nil

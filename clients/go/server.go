@@ -122,7 +122,13 @@ func startServer(ctx context.Context, directory string, flags ...string) (*serve
 // createNetwork creates a network that has a connection of its own.
 func (s *server) createNetwork(ctx context.Context, c *config.Network) (*Network, error) {
 	s.credentials(&c.Connection)
-	return connectNetwork(ctx, s.address, c)
+	exits := newExitMonitor(s.process, "")
+	c.DialOptions = slices.Concat(exits.interceptors(), c.DialOptions)
+	network, err := connectNetwork(ctx, s.address, c)
+	if err == nil {
+		network.exits = exits
+	}
+	return network, err
 }
 
 // sharedServer is a server in a serverPool, whose mutex guards networkCount and hasFailed.

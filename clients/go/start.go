@@ -62,7 +62,8 @@ func StartNode(ctx context.Context, name string, flags ...string) (*Node, error)
 		private.remove()
 		return nil, notStarted(err)
 	}
-	node, err := Connect(ready["uiAddress"].(string), credentialsFor(ready))
+	exits := newExitMonitor(process, ready["name"].(string))
+	node, err := Connect(ready["uiAddress"].(string), credentialsFor(ready), WithDialOptions(exits.interceptors()...))
 	if err != nil {
 		process.Stop()
 		private.remove()
@@ -71,6 +72,7 @@ func StartNode(ctx context.Context, name string, flags ...string) (*Node, error)
 	node.name, node.gossipAddress = ready["name"].(string), ready["gossipAddress"].(string)
 	node.process = &nodeProcess{launcher: launcher, args: pinPorts(args, ready), private: private, turn: make(chan struct{}, 1)}
 	node.process.current.Store(process)
+	node.exits = exits
 	return node, nil
 }
 

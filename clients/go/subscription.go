@@ -99,6 +99,7 @@ type subscription[T proto.Message] struct {
 	source watchSource[T]
 	item   string // what the watch delivers, for error messages
 	set    *watchSet
+	exits  *exitMonitor
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 
@@ -113,7 +114,7 @@ type subscription[T proto.Message] struct {
 
 // subscribe starts a receiver and waits for the result of its first attempt.
 func subscribe[T proto.Message](ctx context.Context, node *Node, item string, source watchSource[T], options watchOptions) (*subscription[T], error) {
-	s := &subscription[T]{watchOptions: options, source: source, item: item, set: node.watches()}
+	s := &subscription[T]{watchOptions: options, source: source, item: item, set: node.watches(), exits: node.monitor()}
 	s.itemTaken, s.restarted = make(chan struct{}, 1), make(chan struct{}, 1)
 	s.ctx, s.cancel = s.set.add(ctx, s.restarted)
 	s.state.streamID, s.state.changed = rand.Text(), make(chan struct{})
@@ -263,7 +264,7 @@ func (s *subscription[T]) read(isForeground bool) (none T, _ error) {
 	}
 	start, hasRetried := time.Now(), false
 	for {
-		state, limit := s.snapshot(), never
+		crash, state, limit := s.exits.findCrash(), s.snapshot(), never
 		switch {
 		case s.ctx.Err() != nil:
 			return none, contextError(s.ctx)
@@ -271,6 +272,8 @@ func (s *subscription[T]) read(isForeground bool) (none T, _ error) {
 			return s.take(), nil
 		case state.failure != nil && !state.failure.IsTransient():
 			return none, state.failure
+		case state.failure != nil && crash != nil:
+			return none, crash
 		case !isForeground || !state.isVirtual || state.status == unreachable:
 			if err := s.checkStall(state.progress, start); err != nil {
 				return none, err
@@ -333,7 +336,7 @@ func (s *subscription[T]) explainTimeout(state *watchState[T]) error {
 	var detail string
 	switch {
 	case state.failure != nil:
-		err := timedOut("no %s received within %v, and the watch is disconnected", s.item, s.timeout)
+		err := timedOut("no %s received within %v, and the watch is disconnected%s", s.item, s.timeout, afterColon(s.exits.describe()))
 		err.cause = state.failure
 		return err
 	case state.isVirtual:

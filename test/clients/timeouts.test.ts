@@ -63,6 +63,11 @@ const DEFINITIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = 
     [`${PYTHON}/_program.py`]: '_START_TIMEOUT_SECONDS',
     [TYPESCRIPT_PROGRAM]: 'READY_TIMEOUT_MS',
   },
+  Exit: {
+    'clients/go/exits.go': 'exitTimeout',
+    [`${PYTHON}/_exits.py`]: '_EXIT_TIMEOUT_SECONDS',
+    'clients/typescript/src/exits.ts': 'EXIT_TIMEOUT_MS',
+  },
   Stop: {
     [GO_PROGRAM]: 'stopTimeout',
     [`${PYTHON}/_program.py`]: 'stop(self, timeout: float',

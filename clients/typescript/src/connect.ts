@@ -12,6 +12,7 @@ import { type NetworkServiceClient, NetworkServiceDefinition } from '../../../sr
 import { openChannel } from './channel.js';
 import type { Credentials } from './credentials.js';
 import { errorMiddleware } from './errors.js';
+import type { ExitMonitor } from './exits.js';
 
 // The client loads its deferred code only through this module. On Node.js 20, Jest fails to link concurrent imports of
 // different modules that share a dependency.
@@ -27,6 +28,8 @@ export interface Connection {
   readonly closed?: AbortSignal | undefined;
   /** The functions to call after this client has restarted a node. */
   readonly restartListeners?: Set<() => void> | undefined;
+  /** Returns the monitor of the server's process, if this client has started that process. */
+  readonly monitor?: (() => ExitMonitor) | undefined;
   /** Closes the connection. */
   close(): void;
 }
@@ -45,6 +48,8 @@ export interface ServerConnection {
   readonly closed?: AbortSignal | undefined;
   /** The functions to call after this client has restarted a node. */
   readonly restartListeners?: Set<() => void> | undefined;
+  /** Returns the monitor of the server's process, if this client has started that process. */
+  readonly monitor?: (() => ExitMonitor) | undefined;
   /** Closes the connection. */
   close(): void | Promise<void>;
 }

@@ -20,20 +20,32 @@ const SEND_MESSAGE_PATH = `/${NodeServiceDefinition.fullName}/SendMessage`;
 /**
  * Returns a lazy connection to a node or a network server at `host:port`. Unset credentials come from the environment.
  */
-export function connectLazily(address: string, credentials: Credentials = {}): ServerConnection {
+export function connectLazily(
+  address: string,
+  credentials: Credentials = {},
+  monitor?: ServerConnection['monitor'],
+): ServerConnection {
   let resolved = credentials;
-  const connection = createLazyConnection(address, async () => {
-    const { connectToServer, withEnvironment } = await import('./connect.js');
-    resolved = withEnvironment(credentials);
-    return connectToServer(address, resolved);
-  });
+  const connection = createLazyConnection(
+    address,
+    async () => {
+      const { connectToServer, withEnvironment } = await import('./connect.js');
+      resolved = withEnvironment(credentials);
+      return connectToServer(address, resolved);
+    },
+    monitor,
+  );
   return { ...connection, credentials: () => resolved };
 }
 
 /** Returns a connection that calls `connect` on first use. */
-export function createLazyConnection(address: string, connect: () => Promise<ServerConnection>): ServerConnection {
+export function createLazyConnection(
+  address: string,
+  connect: () => Promise<ServerConnection>,
+  monitor?: ServerConnection['monitor'],
+): ServerConnection {
   const open = once(connect);
-  const calls = new ActiveCalls();
+  const calls = new ActiveCalls(monitor);
   const findHandler = () => handlerContext.getStore()?.(networks);
   const findLoops = () => [...runningLoops].filter((loop) => loop.networks === networks);
   const networks: ServerConnection['networks'] = createLazyClient(
@@ -46,6 +58,7 @@ export function createLazyConnection(address: string, connect: () => Promise<Ser
     networks,
     closed: calls.closing.signal,
     restartListeners: new Set(),
+    monitor,
     node: (target) =>
       createLazyClient(NodeServiceDefinition, { calls, findHandler, findLoops, node: target.node }, async () => {
         requireWellFormed(target.node, 'node name');
@@ -145,6 +158,8 @@ class ActiveCalls {
   readonly closing = new AbortController();
   private readonly controllers = new Set<AbortController>();
 
+  constructor(private readonly findMonitor: ServerConnection['monitor']) {}
+
   /** Fails all current and future calls with the reason `CLIENT_CLOSED`. */
   close(): void {
     this.closing.abort(closedError());
@@ -156,6 +171,7 @@ class ActiveCalls {
     if (this.closing.signal.aborted) throw closedError();
     requireRealNextTick();
     const { signal } = options;
+    const monitor = this.findMonitor?.();
     const call = new AbortController();
     this.controllers.add(call);
     const cancel = (): void => call.abort(signal?.reason);
@@ -169,7 +185,8 @@ class ActiveCalls {
       return yield* start({ ...options, onTrailer, signal: call.signal });
     } catch (error) {
       if (this.closing.signal.aborted) throw closedError();
-      throw signal?.aborted && !(error instanceof PeersterError) ? signal.reason : error;
+      if (signal?.aborted) throw error instanceof PeersterError ? error : signal.reason;
+      throw monitor === undefined ? error : await monitor.explain(error);
     } finally {
       this.controllers.delete(call);
       // The `signal` option of `addEventListener` would leak, because Node.js can garbage collect its removal callback.

@@ -137,6 +137,7 @@ export class Node implements AsyncDisposable {
       address: server.address,
       closed: server.closed,
       restartListeners: server.restartListeners,
+      monitor: server.monitor,
       // Created on first use, because a network may have 100,000 nodes.
       get node() {
         return (client ??= server.node(target));

@@ -148,6 +148,7 @@ export class Subscription<Item> implements Watch<Item> {
       if (receiver.hasItem && !this.signal.aborted) return { done: false, value: receiver.take() };
       this.throwIfFailed();
       const { status, eventCount } = receiver;
+      if (status !== 'subscribed') this.connection.monitor?.().throwIfCrashed();
       let limit = Number.POSITIVE_INFINITY;
       if (!isForeground || !source.isVirtual || status === 'unreachable') {
         if (!isForeground && advanceTime === undefined) source.checkStall?.(startedAt);
@@ -185,7 +186,8 @@ export class Subscription<Item> implements Watch<Item> {
     const { receiver, source } = this;
     if (source.isVirtual)
       return this.timeoutError(`${timeout} ms`, isForeground ? 'the network server is unreachable' : FOREGROUND_HINT);
-    if (receiver.status !== 'subscribed') return this.timeoutError(`${timeout} ms`, 'the watch is reconnecting');
+    if (receiver.status !== 'subscribed')
+      return this.timeoutError(`${timeout} ms`, this.connection.monitor?.().describe() ?? 'the watch is reconnecting');
     return this.timeoutError(`${timeout} ms`, timeout > 0 ? await source.explain?.() : '');
   }
 

@@ -201,6 +201,20 @@ func (p *Process) Output() string {
 	return strings.Join(p.lines, "\n")
 }
 
+// Exited returns a channel that is closed when the program has exited and Output is complete.
+func (p *Process) Exited() <-chan struct{} { return p.exited }
+
+// DescribeExit returns the exit status or the signal, and the last line of output that is not blank. The program must
+// have exited.
+func (p *Process) DescribeExit() string {
+	cause := strings.TrimPrefix(p.command.ProcessState.String(), "exit ") // "status 1" or "signal: killed"
+	output := strings.TrimSpace(p.Output())
+	if output == "" {
+		return cause
+	}
+	return cause + "; last output: " + strings.TrimSpace(output[strings.LastIndex(output, "\n")+1:])
+}
+
 // FutureOutput returns a function that is like Output, but omits the lines that the program has printed so far.
 func (p *Process) FutureOutput() func() string {
 	p.mutex.Lock()

@@ -14,7 +14,8 @@ import threading
 import time
 import weakref
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from functools import cached_property
 from io import BufferedReader
 from pathlib import Path
@@ -25,6 +26,7 @@ import grpc
 
 from peerster._credentials import Credentials, credentials_for_program
 from peerster._deadline import Deadline
+from peerster._exits import ExitMonitor
 from peerster._fork import is_inherited, make_temporary_directory, spawn
 from peerster.errors import PeersterError, client_closed
 from peerster_program import INSTALL_HINT, NodeNotFoundError, find_bundle, find_node
@@ -132,6 +134,7 @@ class Process:
         # ``stop`` can run on a worker thread, and several clients can share a process.
         self._child_lock = threading.RLock()
         self._is_stopped = False
+        self._replaced_monitor: ExitMonitor | None = None
         self.respawn(command)
 
     def __repr__(self) -> str:
@@ -225,6 +228,19 @@ class Process:
             self._kill_child()
             self._reap()
 
+    def _current_monitor(self) -> ExitMonitor:
+        return self._replaced_monitor or self._monitor
+
+    @contextmanager
+    def _restarting(self) -> Iterator[None]:
+        """Attributes failed calls to the old child until the client has reconnected, so that they wait for no exit."""
+        self._monitor.may_restart, self._replaced_monitor = True, self._monitor
+        try:
+            yield
+        finally:
+            self._replaced_monitor = None
+            self._monitor.may_restart |= not self._is_ready
+
     def _wait_for_exit(self, pid: int, timeout: float = 5.0) -> None:
         """Waits until the child with the given ID has exited or has been replaced, for at most ``timeout`` seconds."""
         deadline = Deadline(timeout)  # The timeout of Popen.wait would never expire under a frozen clock.
@@ -248,7 +264,9 @@ class Process:
         self._is_ready = False
         self._startup_output: deque[str] = deque(maxlen=_MAX_OUTPUT_LINES)  # Without the lines of earlier children.
         self._ready_or_exited = threading.Event()
-        self._reader = threading.Thread(target=self._read, args=(self._pipe, self._ready_or_exited), daemon=True)
+        self._monitor = ExitMonitor(self._child, self.ready_message.get("name", ""))
+        arguments = (self._pipe, self._ready_or_exited, self._monitor)
+        self._reader = threading.Thread(target=self._read, args=arguments, daemon=True)
         self._reader.start()
 
     def _wait_for_reader(self) -> None:
@@ -269,7 +287,7 @@ class Process:
         if self._child.stdin is not None:
             self._child.stdin.close()
 
-    def _read(self, pipe: BufferedReader, ready_or_exited: threading.Event) -> None:
+    def _read(self, pipe: BufferedReader, ready_or_exited: threading.Event, monitor: ExitMonitor) -> None:
         partial_line = b""
         while not pipe.closed:
             _wait_until_readable(pipe)
@@ -281,17 +299,20 @@ class Process:
                     pipe.close()
                 for line in lines:
                     # A decoding error would stop the reader and block the program.
-                    self._store(line.decode(errors="replace").rstrip("\r"), ready_or_exited)
+                    self._store(line.decode(errors="replace").rstrip("\r"), ready_or_exited, monitor)
                 self._chunk_stored.notify_all()
+        monitor.output_ended.set()
         ready_or_exited.set()
 
-    def _store(self, line: str, ready_or_exited: threading.Event) -> None:
+    def _store(self, line: str, ready_or_exited: threading.Event, monitor: ExitMonitor) -> None:
         if not ready_or_exited.is_set() and line.startswith(_READY_PREFIX):
             self.ready_message = json.loads(line)
+            monitor.node_name = self.ready_message.get("name", "")
             self._is_ready = True
             ready_or_exited.set()
         else:
             self._output.append(line)
+            monitor.last_line = line.strip() or monitor.last_line
             if not self._is_ready:
                 self._startup_output.append(line)
 

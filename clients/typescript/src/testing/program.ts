@@ -16,6 +16,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Status } from 'nice-grpc-common';
 import { CLIENT_CLOSED, PeersterError, requireRealNextTick } from '../errors.js';
+import { ExitMonitor } from '../exits.js';
 import { Turns } from '../turns.js';
 
 const MAX_OUTPUT_LINES = 200;
@@ -44,6 +45,7 @@ interface Run {
   readonly child: ChildProcess;
   readonly readyLine: Promise<string>;
   readonly exited: Promise<undefined>;
+  readonly monitor: ExitMonitor;
   /** Number of output lines that earlier runs have printed. */
   readonly firstLine: number;
   /** The reason why the process could not be created, if any. */
@@ -93,6 +95,11 @@ export class Program implements AsyncDisposable {
     return exitCode === null && signalCode === null ? pid : undefined;
   }
 
+  /** @internal The monitor of the current run. */
+  get monitor(): ExitMonitor {
+    return this.run.monitor;
+  }
+
   /**
    * Waits until the program is ready, and returns its ready line.
    *
@@ -104,7 +111,9 @@ export class Program implements AsyncDisposable {
     const line = await Promise.race([run.readyLine, run.exited, delay(READY_TIMEOUT_MS)]);
     if (line !== undefined) {
       this.setReferenced(false);
-      return JSON.parse(line) as ReadyLine;
+      const ready = JSON.parse(line) as ReadyLine;
+      run.monitor.nodeName = ready['name'];
+      return ready;
     }
     await this.killProcess();
     const output = this.output.slice(Math.max(0, this.output.length - (this.lineCount - run.firstLine)));
@@ -178,12 +187,18 @@ export class Program implements AsyncDisposable {
       detached: true,
       windowsHide: true,
     });
+    const monitor = new ExitMonitor();
+    child.once('close', (status, signal) => monitor.recordExit(status, signal));
     const exited = new Promise<undefined>((resolve) => child.once('close', () => resolve(undefined)));
     const readyLine = new Promise<string>((resolve) => {
-      const onLine = (line: string) => (line.startsWith('{"ready":true') ? resolve(line) : this.recordLine(line));
+      const onLine = (line: string): void => {
+        if (line.startsWith('{"ready":true')) return resolve(line);
+        monitor.lastLine = line.trim() || monitor.lastLine;
+        this.recordLine(line);
+      };
       for (const stream of [child.stdout, child.stderr]) if (stream) createInterface(stream).on('line', onLine);
     });
-    const run: Run = { child, readyLine, exited, firstLine: this.lineCount };
+    const run: Run = { child, readyLine, exited, monitor, firstLine: this.lineCount };
     child.once('error', (error) => this.recordLine((run.spawnError = error).message)); // A `close` event follows.
     return run;
   }

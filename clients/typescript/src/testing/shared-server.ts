@@ -43,7 +43,12 @@ export async function startSharedNetwork(options: StartNetworkOptions, defaultSe
   latest = reserved.catch(() => undefined);
   const server = await reserved;
   const { program, address, credentials } = server.started;
-  const connection = connectAndOwn(address, credentials, () => server.release(name));
+  const connection = connectAndOwn(
+    address,
+    credentials,
+    () => program.monitor,
+    () => server.release(name),
+  );
   return Object.assign(await Network.create(connection, { ...request, name, privateDirectory: true }), { program });
 }
 

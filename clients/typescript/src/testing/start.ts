@@ -12,6 +12,7 @@ import {
   invalidStateError,
   unsupportedError,
 } from '../errors.js';
+import type { ExitMonitor } from '../exits.js';
 import { connectLazily } from '../lazy-connection.js';
 import type { NodeLifecycle } from '../lifecycle.js';
 import { Network } from '../network.js';
@@ -150,9 +151,14 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
   const argv = ['node', '--ready', '--ignore-env', ...valueFlags, ...tagFlags, ...flags];
   const program = new Program(argv, { directory, cwd: process.cwd() });
   const ready = await readyOrStop(program);
-  const server = connectAndOwn(ready['uiAddress'] as string, await credentialsFor(ready), () => program.stop());
+  const server = connectAndOwn(
+    ready['uiAddress'] as string,
+    await credentialsFor(ready),
+    () => lifecycle.monitor,
+    () => program.stop(),
+  );
   const rpc = server.node({});
-  const lifecycle = new ProcessLifecycle(program, pinIdentity(argv, ready), server, rpc);
+  const lifecycle: ProcessLifecycle = new ProcessLifecycle(program, pinIdentity(argv, ready), server, rpc);
   const node = new Node(
     { ...server, node: rpc, close: () => lifecycle.close() },
     { name: ready['name'], gossipAddress: ready['gossipAddress'] },
@@ -180,6 +186,7 @@ function pinIdentity(argv: readonly string[], ready: ReadyLine): readonly string
 /** Kills, restarts and closes a started node. The calls take turns, and a restart's turn includes the reconnection. */
 class ProcessLifecycle implements NodeLifecycle {
   private readonly turns = new Turns();
+  private replacedMonitor: ExitMonitor | undefined;
 
   constructor(
     private readonly program: Program,
@@ -188,12 +195,18 @@ class ProcessLifecycle implements NodeLifecycle {
     private readonly rpc: NodeServiceClient,
   ) {}
 
+  /** Failed calls are attributed to the old process until a restart has reconnected, so that they wait for no exit. */
+  get monitor(): ExitMonitor {
+    return this.replacedMonitor ?? this.program.monitor;
+  }
+
   kill(options: CallOptions): Promise<void> {
     return this.inTurn('kill', options, async () => {
       if (this.program.pid === undefined)
         throw invalidStateError(
           'cannot kill a node whose process has already exited; call restart() to start it again',
         );
+      this.monitor.mayRestart = true;
       await this.program.kill();
     });
   }
@@ -204,8 +217,10 @@ class ProcessLifecycle implements NodeLifecycle {
         throw unsupportedError(
           'a process loses its in-memory state when it restarts; start the node with the data option to persist the state',
         );
-      const ready = await this.program.restart(this.argv);
-      await awaitReconnected(this.rpc);
+      this.replacedMonitor = this.monitor;
+      this.replacedMonitor.mayRestart = true;
+      const ready = await this.program.restart(this.argv); // After a failure, the old process remains the cause.
+      await awaitReconnected(this.rpc).finally(() => (this.replacedMonitor = undefined));
       return ready['gossipAddress'];
     });
   }
@@ -213,6 +228,7 @@ class ProcessLifecycle implements NodeLifecycle {
   /** Takes no turn, so that `kill` can interrupt the handover. */
   async shutdown(options: CallOptions): Promise<void> {
     const { pid } = this.program;
+    if (pid !== undefined) this.monitor.mayRestart = true;
     await this.rpc.shutdown({}, options);
     if (this.program.pid === pid) await this.program.awaitExit();
   }
@@ -292,7 +308,12 @@ export async function startDedicatedNetwork(
   );
   return Object.assign(
     await Network.create(
-      connectAndOwn(address, credentials, () => program.stop()),
+      connectAndOwn(
+        address,
+        credentials,
+        () => program.monitor,
+        () => program.stop(),
+      ),
       request,
     ),
     { program, token: credentials.token || undefined },
@@ -355,9 +376,10 @@ async function readyOrStop(program: Program): Promise<ReadyLine> {
 export function connectAndOwn(
   address: string,
   credentials: Credentials,
+  monitor: () => ExitMonitor,
   release: () => Promise<void>,
 ): ServerConnection {
-  const connection = connectLazily(address, credentials);
+  const connection = connectLazily(address, credentials, monitor);
   let closed: Promise<void> | undefined;
   return { ...connection, close: () => (closed ??= Promise.resolve(connection.close()).then(release)) };
 }

@@ -14,6 +14,7 @@ import grpc
 
 from peerster._clock import is_wall_clock_faked
 from peerster._deadline import Deadline
+from peerster._exits import ExitMonitor, find_monitor
 from peerster._requests import Seconds, text, timeout_seconds
 from peerster.aio._grpc import (
     ResponseStream,
@@ -22,6 +23,7 @@ from peerster.aio._grpc import (
     call_with_deadline,
     call_without_deadline,
     resolve,
+    run_blocking,
 )
 from peerster.aio._interrupts import Wakeup, defer_interrupts
 from peerster.aio._reader import StreamReader
@@ -84,6 +86,25 @@ class TunneledCall:
         return None
 
 
+class ExitExplainer:
+    """A context that replaces the message of a PeersterError if the exit of a process has caused the error."""
+
+    def __init__(self, monitor: ExitMonitor | None) -> None:
+        self._monitor = monitor
+
+    async def __aenter__(self) -> None:
+        pass
+
+    async def __aexit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        monitor = self._monitor
+        if monitor is None or not isinstance(error, PeersterError) or not monitor.may_explain(error):
+            return
+        if not monitor.describe():
+            await run_blocking(monitor.wait)
+        if description := monitor.describe():
+            raise PeersterError(error.code, description, error.reason, error.metadata) from None
+
+
 def build_metadata(token: str, node: str | None = None, network: str | None = None) -> Metadata:
     """Returns the gRPC metadata that authenticates a call and routes it to a node of a network."""
     authorization = (("authorization", f"Bearer {token}"),) if token else ()
@@ -98,11 +119,12 @@ async def call(
     timeout: float | None = CALL_TIMEOUT_SECONDS,
 ) -> Out:
     """Makes a unary call. ``timeout`` is in seconds."""
-    with translate_errors(_describe_timeout(request, timeout)):
-        if (handler := current_handler.get()) and (reply := await handler.call(method, request, metadata, timeout)):
-            return cast(Out, reply)
-        response, _ = await _call_directly(method, request, metadata, timeout)
-        return response
+    async with ExitExplainer(find_monitor(method)):
+        with translate_errors(_describe_timeout(request, timeout)):
+            if (handler := current_handler.get()) and (reply := await handler.call(method, request, metadata, timeout)):
+                return cast(Out, reply)
+            response, _ = await _call_directly(method, request, metadata, timeout)
+            return response
 
 
 async def poll_watch(
@@ -188,10 +210,11 @@ async def upload(method: StreamUnaryMultiCallable[In, Out], requests: Iterator[I
             raise  # gRPC cancels the call, but reports only the cancellation.
 
     try:
-        with translate_errors(), defer_interrupts():
-            await flush_loop()
-            response, _ = await call_without_deadline(cast(Any, method), record_failure(), metadata, None)
-            return cast(Out, response)
+        async with ExitExplainer(find_monitor(method)):
+            with translate_errors(), defer_interrupts():
+                await flush_loop()
+                response, _ = await call_without_deadline(cast(Any, method), record_failure(), metadata, None)
+                return cast(Out, response)
     except PeersterError:
         if not failures:
             raise
@@ -205,9 +228,13 @@ class Stream(AsyncIterator[Out], Generic[Out]):
     """
 
     def __init__(
-        self, rpc: ResponseStream[Out] | TunneledCall, timeout: Seconds | None, arrival: Wakeup | None = None
+        self,
+        rpc: ResponseStream[Out] | TunneledCall,
+        timeout: Seconds | None,
+        arrival: Wakeup | None = None,
+        monitor: ExitMonitor | None = None,
     ) -> None:
-        self._rpc = rpc
+        self._rpc, self._monitor = rpc, monitor
         self._reader: StreamReader[Out] = (
             cast(Any, rpc) if isinstance(rpc, TunneledCall) else StreamReader(rpc, self, arrival)
         )
@@ -229,7 +256,7 @@ class Stream(AsyncIterator[Out], Generic[Out]):
             return cls(tunneled, timeout)
         with translate_errors(), defer_interrupts():
             call_if_sync(flush_loop)
-            return cls(method(request, metadata=metadata), timeout, arrival)
+            return cls(method(request, metadata=metadata), timeout, arrival, find_monitor(method))
 
     async def __anext__(self) -> Out:
         """Skips heartbeats and kinds of response that this client does not know."""
@@ -250,8 +277,9 @@ class Stream(AsyncIterator[Out], Generic[Out]):
     async def read(self, deadline: Deadline) -> Out:
         """Returns the next response, or raises TIMED_OUT at the deadline."""
         try:
-            with translate_errors():
-                return await self._reader.next(deadline.remaining())
+            async with ExitExplainer(self._monitor):
+                with translate_errors():
+                    return await self._reader.next(deadline.remaining())
         except TimeoutError:
             raise timed_out(deadline) from None
         except PeersterError:

@@ -10,8 +10,9 @@ from typing import Any, NamedTuple
 import grpc
 
 from peerster._deadline import Deadline
+from peerster._exits import ExitMonitor, find_monitor
 from peerster._resume import MAX_BACKOFF_SECONDS, Backoff
-from peerster.aio._channel import CALL_TIMEOUT_SECONDS, WATCH_METADATA_KEY, Metadata
+from peerster.aio._channel import CALL_TIMEOUT_SECONDS, WATCH_METADATA_KEY, ExitExplainer, Metadata
 from peerster.aio._grpc import NodeStub, iterate_responses
 from peerster.aio._reader import StreamReader
 from peerster.errors import PeersterError, translate_errors
@@ -31,6 +32,13 @@ class Client(NamedTuple):
     thread: Thread
     default_timeout: float | None
 
+    @property
+    def monitor(self) -> ExitMonitor | None:
+        return find_monitor(self.rpc.WatchRumors)
+
+    def find_crash(self) -> PeersterError | None:
+        return monitor.find_crash() if (monitor := self.monitor) else None
+
 
 class Status(Enum):
     """The state of the latest stream, or the way in which that stream or the attempt to open it has failed."""
@@ -42,7 +50,7 @@ class Status(Enum):
 
 
 class Update(NamedTuple):
-    """A response of a stream. In virtual time, an update without a response reports how the stream has failed."""
+    """A response of a stream. In virtual time or after a crash, an update without a response reports a failure."""
 
     stream_id: str
     response: Any = None
@@ -83,7 +91,8 @@ class Subscription(StreamReader[Update]):
         while not self.is_closed:
             stream_id, self._trial, is_refused = uuid.uuid4().hex, Deadline(None), False
             try:
-                await self._receive_stream(stream_id)
+                async with ExitExplainer(self._client.monitor):
+                    await self._receive_stream(stream_id)
             except PeersterError as error:
                 if not self._has_subscribed or not (error.is_transient or error.reason == "TIMED_OUT"):
                     raise
@@ -92,7 +101,7 @@ class Subscription(StreamReader[Update]):
             if self._trial.remaining() == 0:
                 backoff, loss_count = Backoff(), 0
             loss_count = 0 if is_refused else loss_count + 1
-            if self.is_virtual:
+            if self.is_virtual or self._client.find_crash():
                 status = Status.REFUSED if is_refused else Status.UNREACHABLE if loss_count > 1 else Status.DISCONNECTED
                 await self._store(Update(stream_id, None, status), 0)
             await self._await_retry(stream_id, Deadline(backoff.next_delay()))

@@ -15,6 +15,7 @@ import grpc
 
 from peerster._clock import is_wall_clock_faked
 from peerster._deadline import Deadline
+from peerster._exits import ExitMonitor, find_monitor
 from peerster._requests import Seconds, text, timeout_seconds
 from peerster.sync._grpc import (
     ResponseStream,
@@ -23,6 +24,7 @@ from peerster.sync._grpc import (
     call_with_deadline,
     call_without_deadline,
     resolve,
+    run_blocking,
 )
 from peerster.sync._interrupts import Wakeup, defer_interrupts
 from peerster.sync._reader import StreamReader
@@ -85,6 +87,25 @@ class TunneledCall:
         return None
 
 
+class ExitExplainer:
+    """A context that replaces the message of a PeersterError if the exit of a process has caused the error."""
+
+    def __init__(self, monitor: ExitMonitor | None) -> None:
+        self._monitor = monitor
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        monitor = self._monitor
+        if monitor is None or not isinstance(error, PeersterError) or not monitor.may_explain(error):
+            return
+        if not monitor.describe():
+            run_blocking(monitor.wait)
+        if description := monitor.describe():
+            raise PeersterError(error.code, description, error.reason, error.metadata) from None
+
+
 def build_metadata(token: str, node: str | None = None, network: str | None = None) -> Metadata:
     """Returns the gRPC metadata that authenticates a call and routes it to a node of a network."""
     authorization = (("authorization", f"Bearer {token}"),) if token else ()
@@ -99,11 +120,12 @@ def call(
     timeout: float | None = CALL_TIMEOUT_SECONDS,
 ) -> Out:
     """Makes a unary call. ``timeout`` is in seconds."""
-    with translate_errors(_describe_timeout(request, timeout)):
-        if (handler := current_handler.get()) and (reply := handler.call(method, request, metadata, timeout)):
-            return cast(Out, reply)
-        response, _ = _call_directly(method, request, metadata, timeout)
-        return response
+    with ExitExplainer(find_monitor(method)):
+        with translate_errors(_describe_timeout(request, timeout)):
+            if (handler := current_handler.get()) and (reply := handler.call(method, request, metadata, timeout)):
+                return cast(Out, reply)
+            response, _ = _call_directly(method, request, metadata, timeout)
+            return response
 
 
 def poll_watch(
@@ -189,10 +211,11 @@ def upload(method: StreamUnaryMultiCallable[In, Out], requests: Iterator[In], me
             raise  # gRPC cancels the call, but reports only the cancellation.
 
     try:
-        with translate_errors(), defer_interrupts():
-            flush_loop()
-            response, _ = call_without_deadline(cast(Any, method), record_failure(), metadata, None)
-            return cast(Out, response)
+        with ExitExplainer(find_monitor(method)):
+            with translate_errors(), defer_interrupts():
+                flush_loop()
+                response, _ = call_without_deadline(cast(Any, method), record_failure(), metadata, None)
+                return cast(Out, response)
     except PeersterError:
         if not failures:
             raise
@@ -206,9 +229,13 @@ class Stream(Iterator[Out], Generic[Out]):
     """
 
     def __init__(
-        self, rpc: ResponseStream[Out] | TunneledCall, timeout: Seconds | None, arrival: Wakeup | None = None
+        self,
+        rpc: ResponseStream[Out] | TunneledCall,
+        timeout: Seconds | None,
+        arrival: Wakeup | None = None,
+        monitor: ExitMonitor | None = None,
     ) -> None:
-        self._rpc = rpc
+        self._rpc, self._monitor = rpc, monitor
         self._reader: StreamReader[Out] = (
             cast(Any, rpc) if isinstance(rpc, TunneledCall) else StreamReader(rpc, self, arrival)
         )
@@ -230,7 +257,7 @@ class Stream(Iterator[Out], Generic[Out]):
             return cls(tunneled, timeout)
         with translate_errors(), defer_interrupts():
             call_if_sync(flush_loop)
-            return cls(method(request, metadata=metadata), timeout, arrival)
+            return cls(method(request, metadata=metadata), timeout, arrival, find_monitor(method))
 
     def __next__(self) -> Out:
         """Skips heartbeats and kinds of response that this client does not know."""
@@ -251,8 +278,9 @@ class Stream(Iterator[Out], Generic[Out]):
     def read(self, deadline: Deadline) -> Out:
         """Returns the next response, or raises TIMED_OUT at the deadline."""
         try:
-            with translate_errors():
-                return self._reader.next(deadline.remaining())
+            with ExitExplainer(self._monitor):
+                with translate_errors():
+                    return self._reader.next(deadline.remaining())
         except TimeoutError:
             raise timed_out(deadline) from None
         except PeersterError:

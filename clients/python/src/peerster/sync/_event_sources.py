@@ -13,8 +13,9 @@ import grpc
 
 from peerster._clock import monotonic_ns
 from peerster._deadline import Deadline
+from peerster._exits import find_monitor
 from peerster._resume import watch_entries
-from peerster.sync._channel import CALL_TIMEOUT_SECONDS, Stream
+from peerster.sync._channel import CALL_TIMEOUT_SECONDS, ExitExplainer, Stream
 from peerster.sync._grpc import open_duplex
 from peerster.sync._interrupts import Wakeup
 from peerster.sync._reader import StreamReader
@@ -42,15 +43,17 @@ class NetworkSource:
             call, self._write = open_duplex(network.rpc.RunEventLoop, network._metadata)
         self._reader = StreamReader(call, self, on_end=partial(self._write, None))
         self._pending_count = 0
+        self._monitor = find_monitor(network.rpc.RunEventLoop)
 
     def exchange(self, request: npb.RunEventLoopRequest) -> npb.RunEventLoopResponse:
         self._write(request)
         self._pending_count += 1
-        with translate_errors():
-            while (response := self._read()) is not None:
-                self._pending_count -= 1
-                if self._pending_count == 0:  # Earlier responses belong to a run that was canceled.
-                    return response
+        with ExitExplainer(self._monitor):
+            with translate_errors():
+                while (response := self._read()) is not None:
+                    self._pending_count -= 1
+                    if self._pending_count == 0:  # Earlier responses belong to a run that was canceled.
+                        return response
         raise client_closed("the event loop is closed")
 
     def interrupt(self) -> None:

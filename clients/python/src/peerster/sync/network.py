@@ -763,6 +763,7 @@ class Network:
         """Returns a client that has no network yet. ``close`` calls ``release``, which must be idempotent."""
         network = cls(_address=process.ready_message["address"], _credentials=process.credentials)
         network.process, network._release = process, release
+        network._node_template._monitor_calls(process)
         return network
 
     def _create(self, request: pb.CreateNetworkRequest) -> Network:

@@ -109,6 +109,8 @@ class _BaseWatch(Iterator[_Item]):
         has_retried = False
         while not self._items or subscription.is_closed:
             with defer_interrupts():
+                if not subscription.is_subscribed and not subscription.is_ready and (crash := client.find_crash()):
+                    raise crash
                 latest, limit = self._latest, None
                 if not foreground or not subscription.is_virtual or latest.status is Status.UNREACHABLE:
                     subscription.replace(latest, skip_backoff=False)
@@ -163,7 +165,7 @@ class _BaseWatch(Iterator[_Item]):
     def _explain(self, deadline: Deadline, foreground: bool) -> str:
         """Returns the probable cause of a timeout in real time, or an empty string."""
         if not self._subscription.is_subscribed:
-            return "the watch is reconnecting"
+            return ((monitor := self._client.monitor) and monitor.describe()) or "the watch is reconnecting"
         if self._subscription.is_virtual:
             hint = f"a background reader does not advance virtual time; to advance it, {FOREGROUND_HINT}"
             return "" if foreground else hint
