@@ -1,7 +1,7 @@
 // Tests external programs as nodes in networks that are created through NetworkService.
 // test/testbed/server/access.test.ts covers the requests that the server rejects.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { NetworkEngine, NewNode } from '../../src/gen/peerster/v1alpha/network.js';
+import { NetworkEngine, NewNode, NodeFailureKind } from '../../src/gen/peerster/v1alpha/network.js';
 import { MachineMonitor } from '../../src/testbed/checker/machine/machine-monitor.js';
 import { callError } from '../api/test-server.js';
 import { requires } from '../support/requires.js';
@@ -38,6 +38,31 @@ test('a network of stdio nodes defaults to the emulated engine and delivers mess
   await node('n1').sendMessage({ text: 'by lines' });
   await networks.awaitConverged({ timeout: { seconds: 60n } });
   expect((await node('n3').listMessages({})).messages.map(({ text }) => text)).toEqual(['by lines']);
+});
+
+test('ListNodeFailures keeps every exit of a program after a restart or a removal, and omits requested stops', async () => {
+  const { networks, node } = await startServer();
+  await networks.createNetwork(externalLineRequest({ ...STDIO_NODE, node: 'node node.mjs --fault crash-on-publish' }));
+  const [n1, n2] = [{ nodes: { names: ['n1'] } }, { nodes: { names: ['n2'] } }];
+  await networks.crashNodes(n1);
+  await networks.restartNodes(n1);
+  await node('n1').shutdown({});
+  for (const next of [() => networks.restartNodes(n2), () => networks.removeNodes(n2)]) {
+    await callError(node('n2').sendMessage({ text: 'fatal' }));
+    await networks.advance({ duration: { seconds: 1n } });
+    await next();
+  }
+  const first = await networks.listNodeFailures({ pageSize: 1 });
+  const second = await networks.listNodeFailures({ pageToken: first.nextPageToken });
+  expect([first.failures, second.failures]).toEqual(
+    ['0', '1'].map((seconds) => [
+      {
+        node: 'n2',
+        kind: NodeFailureKind.NODE_FAILURE_KIND_EXIT,
+        description: expect.stringMatching(`^at ${seconds}.000 s, n2 crashed: .*the planted bug.*last output:`),
+      },
+    ]),
+  );
 });
 
 test('AddNodes rejects a stdio node unless the network was created with an external program', async () => {

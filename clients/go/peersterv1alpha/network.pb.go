@@ -618,6 +618,60 @@ func (DeliveryStatus) EnumDescriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{7}
 }
 
+// The kind of a NodeFailure.
+type NodeFailureKind int32
+
+const (
+	// Not used.
+	NodeFailureKind_NODE_FAILURE_KIND_UNSPECIFIED NodeFailureKind = 0
+	// The node's program exited by itself or could not restart, or the connection to an attached node was lost. This
+	// excludes CrashNodes, RemoveNodes, Shutdown, injected faults, and an exit of Peerster's own node with status 0.
+	NodeFailureKind_NODE_FAILURE_KIND_EXIT NodeFailureKind = 1
+	// An external node violated the protocol. Violations are omitted if an overloaded machine can explain them.
+	NodeFailureKind_NODE_FAILURE_KIND_VIOLATION NodeFailureKind = 2
+)
+
+// Enum value maps for NodeFailureKind.
+var (
+	NodeFailureKind_name = map[int32]string{
+		0: "NODE_FAILURE_KIND_UNSPECIFIED",
+		1: "NODE_FAILURE_KIND_EXIT",
+		2: "NODE_FAILURE_KIND_VIOLATION",
+	}
+	NodeFailureKind_value = map[string]int32{
+		"NODE_FAILURE_KIND_UNSPECIFIED": 0,
+		"NODE_FAILURE_KIND_EXIT":        1,
+		"NODE_FAILURE_KIND_VIOLATION":   2,
+	}
+)
+
+func (x NodeFailureKind) Enum() *NodeFailureKind {
+	p := new(NodeFailureKind)
+	*p = x
+	return p
+}
+
+func (x NodeFailureKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (NodeFailureKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_peerster_v1alpha_network_proto_enumTypes[8].Descriptor()
+}
+
+func (NodeFailureKind) Type() protoreflect.EnumType {
+	return &file_peerster_v1alpha_network_proto_enumTypes[8]
+}
+
+func (x NodeFailureKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use NodeFailureKind.Descriptor instead.
+func (NodeFailureKind) EnumDescriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{8}
+}
+
 // The overall verdict of a run.
 type Outcome int32
 
@@ -660,11 +714,11 @@ func (x Outcome) String() string {
 }
 
 func (Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1alpha_network_proto_enumTypes[8].Descriptor()
+	return file_peerster_v1alpha_network_proto_enumTypes[9].Descriptor()
 }
 
 func (Outcome) Type() protoreflect.EnumType {
-	return &file_peerster_v1alpha_network_proto_enumTypes[8]
+	return &file_peerster_v1alpha_network_proto_enumTypes[9]
 }
 
 func (x Outcome) Number() protoreflect.EnumNumber {
@@ -673,7 +727,7 @@ func (x Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Outcome.Descriptor instead.
 func (Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{8}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{9}
 }
 
 // The forms of a failure report.
@@ -717,11 +771,11 @@ func (x FailureReportFormat) String() string {
 }
 
 func (FailureReportFormat) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1alpha_network_proto_enumTypes[9].Descriptor()
+	return file_peerster_v1alpha_network_proto_enumTypes[10].Descriptor()
 }
 
 func (FailureReportFormat) Type() protoreflect.EnumType {
-	return &file_peerster_v1alpha_network_proto_enumTypes[9]
+	return &file_peerster_v1alpha_network_proto_enumTypes[10]
 }
 
 func (x FailureReportFormat) Number() protoreflect.EnumNumber {
@@ -730,7 +784,7 @@ func (x FailureReportFormat) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FailureReportFormat.Descriptor instead.
 func (FailureReportFormat) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{9}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{10}
 }
 
 // A summary of a network's configuration and current state.
@@ -9918,6 +9972,190 @@ func (x *ListOutputLinesResponse) GetLines() []string {
 	return nil
 }
 
+// Request message for NetworkService.ListNodeFailures.
+type ListNodeFailuresRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the network. Can be empty if the server has exactly one network.
+	Network string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
+	// Optional. The maximum number of failures to return. The default and the maximum are 100.
+	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// Optional. The `next_page_token` from a previous ListNodeFailures response. If empty, the first page is returned.
+	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListNodeFailuresRequest) Reset() {
+	*x = ListNodeFailuresRequest{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListNodeFailuresRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListNodeFailuresRequest) ProtoMessage() {}
+
+func (x *ListNodeFailuresRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListNodeFailuresRequest.ProtoReflect.Descriptor instead.
+func (*ListNodeFailuresRequest) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{118}
+}
+
+func (x *ListNodeFailuresRequest) GetNetwork() string {
+	if x != nil {
+		return x.Network
+	}
+	return ""
+}
+
+func (x *ListNodeFailuresRequest) GetPageSize() int32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListNodeFailuresRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// Response message for NetworkService.ListNodeFailures.
+type ListNodeFailuresResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The exits in chronological order, and then the violations in chronological order.
+	Failures []*NodeFailure `protobuf:"bytes,1,rep,name=failures,proto3" json:"failures,omitempty"`
+	// The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListNodeFailuresResponse) Reset() {
+	*x = ListNodeFailuresResponse{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListNodeFailuresResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListNodeFailuresResponse) ProtoMessage() {}
+
+func (x *ListNodeFailuresResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListNodeFailuresResponse.ProtoReflect.Descriptor instead.
+func (*ListNodeFailuresResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{119}
+}
+
+func (x *ListNodeFailuresResponse) GetFailures() []*NodeFailure {
+	if x != nil {
+		return x.Failures
+	}
+	return nil
+}
+
+func (x *ListNodeFailuresResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+// An unexpected exit or a protocol violation of a node.
+type NodeFailure struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the node.
+	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	// What the node did.
+	Kind NodeFailureKind `protobuf:"varint,2,opt,name=kind,proto3,enum=peerster.v1alpha.NodeFailureKind" json:"kind,omitempty"`
+	// A human-readable description with the node's name, the network time and the cause. An exit also includes the last
+	// output. The description of a failure never changes, so a caller can use it to recognize the failure in a later list.
+	Description   string `protobuf:"bytes,3,opt,name=description,proto3" json:"description,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NodeFailure) Reset() {
+	*x = NodeFailure{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NodeFailure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NodeFailure) ProtoMessage() {}
+
+func (x *NodeFailure) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NodeFailure.ProtoReflect.Descriptor instead.
+func (*NodeFailure) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{120}
+}
+
+func (x *NodeFailure) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *NodeFailure) GetKind() NodeFailureKind {
+	if x != nil {
+		return x.Kind
+	}
+	return NodeFailureKind_NODE_FAILURE_KIND_UNSPECIFIED
+}
+
+func (x *NodeFailure) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
 // Request message for NetworkService.GetReport.
 type GetReportRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -9931,7 +10169,7 @@ type GetReportRequest struct {
 
 func (x *GetReportRequest) Reset() {
 	*x = GetReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9943,7 +10181,7 @@ func (x *GetReportRequest) String() string {
 func (*GetReportRequest) ProtoMessage() {}
 
 func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9956,7 +10194,7 @@ func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportRequest.ProtoReflect.Descriptor instead.
 func (*GetReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{118}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *GetReportRequest) GetNetwork() string {
@@ -9992,7 +10230,7 @@ type GetReportResponse struct {
 
 func (x *GetReportResponse) Reset() {
 	*x = GetReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10004,7 +10242,7 @@ func (x *GetReportResponse) String() string {
 func (*GetReportResponse) ProtoMessage() {}
 
 func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10017,7 +10255,7 @@ func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportResponse.ProtoReflect.Descriptor instead.
 func (*GetReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{119}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *GetReportResponse) GetReport() *NetworkReport {
@@ -10068,7 +10306,7 @@ type RunResult struct {
 
 func (x *RunResult) Reset() {
 	*x = RunResult{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10080,7 +10318,7 @@ func (x *RunResult) String() string {
 func (*RunResult) ProtoMessage() {}
 
 func (x *RunResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10093,7 +10331,7 @@ func (x *RunResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunResult.ProtoReflect.Descriptor instead.
 func (*RunResult) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{120}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RunResult) GetOutcome() Outcome {
@@ -10157,7 +10395,7 @@ type Violation struct {
 
 func (x *Violation) Reset() {
 	*x = Violation{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10169,7 +10407,7 @@ func (x *Violation) String() string {
 func (*Violation) ProtoMessage() {}
 
 func (x *Violation) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10182,7 +10420,7 @@ func (x *Violation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Violation.ProtoReflect.Descriptor instead.
 func (*Violation) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{121}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Violation) GetRequirement() string {
@@ -10254,7 +10492,7 @@ type OutputLine struct {
 
 func (x *OutputLine) Reset() {
 	*x = OutputLine{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10266,7 +10504,7 @@ func (x *OutputLine) String() string {
 func (*OutputLine) ProtoMessage() {}
 
 func (x *OutputLine) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10279,7 +10517,7 @@ func (x *OutputLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputLine.ProtoReflect.Descriptor instead.
 func (*OutputLine) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{122}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *OutputLine) GetTime() *durationpb.Duration {
@@ -10315,7 +10553,7 @@ type Evidence struct {
 
 func (x *Evidence) Reset() {
 	*x = Evidence{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10327,7 +10565,7 @@ func (x *Evidence) String() string {
 func (*Evidence) ProtoMessage() {}
 
 func (x *Evidence) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10340,7 +10578,7 @@ func (x *Evidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evidence.ProtoReflect.Descriptor instead.
 func (*Evidence) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{123}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Evidence) GetTime() *durationpb.Duration {
@@ -10437,7 +10675,7 @@ type NetworkReport struct {
 
 func (x *NetworkReport) Reset() {
 	*x = NetworkReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10449,7 +10687,7 @@ func (x *NetworkReport) String() string {
 func (*NetworkReport) ProtoMessage() {}
 
 func (x *NetworkReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10462,7 +10700,7 @@ func (x *NetworkReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkReport.ProtoReflect.Descriptor instead.
 func (*NetworkReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{124}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *NetworkReport) GetVersion() string {
@@ -10639,7 +10877,7 @@ type MembershipReport struct {
 
 func (x *MembershipReport) Reset() {
 	*x = MembershipReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10651,7 +10889,7 @@ func (x *MembershipReport) String() string {
 func (*MembershipReport) ProtoMessage() {}
 
 func (x *MembershipReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10664,7 +10902,7 @@ func (x *MembershipReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipReport.ProtoReflect.Descriptor instead.
 func (*MembershipReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{125}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *MembershipReport) GetDetectionTime() *durationpb.Duration {
@@ -10716,7 +10954,7 @@ type CoverageTime struct {
 
 func (x *CoverageTime) Reset() {
 	*x = CoverageTime{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10728,7 +10966,7 @@ func (x *CoverageTime) String() string {
 func (*CoverageTime) ProtoMessage() {}
 
 func (x *CoverageTime) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10741,7 +10979,7 @@ func (x *CoverageTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageTime.ProtoReflect.Descriptor instead.
 func (*CoverageTime) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{126}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *CoverageTime) GetFraction() float64 {
@@ -10776,7 +11014,7 @@ type GetFailureReportRequest struct {
 
 func (x *GetFailureReportRequest) Reset() {
 	*x = GetFailureReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10788,7 +11026,7 @@ func (x *GetFailureReportRequest) String() string {
 func (*GetFailureReportRequest) ProtoMessage() {}
 
 func (x *GetFailureReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10801,7 +11039,7 @@ func (x *GetFailureReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFailureReportRequest.ProtoReflect.Descriptor instead.
 func (*GetFailureReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{127}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *GetFailureReportRequest) GetNetwork() string {
@@ -10852,7 +11090,7 @@ type GetFailureReportResponse struct {
 
 func (x *GetFailureReportResponse) Reset() {
 	*x = GetFailureReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10864,7 +11102,7 @@ func (x *GetFailureReportResponse) String() string {
 func (*GetFailureReportResponse) ProtoMessage() {}
 
 func (x *GetFailureReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10877,7 +11115,7 @@ func (x *GetFailureReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFailureReportResponse.ProtoReflect.Descriptor instead.
 func (*GetFailureReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{128}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *GetFailureReportResponse) GetText() string {
@@ -10919,7 +11157,7 @@ type GetReplayRequest struct {
 
 func (x *GetReplayRequest) Reset() {
 	*x = GetReplayRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10931,7 +11169,7 @@ func (x *GetReplayRequest) String() string {
 func (*GetReplayRequest) ProtoMessage() {}
 
 func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10944,7 +11182,7 @@ func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayRequest.ProtoReflect.Descriptor instead.
 func (*GetReplayRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{129}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *GetReplayRequest) GetNetwork() string {
@@ -10968,7 +11206,7 @@ type GetReplayResponse struct {
 
 func (x *GetReplayResponse) Reset() {
 	*x = GetReplayResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10980,7 +11218,7 @@ func (x *GetReplayResponse) String() string {
 func (*GetReplayResponse) ProtoMessage() {}
 
 func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10993,7 +11231,7 @@ func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayResponse.ProtoReflect.Descriptor instead.
 func (*GetReplayResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{130}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *GetReplayResponse) GetReplay() *Replay {
@@ -11030,7 +11268,7 @@ type Replay struct {
 
 func (x *Replay) Reset() {
 	*x = Replay{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11042,7 +11280,7 @@ func (x *Replay) String() string {
 func (*Replay) ProtoMessage() {}
 
 func (x *Replay) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11055,7 +11293,7 @@ func (x *Replay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replay.ProtoReflect.Descriptor instead.
 func (*Replay) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{131}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Replay) GetNetwork() *CreateNetworkRequest {
@@ -11740,7 +11978,19 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x18\n" +
 	"\anotable\x18\x04 \x01(\bR\anotable\"/\n" +
 	"\x17ListOutputLinesResponse\x12\x14\n" +
-	"\x05lines\x18\x01 \x03(\tR\x05lines\"H\n" +
+	"\x05lines\x18\x01 \x03(\tR\x05lines\"o\n" +
+	"\x17ListNodeFailuresRequest\x12\x18\n" +
+	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x1b\n" +
+	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\"}\n" +
+	"\x18ListNodeFailuresResponse\x129\n" +
+	"\bfailures\x18\x01 \x03(\v2\x1d.peerster.v1alpha.NodeFailureR\bfailures\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"z\n" +
+	"\vNodeFailure\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x125\n" +
+	"\x04kind\x18\x02 \x01(\x0e2!.peerster.v1alpha.NodeFailureKindR\x04kind\x12 \n" +
+	"\vdescription\x18\x03 \x01(\tR\vdescription\"H\n" +
 	"\x10GetReportRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x1a\n" +
 	"\bfailures\x18\x02 \x03(\tR\bfailures\"\xad\x01\n" +
@@ -11903,7 +12153,11 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x1bDELIVERY_STATUS_NODE_PAUSED\x10\t\x12\"\n" +
 	"\x1eDELIVERY_STATUS_FILE_NOT_FOUND\x10\n" +
 	"\x12\x1a\n" +
-	"\x16DELIVERY_STATUS_FAILED\x10\v*[\n" +
+	"\x16DELIVERY_STATUS_FAILED\x10\v*q\n" +
+	"\x0fNodeFailureKind\x12!\n" +
+	"\x1dNODE_FAILURE_KIND_UNSPECIFIED\x10\x00\x12\x1a\n" +
+	"\x16NODE_FAILURE_KIND_EXIT\x10\x01\x12\x1f\n" +
+	"\x1bNODE_FAILURE_KIND_VIOLATION\x10\x02*[\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fOUTCOME_PASS\x10\x01\x12\x10\n" +
@@ -11913,7 +12167,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"!FAILURE_REPORT_FORMAT_UNSPECIFIED\x10\x00\x12\x1f\n" +
 	"\x1bFAILURE_REPORT_FORMAT_TRACE\x10\x01\x12!\n" +
 	"\x1dFAILURE_REPORT_FORMAT_DIAGRAM\x10\x02\x12%\n" +
-	"!FAILURE_REPORT_FORMAT_DIGEST_ONLY\x10\x032\x81\x16\n" +
+	"!FAILURE_REPORT_FORMAT_DIGEST_ONLY\x10\x032\xec\x16\n" +
 	"\x0eNetworkService\x12`\n" +
 	"\rCreateNetwork\x12&.peerster.v1alpha.CreateNetworkRequest\x1a'.peerster.v1alpha.CreateNetworkResponse\x12]\n" +
 	"\fListNetworks\x12%.peerster.v1alpha.ListNetworksRequest\x1a&.peerster.v1alpha.ListNetworksResponse\x12W\n" +
@@ -11948,7 +12202,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\n" +
 	"ListRumors\x12#.peerster.v1alpha.ListRumorsRequest\x1a$.peerster.v1alpha.ListRumorsResponse\x12Q\n" +
 	"\bGetRumor\x12!.peerster.v1alpha.GetRumorRequest\x1a\".peerster.v1alpha.GetRumorResponse\x12f\n" +
-	"\x0fListOutputLines\x12(.peerster.v1alpha.ListOutputLinesRequest\x1a).peerster.v1alpha.ListOutputLinesResponse\x12T\n" +
+	"\x0fListOutputLines\x12(.peerster.v1alpha.ListOutputLinesRequest\x1a).peerster.v1alpha.ListOutputLinesResponse\x12i\n" +
+	"\x10ListNodeFailures\x12).peerster.v1alpha.ListNodeFailuresRequest\x1a*.peerster.v1alpha.ListNodeFailuresResponse\x12T\n" +
 	"\tGetReport\x12\".peerster.v1alpha.GetReportRequest\x1a#.peerster.v1alpha.GetReportResponse\x12T\n" +
 	"\tGetReplay\x12\".peerster.v1alpha.GetReplayRequest\x1a#.peerster.v1alpha.GetReplayResponse\x12i\n" +
 	"\x10GetFailureReport\x12).peerster.v1alpha.GetFailureReportRequest\x1a*.peerster.v1alpha.GetFailureReportResponseB_\n" +
@@ -11966,8 +12221,8 @@ func file_peerster_v1alpha_network_proto_rawDescGZIP() []byte {
 	return file_peerster_v1alpha_network_proto_rawDescData
 }
 
-var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 137)
+var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
+var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 140)
 var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(NetworkEngine)(0),                    // 0: peerster.v1alpha.NetworkEngine
 	(NodeState)(0),                        // 1: peerster.v1alpha.NodeState
@@ -11977,420 +12232,428 @@ var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(ProgramInterface)(0),                 // 5: peerster.v1alpha.ProgramInterface
 	(ObstacleKind)(0),                     // 6: peerster.v1alpha.ObstacleKind
 	(DeliveryStatus)(0),                   // 7: peerster.v1alpha.DeliveryStatus
-	(Outcome)(0),                          // 8: peerster.v1alpha.Outcome
-	(FailureReportFormat)(0),              // 9: peerster.v1alpha.FailureReportFormat
-	(*Network)(nil),                       // 10: peerster.v1alpha.Network
-	(*NetworkNode)(nil),                   // 11: peerster.v1alpha.NetworkNode
-	(*NetworkLink)(nil),                   // 12: peerster.v1alpha.NetworkLink
-	(*NodeSelection)(nil),                 // 13: peerster.v1alpha.NodeSelection
-	(*LinkSelection)(nil),                 // 14: peerster.v1alpha.LinkSelection
-	(*DelayFault)(nil),                    // 15: peerster.v1alpha.DelayFault
-	(*UniformDelay)(nil),                  // 16: peerster.v1alpha.UniformDelay
-	(*NormalDelay)(nil),                   // 17: peerster.v1alpha.NormalDelay
-	(*ExponentialDelay)(nil),              // 18: peerster.v1alpha.ExponentialDelay
-	(*BurstLossFault)(nil),                // 19: peerster.v1alpha.BurstLossFault
-	(*BandwidthFault)(nil),                // 20: peerster.v1alpha.BandwidthFault
-	(*LinkFailureFault)(nil),              // 21: peerster.v1alpha.LinkFailureFault
-	(*SlowFault)(nil),                     // 22: peerster.v1alpha.SlowFault
-	(*Fault)(nil),                         // 23: peerster.v1alpha.Fault
-	(*ProgramLimits)(nil),                 // 24: peerster.v1alpha.ProgramLimits
-	(*ExternalProgram)(nil),               // 25: peerster.v1alpha.ExternalProgram
-	(*NewNode)(nil),                       // 26: peerster.v1alpha.NewNode
-	(*Topology)(nil),                      // 27: peerster.v1alpha.Topology
-	(*EdgeList)(nil),                      // 28: peerster.v1alpha.EdgeList
-	(*LinkSettings)(nil),                  // 29: peerster.v1alpha.LinkSettings
-	(*CreateNetworkRequest)(nil),          // 30: peerster.v1alpha.CreateNetworkRequest
-	(*AttachedNode)(nil),                  // 31: peerster.v1alpha.AttachedNode
-	(*CreateNetworkResponse)(nil),         // 32: peerster.v1alpha.CreateNetworkResponse
-	(*ListNetworksRequest)(nil),           // 33: peerster.v1alpha.ListNetworksRequest
-	(*ListNetworksResponse)(nil),          // 34: peerster.v1alpha.ListNetworksResponse
-	(*GetNetworkRequest)(nil),             // 35: peerster.v1alpha.GetNetworkRequest
-	(*GetNetworkResponse)(nil),            // 36: peerster.v1alpha.GetNetworkResponse
-	(*DeleteNetworkRequest)(nil),          // 37: peerster.v1alpha.DeleteNetworkRequest
-	(*DeleteNetworkResponse)(nil),         // 38: peerster.v1alpha.DeleteNetworkResponse
-	(*ListNodesRequest)(nil),              // 39: peerster.v1alpha.ListNodesRequest
-	(*ListNodesResponse)(nil),             // 40: peerster.v1alpha.ListNodesResponse
-	(*ListLinksRequest)(nil),              // 41: peerster.v1alpha.ListLinksRequest
-	(*ListLinksResponse)(nil),             // 42: peerster.v1alpha.ListLinksResponse
-	(*AddNodesRequest)(nil),               // 43: peerster.v1alpha.AddNodesRequest
-	(*AddNodesResponse)(nil),              // 44: peerster.v1alpha.AddNodesResponse
-	(*RemoveNodesRequest)(nil),            // 45: peerster.v1alpha.RemoveNodesRequest
-	(*RemoveNodesResponse)(nil),           // 46: peerster.v1alpha.RemoveNodesResponse
-	(*CrashNodesRequest)(nil),             // 47: peerster.v1alpha.CrashNodesRequest
-	(*CrashNodesResponse)(nil),            // 48: peerster.v1alpha.CrashNodesResponse
-	(*RestartNodesRequest)(nil),           // 49: peerster.v1alpha.RestartNodesRequest
-	(*RestartNodesResponse)(nil),          // 50: peerster.v1alpha.RestartNodesResponse
-	(*PauseNodesRequest)(nil),             // 51: peerster.v1alpha.PauseNodesRequest
-	(*PauseNodesResponse)(nil),            // 52: peerster.v1alpha.PauseNodesResponse
-	(*ResumeNodesRequest)(nil),            // 53: peerster.v1alpha.ResumeNodesRequest
-	(*ResumeNodesResponse)(nil),           // 54: peerster.v1alpha.ResumeNodesResponse
-	(*AddLinksRequest)(nil),               // 55: peerster.v1alpha.AddLinksRequest
-	(*AddLinksResponse)(nil),              // 56: peerster.v1alpha.AddLinksResponse
-	(*RemoveLinksRequest)(nil),            // 57: peerster.v1alpha.RemoveLinksRequest
-	(*RemoveLinksResponse)(nil),           // 58: peerster.v1alpha.RemoveLinksResponse
-	(*AddFaultsRequest)(nil),              // 59: peerster.v1alpha.AddFaultsRequest
-	(*AddFaultsResponse)(nil),             // 60: peerster.v1alpha.AddFaultsResponse
-	(*HealFaultsRequest)(nil),             // 61: peerster.v1alpha.HealFaultsRequest
-	(*HealFaultsResponse)(nil),            // 62: peerster.v1alpha.HealFaultsResponse
-	(*ListFaultsRequest)(nil),             // 63: peerster.v1alpha.ListFaultsRequest
-	(*ListFaultsResponse)(nil),            // 64: peerster.v1alpha.ListFaultsResponse
-	(*PublishAction)(nil),                 // 65: peerster.v1alpha.PublishAction
-	(*HealAction)(nil),                    // 66: peerster.v1alpha.HealAction
-	(*RestartAction)(nil),                 // 67: peerster.v1alpha.RestartAction
-	(*TimelineEntry)(nil),                 // 68: peerster.v1alpha.TimelineEntry
-	(*RunTimelineRequest)(nil),            // 69: peerster.v1alpha.RunTimelineRequest
-	(*RandomFaults)(nil),                  // 70: peerster.v1alpha.RandomFaults
-	(*RunTimelineResponse)(nil),           // 71: peerster.v1alpha.RunTimelineResponse
-	(*AdvanceRequest)(nil),                // 72: peerster.v1alpha.AdvanceRequest
-	(*AdvanceResponse)(nil),               // 73: peerster.v1alpha.AdvanceResponse
-	(*ConvergedCondition)(nil),            // 74: peerster.v1alpha.ConvergedCondition
-	(*DeliveredCondition)(nil),            // 75: peerster.v1alpha.DeliveredCondition
-	(*EventCondition)(nil),                // 76: peerster.v1alpha.EventCondition
-	(*RunUntilRequest)(nil),               // 77: peerster.v1alpha.RunUntilRequest
-	(*RunUntilResponse)(nil),              // 78: peerster.v1alpha.RunUntilResponse
-	(*RunEventLoopRequest)(nil),           // 79: peerster.v1alpha.RunEventLoopRequest
-	(*OpenLoop)(nil),                      // 80: peerster.v1alpha.OpenLoop
-	(*StartApplications)(nil),             // 81: peerster.v1alpha.StartApplications
-	(*NextEvents)(nil),                    // 82: peerster.v1alpha.NextEvents
-	(*LoopTimer)(nil),                     // 83: peerster.v1alpha.LoopTimer
-	(*HandlerOutput)(nil),                 // 84: peerster.v1alpha.HandlerOutput
-	(*BestEffortSend)(nil),                // 85: peerster.v1alpha.BestEffortSend
-	(*LogLine)(nil),                       // 86: peerster.v1alpha.LogLine
-	(*HandlerCall)(nil),                   // 87: peerster.v1alpha.HandlerCall
-	(*RunEventLoopResponse)(nil),          // 88: peerster.v1alpha.RunEventLoopResponse
-	(*NetworkState)(nil),                  // 89: peerster.v1alpha.NetworkState
-	(*LoopOpened)(nil),                    // 90: peerster.v1alpha.LoopOpened
-	(*CallResult)(nil),                    // 91: peerster.v1alpha.CallResult
-	(*CallError)(nil),                     // 92: peerster.v1alpha.CallError
-	(*LoopEventBatch)(nil),                // 93: peerster.v1alpha.LoopEventBatch
-	(*LoopEvent)(nil),                     // 94: peerster.v1alpha.LoopEvent
-	(*ApplicationStarted)(nil),            // 95: peerster.v1alpha.ApplicationStarted
-	(*SetSpeedRequest)(nil),               // 96: peerster.v1alpha.SetSpeedRequest
-	(*SetSpeedResponse)(nil),              // 97: peerster.v1alpha.SetSpeedResponse
-	(*AwaitConvergedRequest)(nil),         // 98: peerster.v1alpha.AwaitConvergedRequest
-	(*AwaitConvergedResponse)(nil),        // 99: peerster.v1alpha.AwaitConvergedResponse
-	(*NetworkEventFilter)(nil),            // 100: peerster.v1alpha.NetworkEventFilter
-	(*WatchNetworkRequest)(nil),           // 101: peerster.v1alpha.WatchNetworkRequest
-	(*WatchNetworkResponse)(nil),          // 102: peerster.v1alpha.WatchNetworkResponse
-	(*NetworkEventBatch)(nil),             // 103: peerster.v1alpha.NetworkEventBatch
-	(*NetworkEvent)(nil),                  // 104: peerster.v1alpha.NetworkEvent
-	(*MemberEvent)(nil),                   // 105: peerster.v1alpha.MemberEvent
-	(*PacketEvent)(nil),                   // 106: peerster.v1alpha.PacketEvent
-	(*AcceptedEvent)(nil),                 // 107: peerster.v1alpha.AcceptedEvent
-	(*LinkEvent)(nil),                     // 108: peerster.v1alpha.LinkEvent
-	(*FaultEvent)(nil),                    // 109: peerster.v1alpha.FaultEvent
-	(*PacketTotal)(nil),                   // 110: peerster.v1alpha.PacketTotal
-	(*NetworkAggregate)(nil),              // 111: peerster.v1alpha.NetworkAggregate
-	(*RumorAtNode)(nil),                   // 112: peerster.v1alpha.RumorAtNode
-	(*ExplainRequest)(nil),                // 113: peerster.v1alpha.ExplainRequest
-	(*PrivateMessageQuery)(nil),           // 114: peerster.v1alpha.PrivateMessageQuery
-	(*DownloadQuery)(nil),                 // 115: peerster.v1alpha.DownloadQuery
-	(*Delivery)(nil),                      // 116: peerster.v1alpha.Delivery
-	(*ExplainResponse)(nil),               // 117: peerster.v1alpha.ExplainResponse
-	(*MissingRumors)(nil),                 // 118: peerster.v1alpha.MissingRumors
-	(*Obstacle)(nil),                      // 119: peerster.v1alpha.Obstacle
-	(*NetworkRumor)(nil),                  // 120: peerster.v1alpha.NetworkRumor
-	(*ListRumorsRequest)(nil),             // 121: peerster.v1alpha.ListRumorsRequest
-	(*ListRumorsResponse)(nil),            // 122: peerster.v1alpha.ListRumorsResponse
-	(*GetRumorRequest)(nil),               // 123: peerster.v1alpha.GetRumorRequest
-	(*GetRumorResponse)(nil),              // 124: peerster.v1alpha.GetRumorResponse
-	(*RumorArrival)(nil),                  // 125: peerster.v1alpha.RumorArrival
-	(*ListOutputLinesRequest)(nil),        // 126: peerster.v1alpha.ListOutputLinesRequest
-	(*ListOutputLinesResponse)(nil),       // 127: peerster.v1alpha.ListOutputLinesResponse
-	(*GetReportRequest)(nil),              // 128: peerster.v1alpha.GetReportRequest
-	(*GetReportResponse)(nil),             // 129: peerster.v1alpha.GetReportResponse
-	(*RunResult)(nil),                     // 130: peerster.v1alpha.RunResult
-	(*Violation)(nil),                     // 131: peerster.v1alpha.Violation
-	(*OutputLine)(nil),                    // 132: peerster.v1alpha.OutputLine
-	(*Evidence)(nil),                      // 133: peerster.v1alpha.Evidence
-	(*NetworkReport)(nil),                 // 134: peerster.v1alpha.NetworkReport
-	(*MembershipReport)(nil),              // 135: peerster.v1alpha.MembershipReport
-	(*CoverageTime)(nil),                  // 136: peerster.v1alpha.CoverageTime
-	(*GetFailureReportRequest)(nil),       // 137: peerster.v1alpha.GetFailureReportRequest
-	(*GetFailureReportResponse)(nil),      // 138: peerster.v1alpha.GetFailureReportResponse
-	(*GetReplayRequest)(nil),              // 139: peerster.v1alpha.GetReplayRequest
-	(*GetReplayResponse)(nil),             // 140: peerster.v1alpha.GetReplayResponse
-	(*Replay)(nil),                        // 141: peerster.v1alpha.Replay
-	nil,                                   // 142: peerster.v1alpha.NewNode.SettingsEntry
-	nil,                                   // 143: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	nil,                                   // 144: peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	nil,                                   // 145: peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	nil,                                   // 146: peerster.v1alpha.RunResult.CheckCountsEntry
-	(*durationpb.Duration)(nil),           // 147: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),         // 148: google.protobuf.Timestamp
-	(*peersterv1.Setting)(nil),            // 149: peerster.v1.Setting
-	(*peersterv1.VersionVectorEntry)(nil), // 150: peerster.v1.VersionVectorEntry
-	(*peersterv1.Heartbeat)(nil),          // 151: peerster.v1.Heartbeat
-	(*peersterv1.NodeMessage)(nil),        // 152: peerster.v1.NodeMessage
-	(*peersterv1.MemberSnapshot)(nil),     // 153: peerster.v1.MemberSnapshot
-	(*peersterv1.MemberChange)(nil),       // 154: peerster.v1.MemberChange
-	(*peersterv1.CaughtUp)(nil),           // 155: peerster.v1.CaughtUp
-	(peersterv1.EventKind)(0),             // 156: peerster.v1.EventKind
-	(*peersterv1.Subscribed)(nil),         // 157: peerster.v1.Subscribed
-	(*peersterv1.TraceEvent)(nil),         // 158: peerster.v1.TraceEvent
-	(peersterv1.MemberState)(0),           // 159: peerster.v1.MemberState
-	(peersterv1.MemberChangeReason)(0),    // 160: peerster.v1.MemberChangeReason
+	(NodeFailureKind)(0),                  // 8: peerster.v1alpha.NodeFailureKind
+	(Outcome)(0),                          // 9: peerster.v1alpha.Outcome
+	(FailureReportFormat)(0),              // 10: peerster.v1alpha.FailureReportFormat
+	(*Network)(nil),                       // 11: peerster.v1alpha.Network
+	(*NetworkNode)(nil),                   // 12: peerster.v1alpha.NetworkNode
+	(*NetworkLink)(nil),                   // 13: peerster.v1alpha.NetworkLink
+	(*NodeSelection)(nil),                 // 14: peerster.v1alpha.NodeSelection
+	(*LinkSelection)(nil),                 // 15: peerster.v1alpha.LinkSelection
+	(*DelayFault)(nil),                    // 16: peerster.v1alpha.DelayFault
+	(*UniformDelay)(nil),                  // 17: peerster.v1alpha.UniformDelay
+	(*NormalDelay)(nil),                   // 18: peerster.v1alpha.NormalDelay
+	(*ExponentialDelay)(nil),              // 19: peerster.v1alpha.ExponentialDelay
+	(*BurstLossFault)(nil),                // 20: peerster.v1alpha.BurstLossFault
+	(*BandwidthFault)(nil),                // 21: peerster.v1alpha.BandwidthFault
+	(*LinkFailureFault)(nil),              // 22: peerster.v1alpha.LinkFailureFault
+	(*SlowFault)(nil),                     // 23: peerster.v1alpha.SlowFault
+	(*Fault)(nil),                         // 24: peerster.v1alpha.Fault
+	(*ProgramLimits)(nil),                 // 25: peerster.v1alpha.ProgramLimits
+	(*ExternalProgram)(nil),               // 26: peerster.v1alpha.ExternalProgram
+	(*NewNode)(nil),                       // 27: peerster.v1alpha.NewNode
+	(*Topology)(nil),                      // 28: peerster.v1alpha.Topology
+	(*EdgeList)(nil),                      // 29: peerster.v1alpha.EdgeList
+	(*LinkSettings)(nil),                  // 30: peerster.v1alpha.LinkSettings
+	(*CreateNetworkRequest)(nil),          // 31: peerster.v1alpha.CreateNetworkRequest
+	(*AttachedNode)(nil),                  // 32: peerster.v1alpha.AttachedNode
+	(*CreateNetworkResponse)(nil),         // 33: peerster.v1alpha.CreateNetworkResponse
+	(*ListNetworksRequest)(nil),           // 34: peerster.v1alpha.ListNetworksRequest
+	(*ListNetworksResponse)(nil),          // 35: peerster.v1alpha.ListNetworksResponse
+	(*GetNetworkRequest)(nil),             // 36: peerster.v1alpha.GetNetworkRequest
+	(*GetNetworkResponse)(nil),            // 37: peerster.v1alpha.GetNetworkResponse
+	(*DeleteNetworkRequest)(nil),          // 38: peerster.v1alpha.DeleteNetworkRequest
+	(*DeleteNetworkResponse)(nil),         // 39: peerster.v1alpha.DeleteNetworkResponse
+	(*ListNodesRequest)(nil),              // 40: peerster.v1alpha.ListNodesRequest
+	(*ListNodesResponse)(nil),             // 41: peerster.v1alpha.ListNodesResponse
+	(*ListLinksRequest)(nil),              // 42: peerster.v1alpha.ListLinksRequest
+	(*ListLinksResponse)(nil),             // 43: peerster.v1alpha.ListLinksResponse
+	(*AddNodesRequest)(nil),               // 44: peerster.v1alpha.AddNodesRequest
+	(*AddNodesResponse)(nil),              // 45: peerster.v1alpha.AddNodesResponse
+	(*RemoveNodesRequest)(nil),            // 46: peerster.v1alpha.RemoveNodesRequest
+	(*RemoveNodesResponse)(nil),           // 47: peerster.v1alpha.RemoveNodesResponse
+	(*CrashNodesRequest)(nil),             // 48: peerster.v1alpha.CrashNodesRequest
+	(*CrashNodesResponse)(nil),            // 49: peerster.v1alpha.CrashNodesResponse
+	(*RestartNodesRequest)(nil),           // 50: peerster.v1alpha.RestartNodesRequest
+	(*RestartNodesResponse)(nil),          // 51: peerster.v1alpha.RestartNodesResponse
+	(*PauseNodesRequest)(nil),             // 52: peerster.v1alpha.PauseNodesRequest
+	(*PauseNodesResponse)(nil),            // 53: peerster.v1alpha.PauseNodesResponse
+	(*ResumeNodesRequest)(nil),            // 54: peerster.v1alpha.ResumeNodesRequest
+	(*ResumeNodesResponse)(nil),           // 55: peerster.v1alpha.ResumeNodesResponse
+	(*AddLinksRequest)(nil),               // 56: peerster.v1alpha.AddLinksRequest
+	(*AddLinksResponse)(nil),              // 57: peerster.v1alpha.AddLinksResponse
+	(*RemoveLinksRequest)(nil),            // 58: peerster.v1alpha.RemoveLinksRequest
+	(*RemoveLinksResponse)(nil),           // 59: peerster.v1alpha.RemoveLinksResponse
+	(*AddFaultsRequest)(nil),              // 60: peerster.v1alpha.AddFaultsRequest
+	(*AddFaultsResponse)(nil),             // 61: peerster.v1alpha.AddFaultsResponse
+	(*HealFaultsRequest)(nil),             // 62: peerster.v1alpha.HealFaultsRequest
+	(*HealFaultsResponse)(nil),            // 63: peerster.v1alpha.HealFaultsResponse
+	(*ListFaultsRequest)(nil),             // 64: peerster.v1alpha.ListFaultsRequest
+	(*ListFaultsResponse)(nil),            // 65: peerster.v1alpha.ListFaultsResponse
+	(*PublishAction)(nil),                 // 66: peerster.v1alpha.PublishAction
+	(*HealAction)(nil),                    // 67: peerster.v1alpha.HealAction
+	(*RestartAction)(nil),                 // 68: peerster.v1alpha.RestartAction
+	(*TimelineEntry)(nil),                 // 69: peerster.v1alpha.TimelineEntry
+	(*RunTimelineRequest)(nil),            // 70: peerster.v1alpha.RunTimelineRequest
+	(*RandomFaults)(nil),                  // 71: peerster.v1alpha.RandomFaults
+	(*RunTimelineResponse)(nil),           // 72: peerster.v1alpha.RunTimelineResponse
+	(*AdvanceRequest)(nil),                // 73: peerster.v1alpha.AdvanceRequest
+	(*AdvanceResponse)(nil),               // 74: peerster.v1alpha.AdvanceResponse
+	(*ConvergedCondition)(nil),            // 75: peerster.v1alpha.ConvergedCondition
+	(*DeliveredCondition)(nil),            // 76: peerster.v1alpha.DeliveredCondition
+	(*EventCondition)(nil),                // 77: peerster.v1alpha.EventCondition
+	(*RunUntilRequest)(nil),               // 78: peerster.v1alpha.RunUntilRequest
+	(*RunUntilResponse)(nil),              // 79: peerster.v1alpha.RunUntilResponse
+	(*RunEventLoopRequest)(nil),           // 80: peerster.v1alpha.RunEventLoopRequest
+	(*OpenLoop)(nil),                      // 81: peerster.v1alpha.OpenLoop
+	(*StartApplications)(nil),             // 82: peerster.v1alpha.StartApplications
+	(*NextEvents)(nil),                    // 83: peerster.v1alpha.NextEvents
+	(*LoopTimer)(nil),                     // 84: peerster.v1alpha.LoopTimer
+	(*HandlerOutput)(nil),                 // 85: peerster.v1alpha.HandlerOutput
+	(*BestEffortSend)(nil),                // 86: peerster.v1alpha.BestEffortSend
+	(*LogLine)(nil),                       // 87: peerster.v1alpha.LogLine
+	(*HandlerCall)(nil),                   // 88: peerster.v1alpha.HandlerCall
+	(*RunEventLoopResponse)(nil),          // 89: peerster.v1alpha.RunEventLoopResponse
+	(*NetworkState)(nil),                  // 90: peerster.v1alpha.NetworkState
+	(*LoopOpened)(nil),                    // 91: peerster.v1alpha.LoopOpened
+	(*CallResult)(nil),                    // 92: peerster.v1alpha.CallResult
+	(*CallError)(nil),                     // 93: peerster.v1alpha.CallError
+	(*LoopEventBatch)(nil),                // 94: peerster.v1alpha.LoopEventBatch
+	(*LoopEvent)(nil),                     // 95: peerster.v1alpha.LoopEvent
+	(*ApplicationStarted)(nil),            // 96: peerster.v1alpha.ApplicationStarted
+	(*SetSpeedRequest)(nil),               // 97: peerster.v1alpha.SetSpeedRequest
+	(*SetSpeedResponse)(nil),              // 98: peerster.v1alpha.SetSpeedResponse
+	(*AwaitConvergedRequest)(nil),         // 99: peerster.v1alpha.AwaitConvergedRequest
+	(*AwaitConvergedResponse)(nil),        // 100: peerster.v1alpha.AwaitConvergedResponse
+	(*NetworkEventFilter)(nil),            // 101: peerster.v1alpha.NetworkEventFilter
+	(*WatchNetworkRequest)(nil),           // 102: peerster.v1alpha.WatchNetworkRequest
+	(*WatchNetworkResponse)(nil),          // 103: peerster.v1alpha.WatchNetworkResponse
+	(*NetworkEventBatch)(nil),             // 104: peerster.v1alpha.NetworkEventBatch
+	(*NetworkEvent)(nil),                  // 105: peerster.v1alpha.NetworkEvent
+	(*MemberEvent)(nil),                   // 106: peerster.v1alpha.MemberEvent
+	(*PacketEvent)(nil),                   // 107: peerster.v1alpha.PacketEvent
+	(*AcceptedEvent)(nil),                 // 108: peerster.v1alpha.AcceptedEvent
+	(*LinkEvent)(nil),                     // 109: peerster.v1alpha.LinkEvent
+	(*FaultEvent)(nil),                    // 110: peerster.v1alpha.FaultEvent
+	(*PacketTotal)(nil),                   // 111: peerster.v1alpha.PacketTotal
+	(*NetworkAggregate)(nil),              // 112: peerster.v1alpha.NetworkAggregate
+	(*RumorAtNode)(nil),                   // 113: peerster.v1alpha.RumorAtNode
+	(*ExplainRequest)(nil),                // 114: peerster.v1alpha.ExplainRequest
+	(*PrivateMessageQuery)(nil),           // 115: peerster.v1alpha.PrivateMessageQuery
+	(*DownloadQuery)(nil),                 // 116: peerster.v1alpha.DownloadQuery
+	(*Delivery)(nil),                      // 117: peerster.v1alpha.Delivery
+	(*ExplainResponse)(nil),               // 118: peerster.v1alpha.ExplainResponse
+	(*MissingRumors)(nil),                 // 119: peerster.v1alpha.MissingRumors
+	(*Obstacle)(nil),                      // 120: peerster.v1alpha.Obstacle
+	(*NetworkRumor)(nil),                  // 121: peerster.v1alpha.NetworkRumor
+	(*ListRumorsRequest)(nil),             // 122: peerster.v1alpha.ListRumorsRequest
+	(*ListRumorsResponse)(nil),            // 123: peerster.v1alpha.ListRumorsResponse
+	(*GetRumorRequest)(nil),               // 124: peerster.v1alpha.GetRumorRequest
+	(*GetRumorResponse)(nil),              // 125: peerster.v1alpha.GetRumorResponse
+	(*RumorArrival)(nil),                  // 126: peerster.v1alpha.RumorArrival
+	(*ListOutputLinesRequest)(nil),        // 127: peerster.v1alpha.ListOutputLinesRequest
+	(*ListOutputLinesResponse)(nil),       // 128: peerster.v1alpha.ListOutputLinesResponse
+	(*ListNodeFailuresRequest)(nil),       // 129: peerster.v1alpha.ListNodeFailuresRequest
+	(*ListNodeFailuresResponse)(nil),      // 130: peerster.v1alpha.ListNodeFailuresResponse
+	(*NodeFailure)(nil),                   // 131: peerster.v1alpha.NodeFailure
+	(*GetReportRequest)(nil),              // 132: peerster.v1alpha.GetReportRequest
+	(*GetReportResponse)(nil),             // 133: peerster.v1alpha.GetReportResponse
+	(*RunResult)(nil),                     // 134: peerster.v1alpha.RunResult
+	(*Violation)(nil),                     // 135: peerster.v1alpha.Violation
+	(*OutputLine)(nil),                    // 136: peerster.v1alpha.OutputLine
+	(*Evidence)(nil),                      // 137: peerster.v1alpha.Evidence
+	(*NetworkReport)(nil),                 // 138: peerster.v1alpha.NetworkReport
+	(*MembershipReport)(nil),              // 139: peerster.v1alpha.MembershipReport
+	(*CoverageTime)(nil),                  // 140: peerster.v1alpha.CoverageTime
+	(*GetFailureReportRequest)(nil),       // 141: peerster.v1alpha.GetFailureReportRequest
+	(*GetFailureReportResponse)(nil),      // 142: peerster.v1alpha.GetFailureReportResponse
+	(*GetReplayRequest)(nil),              // 143: peerster.v1alpha.GetReplayRequest
+	(*GetReplayResponse)(nil),             // 144: peerster.v1alpha.GetReplayResponse
+	(*Replay)(nil),                        // 145: peerster.v1alpha.Replay
+	nil,                                   // 146: peerster.v1alpha.NewNode.SettingsEntry
+	nil,                                   // 147: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	nil,                                   // 148: peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	nil,                                   // 149: peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	nil,                                   // 150: peerster.v1alpha.RunResult.CheckCountsEntry
+	(*durationpb.Duration)(nil),           // 151: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 152: google.protobuf.Timestamp
+	(*peersterv1.Setting)(nil),            // 153: peerster.v1.Setting
+	(*peersterv1.VersionVectorEntry)(nil), // 154: peerster.v1.VersionVectorEntry
+	(*peersterv1.Heartbeat)(nil),          // 155: peerster.v1.Heartbeat
+	(*peersterv1.NodeMessage)(nil),        // 156: peerster.v1.NodeMessage
+	(*peersterv1.MemberSnapshot)(nil),     // 157: peerster.v1.MemberSnapshot
+	(*peersterv1.MemberChange)(nil),       // 158: peerster.v1.MemberChange
+	(*peersterv1.CaughtUp)(nil),           // 159: peerster.v1.CaughtUp
+	(peersterv1.EventKind)(0),             // 160: peerster.v1.EventKind
+	(*peersterv1.Subscribed)(nil),         // 161: peerster.v1.Subscribed
+	(*peersterv1.TraceEvent)(nil),         // 162: peerster.v1.TraceEvent
+	(peersterv1.MemberState)(0),           // 163: peerster.v1.MemberState
+	(peersterv1.MemberChangeReason)(0),    // 164: peerster.v1.MemberChangeReason
 }
 var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	0,   // 0: peerster.v1alpha.Network.engine:type_name -> peerster.v1alpha.NetworkEngine
-	147, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
-	148, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
+	151, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
+	152, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
 	1,   // 3: peerster.v1alpha.NetworkNode.state:type_name -> peerster.v1alpha.NodeState
-	13,  // 4: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 5: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 6: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
-	147, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
-	16,  // 8: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
-	17,  // 9: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
-	18,  // 10: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
-	147, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
-	147, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
-	147, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
-	147, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
-	147, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
-	147, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
-	147, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
-	14,  // 18: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
-	19,  // 19: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
-	15,  // 20: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
-	20,  // 21: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
-	21,  // 22: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
-	22,  // 23: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
-	147, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
-	147, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
-	147, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
-	147, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
-	24,  // 28: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
+	14,  // 4: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
+	14,  // 5: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
+	14,  // 6: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
+	151, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
+	17,  // 8: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
+	18,  // 9: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
+	19,  // 10: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
+	151, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
+	151, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
+	151, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
+	151, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
+	151, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
+	151, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
+	151, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
+	15,  // 18: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
+	20,  // 19: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
+	16,  // 20: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
+	21,  // 21: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
+	22,  // 22: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
+	23,  // 23: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
+	151, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
+	151, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
+	151, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
+	151, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
+	25,  // 28: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
 	5,   // 29: peerster.v1alpha.ExternalProgram.program_interface:type_name -> peerster.v1alpha.ProgramInterface
-	142, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
-	25,  // 31: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
-	12,  // 32: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
-	15,  // 33: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
+	146, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
+	26,  // 31: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
+	13,  // 32: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
+	16,  // 33: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
 	0,   // 34: peerster.v1alpha.CreateNetworkRequest.engine:type_name -> peerster.v1alpha.NetworkEngine
-	27,  // 35: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
-	28,  // 36: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
-	26,  // 37: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	143, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	29,  // 39: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
-	25,  // 40: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
-	144, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	31,  // 42: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
-	145, // 43: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	10,  // 44: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	10,  // 45: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
-	10,  // 46: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	11,  // 47: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	12,  // 48: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	23,  // 49: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
-	149, // 50: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
-	23,  // 51: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
-	11,  // 52: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	12,  // 53: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	26,  // 54: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	11,  // 55: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	13,  // 56: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 57: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 58: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	28,  // 35: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
+	29,  // 36: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
+	27,  // 37: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	147, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	30,  // 39: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
+	26,  // 40: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
+	148, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	32,  // 42: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
+	149, // 43: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	11,  // 44: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	11,  // 45: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
+	11,  // 46: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	12,  // 47: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	13,  // 48: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	24,  // 49: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
+	153, // 50: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
+	24,  // 51: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
+	12,  // 52: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	13,  // 53: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	27,  // 54: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	12,  // 55: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	14,  // 56: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	14,  // 57: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	14,  // 58: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
 	2,   // 59: peerster.v1alpha.RestartNodesRequest.memory:type_name -> peerster.v1alpha.NodeMemory
-	11,  // 60: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	13,  // 61: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 62: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 63: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	12,  // 64: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	23,  // 65: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
-	23,  // 66: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
-	13,  // 67: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 60: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	14,  // 61: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	14,  // 62: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 63: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	13,  // 64: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	24,  // 65: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
+	24,  // 66: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
+	14,  // 67: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
 	2,   // 68: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
-	147, // 69: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
-	23,  // 70: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
-	66,  // 71: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
-	13,  // 72: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
-	67,  // 73: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
-	13,  // 74: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 75: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
-	26,  // 76: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
-	13,  // 77: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 78: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
-	12,  // 79: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
-	65,  // 80: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
-	68,  // 81: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
-	70,  // 82: peerster.v1alpha.RunTimelineRequest.random_faults:type_name -> peerster.v1alpha.RandomFaults
-	147, // 83: peerster.v1alpha.RandomFaults.duration:type_name -> google.protobuf.Duration
-	13,  // 84: peerster.v1alpha.RandomFaults.nodes:type_name -> peerster.v1alpha.NodeSelection
-	147, // 85: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
-	147, // 86: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
-	147, // 87: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
-	13,  // 88: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
-	150, // 89: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	100, // 90: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	74,  // 91: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
-	75,  // 92: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
-	76,  // 93: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
-	147, // 94: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
-	147, // 95: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
-	83,  // 96: peerster.v1alpha.RunEventLoopRequest.new_timers:type_name -> peerster.v1alpha.LoopTimer
-	84,  // 97: peerster.v1alpha.RunEventLoopRequest.outputs:type_name -> peerster.v1alpha.HandlerOutput
-	80,  // 98: peerster.v1alpha.RunEventLoopRequest.open:type_name -> peerster.v1alpha.OpenLoop
-	81,  // 99: peerster.v1alpha.RunEventLoopRequest.start:type_name -> peerster.v1alpha.StartApplications
-	82,  // 100: peerster.v1alpha.RunEventLoopRequest.next:type_name -> peerster.v1alpha.NextEvents
-	87,  // 101: peerster.v1alpha.RunEventLoopRequest.call:type_name -> peerster.v1alpha.HandlerCall
-	147, // 102: peerster.v1alpha.OpenLoop.clock_skew:type_name -> google.protobuf.Duration
-	13,  // 103: peerster.v1alpha.StartApplications.nodes:type_name -> peerster.v1alpha.NodeSelection
-	147, // 104: peerster.v1alpha.NextEvents.deadline:type_name -> google.protobuf.Duration
-	147, // 105: peerster.v1alpha.LoopTimer.due_time:type_name -> google.protobuf.Duration
-	147, // 106: peerster.v1alpha.LoopTimer.interval:type_name -> google.protobuf.Duration
-	85,  // 107: peerster.v1alpha.HandlerOutput.send:type_name -> peerster.v1alpha.BestEffortSend
-	86,  // 108: peerster.v1alpha.HandlerOutput.log:type_name -> peerster.v1alpha.LogLine
-	147, // 109: peerster.v1alpha.HandlerCall.timeout:type_name -> google.protobuf.Duration
-	89,  // 110: peerster.v1alpha.RunEventLoopResponse.state:type_name -> peerster.v1alpha.NetworkState
-	93,  // 111: peerster.v1alpha.RunEventLoopResponse.batch:type_name -> peerster.v1alpha.LoopEventBatch
-	90,  // 112: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
-	91,  // 113: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
-	92,  // 114: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
-	151, // 115: peerster.v1alpha.RunEventLoopResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	147, // 116: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
-	148, // 117: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
-	92,  // 118: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
-	94,  // 119: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
-	95,  // 120: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
-	91,  // 121: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
-	152, // 122: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
-	153, // 123: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
-	154, // 124: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
-	155, // 125: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
-	147, // 126: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
-	147, // 127: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
-	150, // 128: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	151, // 69: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
+	24,  // 70: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
+	67,  // 71: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
+	14,  // 72: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
+	68,  // 73: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
+	14,  // 74: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
+	14,  // 75: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
+	27,  // 76: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
+	14,  // 77: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 78: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
+	13,  // 79: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
+	66,  // 80: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
+	69,  // 81: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
+	71,  // 82: peerster.v1alpha.RunTimelineRequest.random_faults:type_name -> peerster.v1alpha.RandomFaults
+	151, // 83: peerster.v1alpha.RandomFaults.duration:type_name -> google.protobuf.Duration
+	14,  // 84: peerster.v1alpha.RandomFaults.nodes:type_name -> peerster.v1alpha.NodeSelection
+	151, // 85: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
+	151, // 86: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
+	151, // 87: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
+	14,  // 88: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
+	154, // 89: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	101, // 90: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	75,  // 91: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
+	76,  // 92: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
+	77,  // 93: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
+	151, // 94: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
+	151, // 95: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
+	84,  // 96: peerster.v1alpha.RunEventLoopRequest.new_timers:type_name -> peerster.v1alpha.LoopTimer
+	85,  // 97: peerster.v1alpha.RunEventLoopRequest.outputs:type_name -> peerster.v1alpha.HandlerOutput
+	81,  // 98: peerster.v1alpha.RunEventLoopRequest.open:type_name -> peerster.v1alpha.OpenLoop
+	82,  // 99: peerster.v1alpha.RunEventLoopRequest.start:type_name -> peerster.v1alpha.StartApplications
+	83,  // 100: peerster.v1alpha.RunEventLoopRequest.next:type_name -> peerster.v1alpha.NextEvents
+	88,  // 101: peerster.v1alpha.RunEventLoopRequest.call:type_name -> peerster.v1alpha.HandlerCall
+	151, // 102: peerster.v1alpha.OpenLoop.clock_skew:type_name -> google.protobuf.Duration
+	14,  // 103: peerster.v1alpha.StartApplications.nodes:type_name -> peerster.v1alpha.NodeSelection
+	151, // 104: peerster.v1alpha.NextEvents.deadline:type_name -> google.protobuf.Duration
+	151, // 105: peerster.v1alpha.LoopTimer.due_time:type_name -> google.protobuf.Duration
+	151, // 106: peerster.v1alpha.LoopTimer.interval:type_name -> google.protobuf.Duration
+	86,  // 107: peerster.v1alpha.HandlerOutput.send:type_name -> peerster.v1alpha.BestEffortSend
+	87,  // 108: peerster.v1alpha.HandlerOutput.log:type_name -> peerster.v1alpha.LogLine
+	151, // 109: peerster.v1alpha.HandlerCall.timeout:type_name -> google.protobuf.Duration
+	90,  // 110: peerster.v1alpha.RunEventLoopResponse.state:type_name -> peerster.v1alpha.NetworkState
+	94,  // 111: peerster.v1alpha.RunEventLoopResponse.batch:type_name -> peerster.v1alpha.LoopEventBatch
+	91,  // 112: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
+	92,  // 113: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
+	93,  // 114: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
+	155, // 115: peerster.v1alpha.RunEventLoopResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	151, // 116: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
+	152, // 117: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
+	93,  // 118: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
+	95,  // 119: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
+	96,  // 120: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
+	92,  // 121: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
+	156, // 122: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
+	157, // 123: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
+	158, // 124: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
+	159, // 125: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
+	151, // 126: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
+	151, // 127: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
+	154, // 128: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	4,   // 129: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
-	156, // 130: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
-	100, // 131: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	147, // 132: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
-	157, // 133: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
-	103, // 134: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
-	111, // 135: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
-	151, // 136: peerster.v1alpha.WatchNetworkResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	104, // 137: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
-	147, // 138: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
-	106, // 139: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
-	107, // 140: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
+	160, // 130: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
+	101, // 131: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	151, // 132: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
+	161, // 133: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
+	104, // 134: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
+	112, // 135: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
+	155, // 136: peerster.v1alpha.WatchNetworkResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	105, // 137: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
+	151, // 138: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
+	107, // 139: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
+	108, // 140: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
 	3,   // 141: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
-	108, // 142: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
-	109, // 143: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
-	158, // 144: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
-	105, // 145: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
-	159, // 146: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
-	160, // 147: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
-	147, // 148: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
-	147, // 149: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
-	147, // 150: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
-	110, // 151: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
-	112, // 152: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
-	114, // 153: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
-	115, // 154: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
+	109, // 142: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
+	110, // 143: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
+	162, // 144: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
+	106, // 145: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
+	163, // 146: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
+	164, // 147: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
+	151, // 148: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
+	151, // 149: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
+	151, // 150: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
+	111, // 151: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
+	113, // 152: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
+	115, // 153: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
+	116, // 154: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
 	7,   // 155: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
-	12,  // 156: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
-	118, // 157: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
-	116, // 158: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
-	119, // 159: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
+	13,  // 156: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
+	119, // 157: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
+	117, // 158: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
+	120, // 159: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
 	6,   // 160: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
-	12,  // 161: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
-	147, // 162: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
-	147, // 163: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
-	120, // 164: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
-	120, // 165: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
-	125, // 166: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
-	147, // 167: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
-	147, // 168: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
-	134, // 169: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
-	130, // 170: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
-	8,   // 171: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
-	131, // 172: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
-	146, // 173: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
-	147, // 174: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
-	133, // 175: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
-	132, // 176: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
-	147, // 177: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
-	147, // 178: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
-	0,   // 179: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
-	147, // 180: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
-	136, // 181: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
-	110, // 182: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
-	147, // 183: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
-	135, // 184: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
-	147, // 185: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
-	147, // 186: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
-	9,   // 187: peerster.v1alpha.GetFailureReportRequest.format:type_name -> peerster.v1alpha.FailureReportFormat
-	141, // 188: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
-	30,  // 189: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
-	68,  // 190: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
-	147, // 191: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
-	30,  // 192: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
-	33,  // 193: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
-	35,  // 194: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
-	37,  // 195: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
-	39,  // 196: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
-	41,  // 197: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
-	43,  // 198: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
-	45,  // 199: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
-	47,  // 200: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
-	49,  // 201: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
-	51,  // 202: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
-	53,  // 203: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
-	55,  // 204: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
-	57,  // 205: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
-	59,  // 206: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
-	61,  // 207: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
-	63,  // 208: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
-	69,  // 209: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
-	72,  // 210: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
-	77,  // 211: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
-	79,  // 212: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
-	96,  // 213: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
-	98,  // 214: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
-	101, // 215: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
-	113, // 216: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
-	121, // 217: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
-	123, // 218: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
-	126, // 219: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
-	128, // 220: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
-	139, // 221: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
-	137, // 222: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
-	32,  // 223: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
-	34,  // 224: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
-	36,  // 225: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
-	38,  // 226: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
-	40,  // 227: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
-	42,  // 228: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
-	44,  // 229: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
-	46,  // 230: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
-	48,  // 231: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
-	50,  // 232: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
-	52,  // 233: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
-	54,  // 234: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
-	56,  // 235: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
-	58,  // 236: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
-	60,  // 237: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
-	62,  // 238: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
-	64,  // 239: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
-	71,  // 240: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
-	73,  // 241: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
-	78,  // 242: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
-	88,  // 243: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
-	97,  // 244: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
-	99,  // 245: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
-	102, // 246: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
-	117, // 247: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
-	122, // 248: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
-	124, // 249: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
-	127, // 250: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
-	129, // 251: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
-	140, // 252: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
-	138, // 253: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
-	223, // [223:254] is the sub-list for method output_type
-	192, // [192:223] is the sub-list for method input_type
-	192, // [192:192] is the sub-list for extension type_name
-	192, // [192:192] is the sub-list for extension extendee
-	0,   // [0:192] is the sub-list for field type_name
+	13,  // 161: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
+	151, // 162: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
+	151, // 163: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
+	121, // 164: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
+	121, // 165: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
+	126, // 166: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
+	151, // 167: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
+	151, // 168: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
+	131, // 169: peerster.v1alpha.ListNodeFailuresResponse.failures:type_name -> peerster.v1alpha.NodeFailure
+	8,   // 170: peerster.v1alpha.NodeFailure.kind:type_name -> peerster.v1alpha.NodeFailureKind
+	138, // 171: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
+	134, // 172: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
+	9,   // 173: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
+	135, // 174: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
+	150, // 175: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
+	151, // 176: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
+	137, // 177: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
+	136, // 178: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
+	151, // 179: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
+	151, // 180: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
+	0,   // 181: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
+	151, // 182: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
+	140, // 183: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
+	111, // 184: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
+	151, // 185: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
+	139, // 186: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
+	151, // 187: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
+	151, // 188: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
+	10,  // 189: peerster.v1alpha.GetFailureReportRequest.format:type_name -> peerster.v1alpha.FailureReportFormat
+	145, // 190: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
+	31,  // 191: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
+	69,  // 192: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
+	151, // 193: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
+	31,  // 194: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
+	34,  // 195: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
+	36,  // 196: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
+	38,  // 197: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
+	40,  // 198: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
+	42,  // 199: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
+	44,  // 200: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
+	46,  // 201: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
+	48,  // 202: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
+	50,  // 203: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
+	52,  // 204: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
+	54,  // 205: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
+	56,  // 206: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
+	58,  // 207: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
+	60,  // 208: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
+	62,  // 209: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
+	64,  // 210: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
+	70,  // 211: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
+	73,  // 212: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
+	78,  // 213: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
+	80,  // 214: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
+	97,  // 215: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
+	99,  // 216: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
+	102, // 217: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
+	114, // 218: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
+	122, // 219: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
+	124, // 220: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
+	127, // 221: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
+	129, // 222: peerster.v1alpha.NetworkService.ListNodeFailures:input_type -> peerster.v1alpha.ListNodeFailuresRequest
+	132, // 223: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
+	143, // 224: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
+	141, // 225: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
+	33,  // 226: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
+	35,  // 227: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
+	37,  // 228: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
+	39,  // 229: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
+	41,  // 230: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
+	43,  // 231: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
+	45,  // 232: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
+	47,  // 233: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
+	49,  // 234: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
+	51,  // 235: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
+	53,  // 236: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
+	55,  // 237: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
+	57,  // 238: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
+	59,  // 239: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
+	61,  // 240: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
+	63,  // 241: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
+	65,  // 242: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
+	72,  // 243: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
+	74,  // 244: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
+	79,  // 245: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
+	89,  // 246: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
+	98,  // 247: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
+	100, // 248: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
+	103, // 249: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
+	118, // 250: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
+	123, // 251: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
+	125, // 252: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
+	128, // 253: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
+	130, // 254: peerster.v1alpha.NetworkService.ListNodeFailures:output_type -> peerster.v1alpha.ListNodeFailuresResponse
+	133, // 255: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
+	144, // 256: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
+	142, // 257: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
+	226, // [226:258] is the sub-list for method output_type
+	194, // [194:226] is the sub-list for method input_type
+	194, // [194:194] is the sub-list for extension type_name
+	194, // [194:194] is the sub-list for extension extendee
+	0,   // [0:194] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1alpha_network_proto_init() }
@@ -12505,8 +12768,8 @@ func file_peerster_v1alpha_network_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1alpha_network_proto_rawDesc), len(file_peerster_v1alpha_network_proto_rawDesc)),
-			NumEnums:      10,
-			NumMessages:   137,
+			NumEnums:      11,
+			NumMessages:   140,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

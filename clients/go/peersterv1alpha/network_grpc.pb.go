@@ -89,6 +89,7 @@ const (
 	NetworkService_ListRumors_FullMethodName       = "/peerster.v1alpha.NetworkService/ListRumors"
 	NetworkService_GetRumor_FullMethodName         = "/peerster.v1alpha.NetworkService/GetRumor"
 	NetworkService_ListOutputLines_FullMethodName  = "/peerster.v1alpha.NetworkService/ListOutputLines"
+	NetworkService_ListNodeFailures_FullMethodName = "/peerster.v1alpha.NetworkService/ListNodeFailures"
 	NetworkService_GetReport_FullMethodName        = "/peerster.v1alpha.NetworkService/GetReport"
 	NetworkService_GetReplay_FullMethodName        = "/peerster.v1alpha.NetworkService/GetReplay"
 	NetworkService_GetFailureReport_FullMethodName = "/peerster.v1alpha.NetworkService/GetFailureReport"
@@ -324,6 +325,12 @@ type NetworkServiceClient interface {
 	//   - FAILED_PRECONDITION (INVALID_STATE): The node is not a separate process, and the network was created without
 	//     `max_output_lines`.
 	ListOutputLines(ctx context.Context, in *ListOutputLinesRequest, opts ...grpc.CallOption) (*ListOutputLinesResponse, error)
+	// Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
+	// unless this list is empty.
+	//
+	// An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
+	// for a large network.
+	ListNodeFailures(ctx context.Context, in *ListNodeFailuresRequest, opts ...grpc.CallOption) (*ListNodeFailuresResponse, error)
 	// Returns delivery and traffic statistics for a network, and the outcome of the run so far.
 	//
 	// The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
@@ -644,6 +651,16 @@ func (c *networkServiceClient) ListOutputLines(ctx context.Context, in *ListOutp
 	return out, nil
 }
 
+func (c *networkServiceClient) ListNodeFailures(ctx context.Context, in *ListNodeFailuresRequest, opts ...grpc.CallOption) (*ListNodeFailuresResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListNodeFailuresResponse)
+	err := c.cc.Invoke(ctx, NetworkService_ListNodeFailures_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *networkServiceClient) GetReport(ctx context.Context, in *GetReportRequest, opts ...grpc.CallOption) (*GetReportResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(GetReportResponse)
@@ -904,6 +921,12 @@ type NetworkServiceServer interface {
 	//   - FAILED_PRECONDITION (INVALID_STATE): The node is not a separate process, and the network was created without
 	//     `max_output_lines`.
 	ListOutputLines(context.Context, *ListOutputLinesRequest) (*ListOutputLinesResponse, error)
+	// Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
+	// unless this list is empty.
+	//
+	// An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
+	// for a large network.
+	ListNodeFailures(context.Context, *ListNodeFailuresRequest) (*ListNodeFailuresResponse, error)
 	// Returns delivery and traffic statistics for a network, and the outcome of the run so far.
 	//
 	// The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
@@ -1015,6 +1038,9 @@ func (UnimplementedNetworkServiceServer) GetRumor(context.Context, *GetRumorRequ
 }
 func (UnimplementedNetworkServiceServer) ListOutputLines(context.Context, *ListOutputLinesRequest) (*ListOutputLinesResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListOutputLines not implemented")
+}
+func (UnimplementedNetworkServiceServer) ListNodeFailures(context.Context, *ListNodeFailuresRequest) (*ListNodeFailuresResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ListNodeFailures not implemented")
 }
 func (UnimplementedNetworkServiceServer) GetReport(context.Context, *GetReportRequest) (*GetReportResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method GetReport not implemented")
@@ -1532,6 +1558,24 @@ func _NetworkService_ListOutputLines_Handler(srv interface{}, ctx context.Contex
 	return interceptor(ctx, in, info, handler)
 }
 
+func _NetworkService_ListNodeFailures_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListNodeFailuresRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NetworkServiceServer).ListNodeFailures(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NetworkService_ListNodeFailures_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NetworkServiceServer).ListNodeFailures(ctx, req.(*ListNodeFailuresRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _NetworkService_GetReport_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetReportRequest)
 	if err := dec(in); err != nil {
@@ -1696,6 +1740,10 @@ var NetworkService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListOutputLines",
 			Handler:    _NetworkService_ListOutputLines_Handler,
+		},
+		{
+			MethodName: "ListNodeFailures",
+			Handler:    _NetworkService_ListNodeFailures_Handler,
 		},
 		{
 			MethodName: "GetReport",

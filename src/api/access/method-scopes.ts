@@ -68,6 +68,7 @@ const SCOPES_BY_SERVICE: Readonly<Record<string, Readonly<Record<string, Require
     ListRumors: 'read',
     GetRumor: 'read',
     ListOutputLines: 'read',
+    ListNodeFailures: 'read',
     GetReport: 'read',
     GetReplay: 'read',
     GetFailureReport: 'read',

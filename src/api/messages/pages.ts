@@ -44,9 +44,10 @@ export function paginate<Item>(
   items: readonly Item[],
   request: PageRequest,
   listKey: string,
+  limits?: PageSizeLimits,
 ): { readonly page: readonly Item[]; readonly nextPageToken: string } {
   const [begin = 0] = decodePageToken(request, listKey);
-  const end = begin + resolvePageSize(request);
+  const end = begin + resolvePageSize(request, limits);
   return { page: items.slice(begin, end), nextPageToken: end < items.length ? encodePageToken(listKey, end) : '' };
 }
 

@@ -129,9 +129,7 @@ export function computeResult(
   const allFailures = [...new Set([...crashes, ...failures])];
   const reasons = [
     ...allFailures,
-    ...violations.map(
-      ({ requirement, node, description, at }) => `${requirement}: ${node} ${description} (${formatSeconds(at)})`,
-    ),
+    ...violations.map(summarizeViolation),
     ...assertionResults.filter(({ passed }) => !passed).map(({ assertion, measured }) => `${assertion}: ${measured}`),
     ...scheduleProblems,
   ];
@@ -166,6 +164,11 @@ export function computeResult(
     machine: observations?.machine,
     ...(!isCertain && unexcused.length > 0 && unexcused.length < failureCount && { hasExcusedFailures: true }),
   };
+}
+
+/** Returns the line that describes a violation among the reasons of a result. */
+export function summarizeViolation({ requirement, node, description, at }: Violation): string {
+  return `${requirement}: ${node} ${description} (${formatSeconds(at)})`;
 }
 
 /** Converts a detected violation to its report form, replacing node indexes with names and datagrams with summaries. */

@@ -27,6 +27,17 @@ const ALWAYS_UP: readonly Uptime[] = [{ since: 0, until: Infinity, isResumed: fa
 /** The finding that an error counts as. */
 type ErrorKind = 'crashes' | 'failures' | 'scheduleProblems';
 
+/** An exit that the run has not caused. */
+interface UnexpectedExit {
+  readonly node: number;
+  /** Network time, in milliseconds. */
+  readonly at: number;
+  /** The node's name, the cause and the last output. */
+  readonly description: string;
+  /** Whether the program exited or timed out while it was starting. The start's error then represents the exit. */
+  readonly isFailedStart: boolean;
+}
+
 /** Records the exits, failed actions, unsent messages and uptimes of one run. */
 export class RunEvidence implements NetworkObserver {
   /** Indexes of the nodes that have received a Shutdown call and have not stopped yet. Their exit is expected. */
@@ -34,8 +45,8 @@ export class RunEvidence implements NetworkObserver {
   readonly started: StartedActions;
   /** The error of the first scheduled action that failed. */
   firstActionError: Error | undefined;
-  /** The first unexpected exit of each node, in chronological order. */
-  private readonly exits = new Map<number, string>();
+  /** The unexpected exits, in chronological order. */
+  readonly exits: UnexpectedExit[] = [];
   /** The failures of the nodes that are still down because of them. Only waits read this map, and not the verdict. */
   private readonly currentFailures = new Map<number, string>();
   /** The first error of each kind. Later errors are usually its consequences. */
@@ -79,6 +90,7 @@ export class RunEvidence implements NetworkObserver {
 
   onStartFailed(node: number, error: PeersterError): void {
     if (this.engine.state(node) === 'down') this.currentFailures.set(node, error.message);
+    this.exits.push({ node, at: this.engine.time.now, description: error.message, isFailedStart: true });
     this.recordError(error);
   }
 
@@ -101,7 +113,7 @@ export class RunEvidence implements NetworkObserver {
 
   /** Whether a program has exited by itself, or has failed an action. */
   get hasProgramFailed(): boolean {
-    return this.exits.size > 0 || this.errors.has('crashes') || this.errors.has('failures');
+    return this.exits.length > 0 || this.errors.has('crashes') || this.errors.has('failures');
   }
 
   /** Returns the periods in which a node has been running. */
@@ -150,13 +162,14 @@ export class RunEvidence implements NetworkObserver {
       ...(overdue === undefined ? [] : [[classifyError(overdue), overdue] as const]),
       ...this.errors,
     ]);
+    const exits = this.describeExits();
     // An exit explains the actions that failed.
     const describe = (kind: ErrorKind): string[] => {
-      const error = this.exits.size === 0 ? errors.get(kind) : undefined;
+      const error = exits.length === 0 ? errors.get(kind) : undefined;
       return error === undefined ? [] : [error.message];
     };
     return {
-      crashes: [...describe('crashes'), ...this.describeExits()],
+      crashes: [...describe('crashes'), ...exits],
       failures: describe('failures'),
       scheduleProblems: this.hasProgramFailed ? [] : describe('scheduleProblems').concat(this.unfinishedSchedule ?? []),
       wasKilled: this.wasKilled,
@@ -171,7 +184,7 @@ export class RunEvidence implements NetworkObserver {
     const failure = this.engine.failureOf?.(node);
     if (failure === undefined) return;
     this.currentFailures.set(node, failure);
-    if (!this.exits.has(node)) this.exits.set(node, failure);
+    this.exits.push({ node, at: this.engine.time.now, description: failure, isFailedStart: false });
     this.wasKilled ||= this.engine.externalNode?.(node)?.wasKilled === true;
   }
 
@@ -195,11 +208,12 @@ export class RunEvidence implements NetworkObserver {
 
   /** Describes the nodes that exited unexpectedly. Only the first node's last output is included. */
   private describeExits(): string[] {
-    const [first] = this.exits.values();
+    const exits = this.exits.filter(({ isFailedStart }) => !isFailedStart);
+    const [first] = exits;
     if (first === undefined) return [];
-    const others = [...this.exits.keys()].slice(1).sort((a, b) => a - b);
+    const others = [...new Set(exits.map(({ node }) => node))].slice(1).sort((a, b) => a - b);
     const names = others.map((node) => this.engine.names[node] as string);
-    return names.length === 0 ? [first] : [first, `${formatNames(names)} also exited`];
+    return [first.description, ...(names.length === 0 ? [] : [`${formatNames(names)} also exited`])];
   }
 }
 

@@ -654,6 +654,52 @@ export function deliveryStatusToJSON(object: DeliveryStatus): string {
   }
 }
 
+/** The kind of a NodeFailure. */
+export enum NodeFailureKind {
+  /** NODE_FAILURE_KIND_UNSPECIFIED - Not used. */
+  NODE_FAILURE_KIND_UNSPECIFIED = 0,
+  /**
+   * NODE_FAILURE_KIND_EXIT - The node's program exited by itself or could not restart, or the connection to an attached node was lost. This
+   * excludes CrashNodes, RemoveNodes, Shutdown, injected faults, and an exit of Peerster's own node with status 0.
+   */
+  NODE_FAILURE_KIND_EXIT = 1,
+  /** NODE_FAILURE_KIND_VIOLATION - An external node violated the protocol. Violations are omitted if an overloaded machine can explain them. */
+  NODE_FAILURE_KIND_VIOLATION = 2,
+  UNRECOGNIZED = -1,
+}
+
+export function nodeFailureKindFromJSON(object: any): NodeFailureKind {
+  switch (object) {
+    case 0:
+    case "NODE_FAILURE_KIND_UNSPECIFIED":
+      return NodeFailureKind.NODE_FAILURE_KIND_UNSPECIFIED;
+    case 1:
+    case "NODE_FAILURE_KIND_EXIT":
+      return NodeFailureKind.NODE_FAILURE_KIND_EXIT;
+    case 2:
+    case "NODE_FAILURE_KIND_VIOLATION":
+      return NodeFailureKind.NODE_FAILURE_KIND_VIOLATION;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return NodeFailureKind.UNRECOGNIZED;
+  }
+}
+
+export function nodeFailureKindToJSON(object: NodeFailureKind): string {
+  switch (object) {
+    case NodeFailureKind.NODE_FAILURE_KIND_UNSPECIFIED:
+      return "NODE_FAILURE_KIND_UNSPECIFIED";
+    case NodeFailureKind.NODE_FAILURE_KIND_EXIT:
+      return "NODE_FAILURE_KIND_EXIT";
+    case NodeFailureKind.NODE_FAILURE_KIND_VIOLATION:
+      return "NODE_FAILURE_KIND_VIOLATION";
+    case NodeFailureKind.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
 /** The overall verdict of a run. */
 export enum Outcome {
   /** OUTCOME_UNSPECIFIED - Default value. Indicates that the field is not set. */
@@ -2724,6 +2770,37 @@ export interface ListOutputLinesResponse {
    * the restart are included.
    */
   lines: string[];
+}
+
+/** Request message for NetworkService.ListNodeFailures. */
+export interface ListNodeFailuresRequest {
+  /** The name of the network. Can be empty if the server has exactly one network. */
+  network: string;
+  /** Optional. The maximum number of failures to return. The default and the maximum are 100. */
+  pageSize: number;
+  /** Optional. The `next_page_token` from a previous ListNodeFailures response. If empty, the first page is returned. */
+  pageToken: string;
+}
+
+/** Response message for NetworkService.ListNodeFailures. */
+export interface ListNodeFailuresResponse {
+  /** The exits in chronological order, and then the violations in chronological order. */
+  failures: NodeFailure[];
+  /** The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. */
+  nextPageToken: string;
+}
+
+/** An unexpected exit or a protocol violation of a node. */
+export interface NodeFailure {
+  /** The name of the node. */
+  node: string;
+  /** What the node did. */
+  kind: NodeFailureKind;
+  /**
+   * A human-readable description with the node's name, the network time and the cause. An exit also includes the last
+   * output. The description of a failure never changes, so a caller can use it to recognize the failure in a later list.
+   */
+  description: string;
 }
 
 /** Request message for NetworkService.GetReport. */
@@ -17899,6 +17976,307 @@ export const ListOutputLinesResponse: MessageFns<ListOutputLinesResponse> = {
   },
 };
 
+function createBaseListNodeFailuresRequest(): ListNodeFailuresRequest {
+  return { network: "", pageSize: 0, pageToken: "" };
+}
+
+export const ListNodeFailuresRequest: MessageFns<ListNodeFailuresRequest> = {
+  encode(message: ListNodeFailuresRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.network !== "") {
+      writer.uint32(10).string(message.network);
+    }
+    if (message.pageSize !== 0) {
+      writer.uint32(16).int32(message.pageSize);
+    }
+    if (message.pageToken !== "") {
+      writer.uint32(26).string(message.pageToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListNodeFailuresRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListNodeFailuresRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.network = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.pageSize = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.pageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ListNodeFailuresRequest {
+    return {
+      network: isSet(object.network) ? globalThis.String(object.network) : "",
+      pageSize: isSet(object.pageSize)
+        ? globalThis.Number(object.pageSize)
+        : isSet(object.page_size)
+        ? globalThis.Number(object.page_size)
+        : 0,
+      pageToken: isSet(object.pageToken)
+        ? globalThis.String(object.pageToken)
+        : isSet(object.page_token)
+        ? globalThis.String(object.page_token)
+        : "",
+    };
+  },
+
+  toJSON(message: ListNodeFailuresRequest): unknown {
+    const obj: any = {};
+    if (message.network !== "") {
+      obj.network = message.network;
+    }
+    if (message.pageSize !== 0) {
+      obj.pageSize = Math.round(message.pageSize);
+    }
+    if (message.pageToken !== "") {
+      obj.pageToken = message.pageToken;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ListNodeFailuresRequest>): ListNodeFailuresRequest {
+    return ListNodeFailuresRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListNodeFailuresRequest>): ListNodeFailuresRequest {
+    const message = createBaseListNodeFailuresRequest();
+    message.network = object.network ?? "";
+    message.pageSize = object.pageSize ?? 0;
+    message.pageToken = object.pageToken ?? "";
+    return message;
+  },
+};
+
+function createBaseListNodeFailuresResponse(): ListNodeFailuresResponse {
+  return { failures: [], nextPageToken: "" };
+}
+
+export const ListNodeFailuresResponse: MessageFns<ListNodeFailuresResponse> = {
+  encode(message: ListNodeFailuresResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.failures) {
+      NodeFailure.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.nextPageToken !== "") {
+      writer.uint32(18).string(message.nextPageToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListNodeFailuresResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListNodeFailuresResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.failures.push(NodeFailure.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nextPageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ListNodeFailuresResponse {
+    return {
+      failures: globalThis.Array.isArray(object?.failures)
+        ? object.failures.map((e: any) => NodeFailure.fromJSON(e))
+        : [],
+      nextPageToken: isSet(object.nextPageToken)
+        ? globalThis.String(object.nextPageToken)
+        : isSet(object.next_page_token)
+        ? globalThis.String(object.next_page_token)
+        : "",
+    };
+  },
+
+  toJSON(message: ListNodeFailuresResponse): unknown {
+    const obj: any = {};
+    if (message.failures?.length) {
+      obj.failures = message.failures.map((e) => NodeFailure.toJSON(e));
+    }
+    if (message.nextPageToken !== "") {
+      obj.nextPageToken = message.nextPageToken;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ListNodeFailuresResponse>): ListNodeFailuresResponse {
+    return ListNodeFailuresResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListNodeFailuresResponse>): ListNodeFailuresResponse {
+    const message = createBaseListNodeFailuresResponse();
+    message.failures = object.failures?.map((e) => NodeFailure.fromPartial(e)) || [];
+    message.nextPageToken = object.nextPageToken ?? "";
+    return message;
+  },
+};
+
+function createBaseNodeFailure(): NodeFailure {
+  return { node: "", kind: 0, description: "" };
+}
+
+export const NodeFailure: MessageFns<NodeFailure> = {
+  encode(message: NodeFailure, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.node !== "") {
+      writer.uint32(10).string(message.node);
+    }
+    if (message.kind !== 0) {
+      writer.uint32(16).int32(message.kind);
+    }
+    if (message.description !== "") {
+      writer.uint32(26).string(message.description);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeFailure {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeFailure();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.kind = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.description = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): NodeFailure {
+    return {
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      kind: isSet(object.kind) ? nodeFailureKindFromJSON(object.kind) : 0,
+      description: isSet(object.description) ? globalThis.String(object.description) : "",
+    };
+  },
+
+  toJSON(message: NodeFailure): unknown {
+    const obj: any = {};
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.kind !== 0) {
+      obj.kind = nodeFailureKindToJSON(message.kind);
+    }
+    if (message.description !== "") {
+      obj.description = message.description;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<NodeFailure>): NodeFailure {
+    return NodeFailure.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NodeFailure>): NodeFailure {
+    const message = createBaseNodeFailure();
+    message.node = object.node ?? "";
+    message.kind = object.kind ?? 0;
+    message.description = object.description ?? "";
+    return message;
+  },
+};
+
 function createBaseGetReportRequest(): GetReportRequest {
   return { network: "", failures: [] };
 }
@@ -20569,6 +20947,21 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
+     * Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
+     * unless this list is empty.
+     *
+     * An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
+     * for a large network.
+     */
+    listNodeFailures: {
+      name: "ListNodeFailures",
+      requestType: ListNodeFailuresRequest as typeof ListNodeFailuresRequest,
+      requestStream: false,
+      responseType: ListNodeFailuresResponse as typeof ListNodeFailuresResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
      * Returns delivery and traffic statistics for a network, and the outcome of the run so far.
      *
      * The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
@@ -20942,6 +21335,17 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<ListOutputLinesResponse>>;
   /**
+   * Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
+   * unless this list is empty.
+   *
+   * An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
+   * for a large network.
+   */
+  listNodeFailures(
+    request: ListNodeFailuresRequest,
+    context: CallContext & CallContextExt,
+  ): Promise<DeepPartial<ListNodeFailuresResponse>>;
+  /**
    * Returns delivery and traffic statistics for a network, and the outcome of the run so far.
    *
    * The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
@@ -21295,6 +21699,17 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
     request: DeepPartial<ListOutputLinesRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<ListOutputLinesResponse>;
+  /**
+   * Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
+   * unless this list is empty.
+   *
+   * An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
+   * for a large network.
+   */
+  listNodeFailures(
+    request: DeepPartial<ListNodeFailuresRequest>,
+    options?: CallOptions & CallOptionsExt,
+  ): Promise<ListNodeFailuresResponse>;
   /**
    * Returns delivery and traffic statistics for a network, and the outcome of the run so far.
    *

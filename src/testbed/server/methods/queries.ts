@@ -1,4 +1,4 @@
-// Read-only NetworkService handlers for nodes, links, output lines, rumors, reports and replays.
+// Read-only NetworkService handlers for nodes, links, output lines, rumors, failures, reports and replays.
 
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { stringToEnum } from '../../../api/messages/enums.js';
@@ -7,6 +7,7 @@ import {
   encodePageToken,
   type PageRequest,
   type PageSizeLimits,
+  paginate,
   resolvePageSize,
 } from '../../../api/messages/pages.js';
 import { type Content, toPublicContent } from '../../../core/protocol/content.js';
@@ -14,6 +15,8 @@ import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { toVisible } from '../../../node/log-reader.js';
 import { splitOrigin } from '../../../text/origin.js';
 import { VERSION } from '../../../version.js';
+import { formatSeconds } from '../../checker/format.js';
+import { summarizeViolation } from '../../checker/result.js';
 import type { Engine } from '../../engines/engine.js';
 import type { NetworkReport } from '../../recording/network-report.js';
 import { NO_NODE, type RumorRecord } from '../../recording/recorder.js';
@@ -154,6 +157,26 @@ function findContent(engine: Engine, { origin, id, source }: RumorRecord): Conte
     return undefined;
   });
 }
+
+/** An exit quotes the node's last output, so its description can have several kilobytes. */
+const FAILURE_PAGE_LIMITS: PageSizeLimits = { defaultSize: 100, maxSize: 100 };
+
+/** Returns a page of the unexpected exits and violations. Throws INVALID_REQUEST for a bad page size or token. */
+export const listNodeFailures: NetworkHandler<'listNodeFailures'> = async ({ network, engine, name }, request) => {
+  const exits = network.evidence.exits.map(({ node, at, description }) => ({
+    node: engine.names[node] as string,
+    kind: api.NodeFailureKind.NODE_FAILURE_KIND_EXIT,
+    description: `at ${formatSeconds(at)}, ${description}`,
+  }));
+  const violations = (await network.listConclusiveViolations()).map((violation) => ({
+    node: violation.node,
+    kind: api.NodeFailureKind.NODE_FAILURE_KIND_VIOLATION,
+    description: `protocol violation ${summarizeViolation(violation)}`,
+  }));
+  const failures = [...exits, ...violations];
+  const { page, nextPageToken } = paginate(failures, request, `failures of ${name}`, FAILURE_PAGE_LIMITS);
+  return { failures: [...page], nextPageToken };
+};
 
 /** Evaluates a network, and returns the report both as a protobuf message and as JSON. */
 export const getReport: NetworkHandler<'getReport'> = async ({ network, digest }, { failures }) => {

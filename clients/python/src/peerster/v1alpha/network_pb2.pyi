@@ -403,6 +403,34 @@ DELIVERY_STATUS_FAILED: DeliveryStatus.ValueType  # 11
 """The download was canceled, or it failed because of a corrupt file or a disk error."""
 global___DeliveryStatus = DeliveryStatus
 
+class _NodeFailureKind:
+    ValueType = typing.NewType("ValueType", builtins.int)
+    V: typing_extensions.TypeAlias = ValueType
+
+class _NodeFailureKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_NodeFailureKind.ValueType], builtins.type):
+    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+    NODE_FAILURE_KIND_UNSPECIFIED: _NodeFailureKind.ValueType  # 0
+    """Not used."""
+    NODE_FAILURE_KIND_EXIT: _NodeFailureKind.ValueType  # 1
+    """The node's program exited by itself or could not restart, or the connection to an attached node was lost. This
+    excludes CrashNodes, RemoveNodes, Shutdown, injected faults, and an exit of Peerster's own node with status 0.
+    """
+    NODE_FAILURE_KIND_VIOLATION: _NodeFailureKind.ValueType  # 2
+    """An external node violated the protocol. Violations are omitted if an overloaded machine can explain them."""
+
+class NodeFailureKind(_NodeFailureKind, metaclass=_NodeFailureKindEnumTypeWrapper):
+    """The kind of a NodeFailure."""
+
+NODE_FAILURE_KIND_UNSPECIFIED: NodeFailureKind.ValueType  # 0
+"""Not used."""
+NODE_FAILURE_KIND_EXIT: NodeFailureKind.ValueType  # 1
+"""The node's program exited by itself or could not restart, or the connection to an attached node was lost. This
+excludes CrashNodes, RemoveNodes, Shutdown, injected faults, and an exit of Peerster's own node with status 0.
+"""
+NODE_FAILURE_KIND_VIOLATION: NodeFailureKind.ValueType  # 2
+"""An external node violated the protocol. Violations are omitted if an overloaded machine can explain them."""
+global___NodeFailureKind = NodeFailureKind
+
 class _Outcome:
     ValueType = typing.NewType("ValueType", builtins.int)
     V: typing_extensions.TypeAlias = ValueType
@@ -4651,6 +4679,84 @@ class ListOutputLinesResponse(google.protobuf.message.Message):
     def ClearField(self, field_name: typing.Literal["lines", b"lines"]) -> None: ...
 
 global___ListOutputLinesResponse = ListOutputLinesResponse
+
+@typing.final
+class ListNodeFailuresRequest(google.protobuf.message.Message):
+    """Request message for NetworkService.ListNodeFailures."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NETWORK_FIELD_NUMBER: builtins.int
+    PAGE_SIZE_FIELD_NUMBER: builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    network: builtins.str
+    """The name of the network. Can be empty if the server has exactly one network."""
+    page_size: builtins.int
+    """Optional. The maximum number of failures to return. The default and the maximum are 100."""
+    page_token: builtins.str
+    """Optional. The `next_page_token` from a previous ListNodeFailures response. If empty, the first page is returned."""
+    def __init__(
+        self,
+        *,
+        network: builtins.str = ...,
+        page_size: builtins.int = ...,
+        page_token: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["network", b"network", "page_size", b"page_size", "page_token", b"page_token"]) -> None: ...
+
+global___ListNodeFailuresRequest = ListNodeFailuresRequest
+
+@typing.final
+class ListNodeFailuresResponse(google.protobuf.message.Message):
+    """Response message for NetworkService.ListNodeFailures."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    FAILURES_FIELD_NUMBER: builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    next_page_token: builtins.str
+    """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages."""
+    @property
+    def failures(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeFailure]:
+        """The exits in chronological order, and then the violations in chronological order."""
+
+    def __init__(
+        self,
+        *,
+        failures: collections.abc.Iterable[global___NodeFailure] | None = ...,
+        next_page_token: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["failures", b"failures", "next_page_token", b"next_page_token"]) -> None: ...
+
+global___ListNodeFailuresResponse = ListNodeFailuresResponse
+
+@typing.final
+class NodeFailure(google.protobuf.message.Message):
+    """An unexpected exit or a protocol violation of a node."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NODE_FIELD_NUMBER: builtins.int
+    KIND_FIELD_NUMBER: builtins.int
+    DESCRIPTION_FIELD_NUMBER: builtins.int
+    node: builtins.str
+    """The name of the node."""
+    kind: global___NodeFailureKind.ValueType
+    """What the node did."""
+    description: builtins.str
+    """A human-readable description with the node's name, the network time and the cause. An exit also includes the last
+    output. The description of a failure never changes, so a caller can use it to recognize the failure in a later list.
+    """
+    def __init__(
+        self,
+        *,
+        node: builtins.str = ...,
+        kind: global___NodeFailureKind.ValueType = ...,
+        description: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["description", b"description", "kind", b"kind", "node", b"node"]) -> None: ...
+
+global___NodeFailure = NodeFailure
 
 @typing.final
 class GetReportRequest(google.protobuf.message.Message):

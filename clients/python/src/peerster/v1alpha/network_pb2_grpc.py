@@ -175,6 +175,11 @@ class NetworkServiceStub(object):
                 request_serializer=peerster_dot_v1alpha_dot_network__pb2.ListOutputLinesRequest.SerializeToString,
                 response_deserializer=peerster_dot_v1alpha_dot_network__pb2.ListOutputLinesResponse.FromString,
                 _registered_method=True)
+        self.ListNodeFailures = channel.unary_unary(
+                '/peerster.v1alpha.NetworkService/ListNodeFailures',
+                request_serializer=peerster_dot_v1alpha_dot_network__pb2.ListNodeFailuresRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1alpha_dot_network__pb2.ListNodeFailuresResponse.FromString,
+                _registered_method=True)
         self.GetReport = channel.unary_unary(
                 '/peerster.v1alpha.NetworkService/GetReport',
                 request_serializer=peerster_dot_v1alpha_dot_network__pb2.GetReportRequest.SerializeToString,
@@ -560,6 +565,17 @@ class NetworkServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ListNodeFailures(self, request, context):
+        """Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
+        unless this list is empty.
+
+        An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
+        for a large network.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def GetReport(self, request, context):
         """Returns delivery and traffic statistics for a network, and the outcome of the run so far.
 
@@ -735,6 +751,11 @@ def add_NetworkServiceServicer_to_server(servicer, server):
                     servicer.ListOutputLines,
                     request_deserializer=peerster_dot_v1alpha_dot_network__pb2.ListOutputLinesRequest.FromString,
                     response_serializer=peerster_dot_v1alpha_dot_network__pb2.ListOutputLinesResponse.SerializeToString,
+            ),
+            'ListNodeFailures': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListNodeFailures,
+                    request_deserializer=peerster_dot_v1alpha_dot_network__pb2.ListNodeFailuresRequest.FromString,
+                    response_serializer=peerster_dot_v1alpha_dot_network__pb2.ListNodeFailuresResponse.SerializeToString,
             ),
             'GetReport': grpc.unary_unary_rpc_method_handler(
                     servicer.GetReport,
@@ -1509,6 +1530,33 @@ class NetworkService(object):
             '/peerster.v1alpha.NetworkService/ListOutputLines',
             peerster_dot_v1alpha_dot_network__pb2.ListOutputLinesRequest.SerializeToString,
             peerster_dot_v1alpha_dot_network__pb2.ListOutputLinesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListNodeFailures(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/peerster.v1alpha.NetworkService/ListNodeFailures',
+            peerster_dot_v1alpha_dot_network__pb2.ListNodeFailuresRequest.SerializeToString,
+            peerster_dot_v1alpha_dot_network__pb2.ListNodeFailuresResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -421,6 +421,17 @@ class NetworkServiceStub:
       `max_output_lines`.
     """
 
+    ListNodeFailures: grpc.UnaryUnaryMultiCallable[
+        peerster.v1alpha.network_pb2.ListNodeFailuresRequest,
+        peerster.v1alpha.network_pb2.ListNodeFailuresResponse,
+    ]
+    """Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
+    unless this list is empty.
+
+    An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
+    for a large network.
+    """
+
     GetReport: grpc.UnaryUnaryMultiCallable[
         peerster.v1alpha.network_pb2.GetReportRequest,
         peerster.v1alpha.network_pb2.GetReportResponse,
@@ -814,6 +825,17 @@ class NetworkServiceAsyncStub:
 
     - FAILED_PRECONDITION (INVALID_STATE): The node is not a separate process, and the network was created without
       `max_output_lines`.
+    """
+
+    ListNodeFailures: grpc.aio.UnaryUnaryMultiCallable[
+        peerster.v1alpha.network_pb2.ListNodeFailuresRequest,
+        peerster.v1alpha.network_pb2.ListNodeFailuresResponse,
+    ]
+    """Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
+    unless this list is empty.
+
+    An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
+    for a large network.
     """
 
     GetReport: grpc.aio.UnaryUnaryMultiCallable[
@@ -1265,6 +1287,19 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
 
         - FAILED_PRECONDITION (INVALID_STATE): The node is not a separate process, and the network was created without
           `max_output_lines`.
+        """
+
+    @abc.abstractmethod
+    def ListNodeFailures(
+        self,
+        request: peerster.v1alpha.network_pb2.ListNodeFailuresRequest,
+        context: _ServicerContext,
+    ) -> typing.Union[peerster.v1alpha.network_pb2.ListNodeFailuresResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ListNodeFailuresResponse]]:
+        """Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
+        unless this list is empty.
+
+        An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
+        for a large network.
         """
 
     @abc.abstractmethod
