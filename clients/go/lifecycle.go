@@ -7,10 +7,12 @@ package peerster
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
 
+	"github.com/peerster/peerster/clients/go/internal/config"
 	"github.com/peerster/peerster/clients/go/internal/program"
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
@@ -88,10 +90,9 @@ func (n *Node) Restart(ctx context.Context, options ...RestartOption) error {
 }
 
 func (n *Node) restartProcess(ctx context.Context) error {
-	previous := n.process.current.Load()
 	n.exits.expectRestart()
-	previous.Kill()
-	previous.Stop() // Releases the pipe to the old process.
+	n.process.current.Load().Kill()
+	n.process.stop()
 	process, _, err := n.process.launcher.Restart(ctx, n.process.args...)
 	if err != nil {
 		return notStarted(err)
@@ -105,6 +106,23 @@ func (n *Node) restartProcess(ctx context.Context) error {
 	n.exits.process.Store(process)
 	n.watches().reportRestart()
 	return wrap(err)
+}
+
+// ExpectExit keeps package peerstertest from failing the test if this node exits by itself. It does not require an exit.
+//
+// You can call ExpectExit before or after the exit, and it lasts across restarts. Kill, Restart, Shutdown and injected
+// faults do not need it. On a network's node "*", it applies to all nodes and to their server.
+func (n *Node) ExpectExit() { n.isExitExpected.Store(true) }
+
+func init() {
+	config.IsExitExpected = func(node any) bool { return node.(*Node).isExitExpected.Load() }
+	config.UnexpectedExits = func(node any) (descriptions []string) {
+		n := node.(*Node)
+		for _, process := range n.process.unexpectedExits {
+			descriptions = append(descriptions, n.exits.describeProcess(process))
+		}
+		return descriptions
+	}
 }
 
 // Output returns the last 200 lines that a node from [StartNode] has written to standard output and standard error
@@ -124,8 +142,10 @@ type nodeProcess struct {
 	current  atomic.Pointer[program.Process]
 
 	// turn has an element while an operation is in progress. Unlike a mutex, it lets a context end the wait.
-	turn     chan struct{}
-	isClosed bool // guarded by turn
+	turn chan struct{}
+	// These fields are guarded by turn.
+	isClosed        bool
+	unexpectedExits []*program.Process
 }
 
 // inTurn waits for the operations in progress, and then calls operation unless the node is closed or ctx is done.
@@ -143,11 +163,20 @@ func (p *nodeProcess) inTurn(ctx context.Context, operation func() error) error 
 	return operation()
 }
 
+// stop stops the current process if it is running, releases its pipe, and records an unexpected exit.
+func (p *nodeProcess) stop() {
+	process := p.current.Load()
+	process.Stop()
+	if process.HasExitedUnasked() && !slices.Contains(p.unexpectedExits, process) { // After a failed restart, the process is the same.
+		p.unexpectedExits = append(p.unexpectedExits, process)
+	}
+}
+
 // close stops the process and refuses all later operations.
 func (p *nodeProcess) close() {
 	_ = p.inTurn(context.Background(), func() error { // Fails only if an earlier call has stopped the process.
 		p.isClosed = true
-		p.current.Load().Stop()
+		p.stop()
 		p.private.remove()
 		return nil
 	})

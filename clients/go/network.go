@@ -31,21 +31,22 @@ import (
 // A Network is safe for concurrent use. Its methods return errors of type [*Error].
 type Network struct {
 	// RPC is the generated gRPC client, for RPCs that have no method here. Set Network in each request to Name().
-	RPC         npb.NetworkServiceClient
-	address     string
-	token       string
-	usesTLS     bool
-	name        string
-	seed        uint64
-	isEmulated  bool
-	connection  *grpc.ClientConn
-	clients     sync.Map // node name to *Node
-	watches     watchSet
-	exits       *exitMonitor // nil for a network from OpenNetwork
-	warn        func(note string)
-	beforeClose func()      // may be nil
-	afterRun    func(error) // may be nil
-	release     func()      // frees what StartNetwork acquired; nil for a network from OpenNetwork
+	RPC          npb.NetworkServiceClient
+	address      string
+	token        string
+	usesTLS      bool
+	name         string
+	seed         uint64
+	isEmulated   bool
+	connection   *grpc.ClientConn
+	clients      sync.Map // node name to *Node
+	watches      watchSet
+	exits        *exitMonitor // nil for a network from OpenNetwork
+	warn         func(note string)
+	beforeClose  func()      // may be nil
+	beforeDelete func()      // may be nil
+	afterRun     func(error) // may be nil
+	release      func()      // frees what StartNetwork acquired; nil for a network from OpenNetwork
 }
 
 // OpenNetwork returns a client for the named network on the running server at address (host:port). The caller must call
@@ -87,7 +88,7 @@ func connectNetwork(ctx context.Context, address string, c *config.Network) (*Ne
 	}
 	n.name, n.seed, n.isEmulated = summary.Name, summary.Seed, summary.Engine == EngineEmulated
 	n.token, n.usesTLS = token, directory != ""
-	n.beforeClose, n.afterRun = c.BeforeClose, c.AfterRun
+	n.beforeClose, n.beforeDelete, n.afterRun = c.BeforeClose, c.BeforeDelete, c.AfterRun
 	return n, nil
 }
 
@@ -165,6 +166,9 @@ func (n *Network) Close() error {
 
 // Delete stops all nodes and deletes the network from its server.
 func (n *Network) Delete(ctx context.Context) error {
+	if n.beforeDelete != nil {
+		n.beforeDelete()
+	}
 	_, err := n.RPC.DeleteNetwork(ctx, &npb.DeleteNetworkRequest{Network: n.name})
 	return wrap(err)
 }

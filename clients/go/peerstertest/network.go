@@ -46,11 +46,13 @@ func StartNetwork(t TB, options ...peerster.NetworkOption) *peerster.Network {
 	run := currentRun(t)
 	var configured *config.Network
 	var finish func()
+	var listFailures func() []nodeFailure
 	var lastRun atomic.Pointer[error]
 	testDefaults := config.Option(func(c *config.Network) error {
 		configured = c
 		c.MayShareServer = true
 		c.BeforeClose = func() { finish() } // A deferred Close runs before the cleanup.
+		c.BeforeDelete = func() { listFailures() }
 		c.AfterRun = func(err error) { lastRun.Store(&err) }
 		c.Warn = func(note string) { t.Logf("peerster: %s", note) }
 		return run.complete(c.Request)
@@ -61,13 +63,15 @@ func StartNetwork(t TB, options ...peerster.NetworkOption) *peerster.Network {
 	}
 	position := run.addNetwork(t, network, configured.Request)
 	takeDigest := run.reserveDigest(network)
+	listFailures = sync.OnceValue(func() []nodeFailure { return listNetworkFailures(network) })
 	finish = sync.OnceFunc(func() {
 		takeDigest()
-		if isFailing(t) {
+		if describeFailures(listFailures()) != "" || isFailing(t) {
 			t.Logf("%s", lazyText(func() string { return run.report(network, position, describeRun(lastRun.Load())) }))
 		}
 	})
 	t.Cleanup(func() {
+		t.Helper()
 		finish()
 		if output := configured.ServerOutput(); output != "" && isFailing(t) {
 			t.Logf("last output of the server:\n%s", output)
@@ -75,6 +79,7 @@ func StartNetwork(t TB, options ...peerster.NetworkOption) *peerster.Network {
 		if err := network.Close(); err != nil {
 			t.Logf("cannot close %v: %v", network, err)
 		}
+		failIfAny(t, listFailures())
 	})
 	return network
 }

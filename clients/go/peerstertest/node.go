@@ -12,6 +12,9 @@
 //		}
 //	}
 //
+// A test fails if one of its nodes exits unexpectedly, or if an external node violates the protocol. See
+// [peerster.Node.ExpectExit].
+//
 // The package adds the flags --peerster.engine (emulated, local or processes) and --peerster.seed to "go test". They
 // override the variables PEERSTER_TEST_ENGINE and PEERSTER_TEST_SEED, which also work with "go test ./..." if some
 // packages do not import this package. Both override a network file, but not the test's own options. Unless the seed is
@@ -63,10 +66,12 @@ func StartNode(t TB, name string, flags ...string) *peerster.Node {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
+		t.Helper()
 		_ = node.Close()
 		if lines := notableLines(node.Output()); isFailing(t) && lines != "" {
 			t.Logf("last output of %s:\n%s", name, lines)
 		}
+		failIfAny(t, listProcessFailures(node))
 	})
 	return node
 }

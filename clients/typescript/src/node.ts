@@ -109,6 +109,9 @@ function toWaitFields(minReplicas: number, timeout = DEFAULT_TIMEOUT_MS) {
  * ```
  */
 export class Node implements AsyncDisposable {
+  /** @internal Whether {@link Node.expectExit} has been called. */
+  isExitExpected = false;
+
   /** @internal Use {@link Node.connect}. */
   constructor(
     private readonly connection: NodeConnection,
@@ -647,6 +650,17 @@ export class Node implements AsyncDisposable {
    */
   async shutdown(options: CallOptions = {}): Promise<void> {
     await (this.lifecycle.shutdown?.(options) ?? this.rpc.shutdown({}, options));
+  }
+
+  /**
+   * Keeps the fixtures of `peerster/vitest` from failing the test if this node exits by itself. It does not require an
+   * exit.
+   *
+   * You can call it before or after the exit, and it lasts across restarts. `kill`, `restart`, `shutdown` and injected
+   * faults do not need it. `network.node('*').expectExit()` applies to all nodes and to their server.
+   */
+  expectExit(): void {
+    this.isExitExpected = true;
   }
 
   /**

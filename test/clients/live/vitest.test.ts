@@ -48,6 +48,16 @@ test.for(['npx vitest run fake-timers --pool=threads', 'FAKE_BEFORE_IMPORT=1 npx
   },
 );
 
+test('a test fails if and only if a node exits unasked or violates the protocol', async () => {
+  const program = join(ROOT, 'test/fixtures/stdio-node/node.mjs');
+  const output = await createProject().run(`PROGRAM='${program}' npx vitest run node-failures`);
+  expect(output).toContain('Tests  7 failed | 5 passed (12)');
+  expect(output).not.toMatch(/× .* > passes|✓ .* > fails/);
+  expect(output).toMatch(/Error: at 0.000 s, n2 crashed: .*the planted bug.*call expectExit\(\).*to replay this run/s);
+  expect(output).toContain('node "alice" has exited with signal SIGKILL');
+  expect(output).toMatch(/protocol violation \w+: n1 /);
+});
+
 test('each run gets a new seed, and the printed command replays only the failed run', async () => {
   const { run } = createProject();
   const output = await run('PEERSTER_TEST_RUNS=3 PEERSTER_TEST_ENGINE=local npx vitest run runs');

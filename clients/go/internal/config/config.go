@@ -32,6 +32,8 @@ type Network struct {
 	Warn func(note string)
 	// BeforeClose, if set, runs at the beginning of every call of Close.
 	BeforeClose func()
+	// BeforeDelete, if set, runs at the beginning of every call of Delete.
+	BeforeDelete func()
 	// AfterRun, if set, receives the result of every run of an event loop.
 	AfterRun func(err error)
 	// ServerOutput is set when the network starts. It returns what the server has printed since then.
@@ -46,3 +48,10 @@ func (option Option) Apply(network *Network) error { return option(network) }
 
 // StopSharedServer implements peerstertest.StopServer. Package peerster, which owns the server, sets this variable.
 var StopSharedServer func()
+
+// IsExitExpected reports whether ExpectExit has been called on a *peerster.Node. Package peerster sets this variable.
+var IsExitExpected func(node any) bool
+
+// UnexpectedExits returns the cause and the last output of each unexpected exit of a *peerster.Node from StartNode,
+// which must be closed. Package peerster sets this variable.
+var UnexpectedExits func(node any) []string

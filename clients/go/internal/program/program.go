@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 )
@@ -38,6 +39,9 @@ type Process struct {
 	mutex     sync.Mutex
 	lines     []string
 	lineCount int // includes the lines that are no longer retained
+
+	isExitAllowed    atomic.Bool
+	hasExitedUnasked bool // valid once exited is closed
 }
 
 // Fingerprint returns the command and the environment variables that would determine the behavior of a program that
@@ -159,6 +163,8 @@ func (p *Process) run() error {
 	}()
 	go func() {
 		_ = p.command.Wait()
+		// The program exits with status 0 only on request, for example after SIGTERM or when its standard input closes.
+		p.hasExitedUnasked = !p.command.ProcessState.Success() && !p.isExitAllowed.Load()
 		_ = writer.Close()
 		<-read // Ensures that Output includes the final lines of a failed program.
 		close(p.exited)
@@ -227,6 +233,19 @@ func (p *Process) FutureOutput() func() string {
 	}
 }
 
+// AllowExit declares that the client is about to end the program. An exit that has already happened stays unexpected.
+func (p *Process) AllowExit() { p.isExitAllowed.Store(true) }
+
+// HasExitedUnasked reports whether the program has failed without an earlier call of AllowExit or Kill.
+func (p *Process) HasExitedUnasked() bool {
+	select {
+	case <-p.exited:
+		return p.hasExitedUnasked
+	default:
+		return false
+	}
+}
+
 // Stop closes standard input, which stops the program. Unlike SIGTERM, this does not make a node hand over its
 // messages. Stop kills the program after 5 seconds, and waits for the program to exit.
 func (p *Process) Stop() {
@@ -245,6 +264,7 @@ func (p *Process) Kill() bool {
 	case <-p.exited: // The process ID may have been reused.
 		return false
 	default:
+		p.AllowExit()
 		killProcessGroup(p.command.Process)
 		<-p.exited
 		return true

@@ -135,6 +135,7 @@ class Process:
         self._child_lock = threading.RLock()
         self._is_stopped = False
         self._replaced_monitor: ExitMonitor | None = None
+        self._unexpected_exits: list[str] = []
         self.respawn(command)
 
     def __repr__(self) -> str:
@@ -225,6 +226,7 @@ class Process:
     def kill(self) -> None:
         """Kills the program and waits for it to exit."""
         with self._child_lock:
+            self._allow_exit()
             self._kill_child()
             self._reap()
 
@@ -240,6 +242,26 @@ class Process:
         finally:
             self._replaced_monitor = None
             self._monitor.may_restart |= not self._is_ready
+
+    def _allow_exit(self) -> None:
+        """Declares that the client is about to end the child. An exit that has already happened stays unexpected."""
+        with self._child_lock:
+            self._record_exit()
+            self._must_keep_running = False
+
+    def _take_unexpected_exits(self) -> list[str]:
+        """Returns the cause and the last output of each unexpected exit since the previous call."""
+        with self._child_lock:
+            self._record_exit()
+            exits, self._unexpected_exits = self._unexpected_exits, []
+            return exits
+
+    def _record_exit(self) -> None:
+        # The program exits with status 0 only on request, for example after SIGTERM or when its standard input closes.
+        if self._is_ready and self._must_keep_running and self._child.poll():
+            self._must_keep_running = False
+            self._reader.join(_DRAIN_TIMEOUT_SECONDS)
+            self._unexpected_exits.append(self._monitor.describe())
 
     def _wait_for_exit(self, pid: int, timeout: float = 5.0) -> None:
         """Waits until the child with the given ID has exited or has been replaced, for at most ``timeout`` seconds."""
@@ -262,6 +284,7 @@ class Process:
         )
         self._pipe = cast(BufferedReader, self._child.stdout)
         self._is_ready = False
+        self._must_keep_running = True
         self._startup_output: deque[str] = deque(maxlen=_MAX_OUTPUT_LINES)  # Without the lines of earlier children.
         self._ready_or_exited = threading.Event()
         self._monitor = ExitMonitor(self._child, self.ready_message.get("name", ""))

@@ -1,7 +1,8 @@
 """pytest plugin that provides Peerster nodes and networks as fixtures (docs/guides/test-suites.md).
 
 The fixtures are session-scoped factories, so tests and fixtures of every scope can use them. A node or network stops
-together with the test, fixture or Hypothesis example that started it. The report of a failed test includes a timeline
+together with the test, fixture or Hypothesis example that started it. A test fails if one of its nodes exits
+unexpectedly or violates the protocol. The report of a failed test includes a timeline
 of each network with the paths of its trace and diagram, the recent output of each standalone node, and a command that
 reproduces the run. If the test has injected random faults, another command shrinks them. Hypothesis replays and
 shrinks its own examples, so its tests get neither command.
@@ -23,7 +24,7 @@ from pytest_peerster._digests import check_replay
 from pytest_peerster._failed_seeds import FailedSeeds
 from pytest_peerster._launcher import LAUNCHER, SHARED_LAUNCHER, find_launcher
 from pytest_peerster._options import OPTIONS, SHARED_SEED, add_options, read_options
-from pytest_peerster._owners import Owner, Owners
+from pytest_peerster._owners import Owner, Owners, fail_if_any
 from pytest_peerster._runs import (
     RUN_FIXTURE,
     find_reused_seeds,
@@ -142,13 +143,19 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> None:
         pyfuncitem.config.stash[_FACTORY].warm_up()
 
 
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_call(item: pytest.Item) -> None:
+    """Fails a test that has returned normally although one of its nodes has failed."""
+    fail_if_any(item.config.stash[_OWNERS].take_failures(item))
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_teardown(item: pytest.Item) -> Generator[None, object, object]:
     """Stops the test's resources after the teardown of its fixtures, which may still use them."""
     try:
         return (yield)
     finally:
-        item.config.stash[_OWNERS].end_test()
+        fail_if_any(item.config.stash[_OWNERS].end_test())
 
 
 @pytest.fixture(scope="session")
@@ -249,8 +256,11 @@ def pytest_runtest_makereport(
     is_end = call.when == "call" or (call.when == "setup" and report.failed)
     if is_end and (report.failed or expected) and (notice := check_replay(digests, expected)):
         setattr(report, _NOTICE_ATTRIBUTE, notice)
+    # A test that has failed or was skipped takes its nodes' failures, so that they do not also fail its teardown.
+    failures = item.config.stash[_OWNERS].take_failures(item) if call.excinfo and call.when != "teardown" else ""
     if report.failed and is_relevant:
-        sections = item.config.stash[_OWNERS].describe(owners, call.excinfo.value if call.excinfo else None)
+        sections = [("peerster, node failures", failures)] if failures else []
+        sections += item.config.stash[_OWNERS].describe(owners, call.excinfo.value if call.excinfo else None)
         seeds = {seed for owner in owners for seed in owner.seeds}
         if call.when == "call" and is_hypothesis_run:
             sections += _describe_default_seed(seeds)

@@ -17,6 +17,7 @@ from peerster._creation import Topology, build_create_request, server_command, s
 from peerster._credentials import Directory
 from peerster.sync._start import start_dedicated_server
 from pytest_peerster._digests import MAX_DIGESTS, Digest
+from pytest_peerster._failures import FailureCheck
 from pytest_peerster._options import Options
 from pytest_peerster._owners import Owner, Owners
 from pytest_peerster._runs import run_seeds
@@ -50,7 +51,7 @@ class Factory:
         node._default_timeout = _DEFAULT_TIMEOUT_SECONDS
         owned = Node(node.address, process=node.process)
         self._own(owner, owned)
-        node._before_close = owned._before_close
+        node._before_close, node._expected_exits = owned._before_close, owned._expected_exits
         return node
 
     def start_network(self, topology: Topology | None = None, **options: Any) -> Network:
@@ -62,6 +63,8 @@ class Factory:
         network = aio.Network._for_process(owned.process, owned.close)
         network._default_timeout = _DEFAULT_TIMEOUT_SECONDS
         network._before_close, owned._before_close = owned._before_close, None
+        network._before_delete = owned._before_delete
+        network._node_template._expected_exits = owned._node_template._expected_exits
         await network._bind(owned.name, owned.seed)
         return network
 
@@ -73,8 +76,10 @@ class Factory:
 
     def _own(self, owner: Owner, resource: Node | Network) -> None:
         """Assigns a resource to its owner, and collects what a report needs if the test closes the resource itself."""
+        check = FailureCheck(resource)
 
         def before_close(error: BaseException | None) -> None:
+            check.before_close()
             for digest in owner.digests:
                 if digest.network is resource:
                     digest.update(self._owners.digests(self._owners.item), self._options.digests)
@@ -82,6 +87,9 @@ class Factory:
                 self._owners.save_report(owner, resource, error)
 
         resource._before_close = before_close
+        if isinstance(resource, Network):
+            resource._before_delete = check.before_close
+        owner.checks.append(check)
         owner.add(resource)
 
     def _node_options(self, **overrides: Any) -> dict[str, Any]:

@@ -20,6 +20,7 @@ from pytest_peerster._digests import MAX_DIGESTS, Digest
 
 if TYPE_CHECKING:
     from peerster import Network, Node
+    from pytest_peerster._failures import FailureCheck
 
 
 class Owner:
@@ -30,6 +31,7 @@ class Owner:
         is_reported: False for the examples that Hypothesis runs while it searches and shrinks.
         digests: The digests of the first networks, in the order of creation. The examples of Hypothesis are not
             checked, because a replay runs other examples.
+        checks: One check for each resource, including the closed resources.
         network_seeds: The seed of each network, in the order of creation.
         seeds: The seeds in use that ``--peerster-seed`` would override.
         described: The resources whose diagnostics have already been saved.
@@ -40,6 +42,7 @@ class Owner:
     def __init__(self, *, is_shared: bool = False, is_reported: bool = True) -> None:
         self.is_shared, self.is_reported = is_shared, is_reported
         self.digests: list[Digest] = []
+        self.checks: list[FailureCheck] = []
         self.network_seeds: list[int] = []
         self.resources: list[Node | Network] = []
         self.described: list[Node | Network] = []
@@ -64,13 +67,32 @@ class Owner:
         sections = [section for each in shown for section in describe_failure(each, trace_directory, error)]
         return [*self.saved_sections, *sections]
 
-    def end(self) -> None:
+    def take_failures(self) -> str:
+        """Describes the unexpected exits and protocol violations since the previous call, if there are any."""
+        if not self.checks:
+            return ""
+        from pytest_peerster._failures import describe_failures
+
+        return describe_failures(self.checks)
+
+    def end(self) -> str:
+        """Stops the resources. Returns the result of ``take_failures`` for the rest of their lives."""
         self._has_ended = True
         resources, self.resources = self.resources, []
         with ExitStack() as stack:
             for resource in resources:
                 resource._before_close = None
                 stack.callback(resource.close)
+            for check in self.checks:
+                check.before_close()
+        failures, self.checks = self.take_failures(), []
+        return failures
+
+
+def fail_if_any(failures: str) -> None:
+    """Fails the current test with a result of ``Owner.take_failures``, unless the result is empty."""
+    if failures:
+        pytest.fail(failures, pytrace=False)
 
 
 class Owners:
@@ -88,9 +110,14 @@ class Owners:
     def begin_test(self, item: pytest.Item) -> None:
         self.item, self._test = item, Owner()
 
-    def end_test(self) -> None:
-        self._test.end()
+    def end_test(self) -> str:
+        """Returns the result of ``Owner.end``."""
         self._test.saved_sections.clear()
+        return self._test.end()
+
+    def take_failures(self, item: pytest.Item) -> str:
+        """Returns the results of ``Owner.take_failures`` for all resources that the current test can use."""
+        return "\n".join(filter(None, [owner.take_failures() for owner in self.of_test(item)]))
 
     @contextmanager
     def fixture_setup(self, request: pytest.FixtureRequest) -> Iterator[None]:
@@ -98,7 +125,7 @@ class Owners:
         if not owner.is_shared:
             owner.seeds = self._test.seeds  # The report of a failed teardown needs the seeds of ended fixtures.
         # Finalizers run in reverse order, so the fixture's own teardown can still use the resources.
-        request.addfinalizer(lambda: self._fixtures.pop(request).end())
+        request.addfinalizer(lambda: fail_if_any(self._fixtures.pop(request).end()))
         self._in_setup.append(owner)
         try:
             yield
@@ -146,9 +173,12 @@ class Owners:
         test.has_examples = True
 
         def end_example() -> None:
-            if example.is_reported and (error := sys.exc_info()[1]) is not None:
+            error, failures = sys.exc_info()[1], example.take_failures()
+            if example.is_reported and (error is not None or failures):
                 test.saved_sections += self.describe([example], error)
             example.end()
+            if error is None and failures:
+                raise AssertionError(failures)  # fail_if_any would hide the example that Hypothesis attaches as a note.
 
         hypothesis.cleanup(end_example)
         return example

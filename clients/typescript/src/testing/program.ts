@@ -50,6 +50,8 @@ interface Run {
   readonly firstLine: number;
   /** The reason why the process could not be created, if any. */
   spawnError?: Error;
+  /** True from the ready line until the client asks the process to exit. */
+  mustKeepRunning?: boolean;
 }
 
 /**
@@ -68,6 +70,8 @@ export class Program implements AsyncDisposable {
   readonly output: string[] = [];
   /** @internal Total number of output lines, including the lines that `output` no longer contains. */
   lineCount = 0;
+  /** @internal The cause and the last output of each unexpected exit. */
+  readonly unexpectedExits: string[] = [];
   private readonly command = findCommand();
   private readonly cwd: string;
   private readonly env: NodeJS.ProcessEnv;
@@ -110,6 +114,7 @@ export class Program implements AsyncDisposable {
     const { run } = this;
     const line = await Promise.race([run.readyLine, run.exited, delay(READY_TIMEOUT_MS)]);
     if (line !== undefined) {
+      run.mustKeepRunning = true;
       this.setReferenced(false);
       const ready = JSON.parse(line) as ReadyLine;
       run.monitor.nodeName = ready['name'];
@@ -138,6 +143,11 @@ export class Program implements AsyncDisposable {
   async awaitExit(): Promise<void> {
     this.setReferenced(true);
     await Promise.race([this.run.exited, delay(STOP_TIMEOUT_MS)]);
+  }
+
+  /** @internal Declares that the client is about to end the process. An exit that has already happened stays unexpected. */
+  allowExit(): void {
+    if (this.pid !== undefined) this.run.mustKeepRunning = false;
   }
 
   /** Sends SIGKILL and waits for the process to exit. Keeps the directory for {@link Program.restart}. */
@@ -169,6 +179,7 @@ export class Program implements AsyncDisposable {
 
   private async killProcess(): Promise<void> {
     this.setReferenced(true);
+    this.allowExit();
     this.run.child.kill('SIGKILL');
     requireRealNextTick();
     await this.run.exited;
@@ -200,6 +211,10 @@ export class Program implements AsyncDisposable {
     });
     const run: Run = { child, readyLine, exited, monitor, firstLine: this.lineCount };
     child.once('error', (error) => this.recordLine((run.spawnError = error).message)); // A `close` event follows.
+    child.once('close', (status) => {
+      // The program exits with status 0 only on request, for example after SIGTERM or when its standard input closes.
+      if (run.mustKeepRunning === true && status !== 0) this.unexpectedExits.push(monitor.describe() as string);
+    });
     return run;
   }
 

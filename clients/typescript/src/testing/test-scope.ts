@@ -2,6 +2,7 @@ import { invalidStateError } from '../errors.js';
 import { Network } from '../network.js';
 import type { Node } from '../node.js';
 import { describeFailure } from './describe-failure.js';
+import { describeNodeFailures, FailureCheck } from './failure-check.js';
 import type { ReplayCheck } from './replay-check.js';
 import { startSharedNetwork } from './shared-server.js';
 import type { Started, StartNetworkOptions } from './start.js';
@@ -15,6 +16,7 @@ export class TestScope {
   readonly seeds = new Set<number>();
   /** The open clients, each with the number of lines that its process had printed before the test used it. */
   private readonly clients = new Map<Started<Node | Network>, number>();
+  private readonly failureChecks: FailureCheck[] = [];
   private isClosed = false;
 
   /**
@@ -59,14 +61,26 @@ export class TestScope {
       throw invalidStateError('the test has already ended; await startNetwork and startNode within the test');
     }
     this.clients.set(client, client.program.lineCount);
+    const failureCheck = new FailureCheck(client);
+    this.failureChecks.push(failureCheck);
     const close = client.close.bind(client);
-    if (client instanceof Network) this.check?.add(client);
+    if (client instanceof Network) {
+      this.check?.add(client);
+      const remove = client.delete.bind(client);
+      client.delete = (options) => failureCheck.beforeClose().then(() => remove(options));
+    }
     client.close = async () => {
       this.clients.delete(client);
+      await failureCheck.beforeClose();
       if (client instanceof Network && !this.isClosed) await this.check?.take(client);
       return close();
     };
     return client;
+  }
+
+  /** Describes the unexpected exits and protocol violations since the previous call, or returns an empty string. */
+  takeFailures(): Promise<string> {
+    return describeNodeFailures(this.failureChecks);
   }
 
   /** Excludes the process output so far from {@link TestScope.describe}. */

@@ -17,10 +17,12 @@ const { runs } = settings;
 
 /** Owns the networks that outlive a test. */
 const suiteScope = new TestScope(0);
+let runningTestCount = 0;
 
 /**
  * Starts a network for several tests, in `beforeAll` or in a file-scoped fixture. The network uses the same server, seed
- * and engine as the `startNetwork` fixture, but you must close it yourself.
+ * and engine as the `startNetwork` fixture, but you must close it yourself. If one of its nodes exits unexpectedly, the
+ * current test fails, or else `close` rejects.
  *
  * @example
  * ```ts
@@ -30,10 +32,17 @@ const suiteScope = new TestScope(0);
  * });
  * ```
  */
-export function startNetwork(options: StartNetworkOptions = {}): Promise<Started<Network>> {
+export async function startNetwork(options: StartNetworkOptions = {}): Promise<Started<Network>> {
   if (runs > 1)
     warnOnce('PEERSTER_TEST_RUNS does not vary the seed of a network that tests share; use the startNetwork fixture');
-  return suiteScope.startNetwork(options);
+  const network = await suiteScope.startNetwork(options);
+  const close = network.close.bind(network);
+  network.close = async () => {
+    await close();
+    // A hook or a test without the fixtures may have caused a failure that no test has reported.
+    if (runningTestCount === 0) failIfAny(await suiteScope.takeFailures());
+  };
+  return network;
 }
 
 /** The fixtures that {@link test} provides. */
@@ -54,6 +63,9 @@ export interface PeersterFixtures {
  *
  * The networks of a test process share one server. The variables PEERSTER_TEST_ENGINE and PEERSTER_TEST_SEED set their
  * engine and seed, and PEERSTER_TEST_RUNS runs each test that uses `startNetwork` with that many seeds.
+ *
+ * A test fails if one of its nodes exits unexpectedly (see `Node.expectExit`), or if an external node violates the
+ * protocol.
  *
  * If a test fails, the fixtures append the output of `describeFailure` and a replay command to its error, and write
  * the trace of each network to a temporary directory. A network that the test has closed, for example with
@@ -90,8 +102,14 @@ async function provideScope(task: TestContext['task'], use: (scope: TestScope) =
   // A task keeps the errors of its earlier repetitions.
   const earlierErrorCount = task.result?.errors?.length ?? 0;
   suiteScope.skipOutput();
+  runningTestCount++;
   await use(scope);
-  const error = task.result?.errors?.slice(earlierErrorCount).at(-1);
+  runningTestCount--;
+  const failures = [await suiteScope.takeFailures(), await scope.takeFailures()].filter(Boolean).join('\n');
+  const ownError = task.result?.errors?.slice(earlierErrorCount).at(-1);
+  if (ownError !== undefined && failures !== '') appendToError(ownError, failures);
+  const nodeError = ownError === undefined && failures !== '' ? new Error(failures) : undefined;
+  const error = ownError ?? nodeError;
   const notice = error !== undefined || check.expected.length > 0 ? await check.finish() : '';
   // Some reporters hide the console output of a test that passes.
   if (notice !== '') process.stderr.write(`peerster: ${task.name}: ${notice}\n`);
@@ -107,6 +125,13 @@ async function provideScope(task: TestContext['task'], use: (scope: TestScope) =
       appendToError(error, `to shrink this run: ${formatShrinkTestCommand(check.shrinkPrefix, command)}`);
   }
   await scope.close();
+  if (nodeError !== undefined) throw nodeError;
+  // This process may learn of a recent exit only while it stops the node.
+  if (error === undefined) failIfAny(await scope.takeFailures());
+}
+
+function failIfAny(failures: string): void {
+  if (failures !== '') throw new Error(failures);
 }
 
 /**

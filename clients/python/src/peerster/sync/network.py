@@ -104,6 +104,7 @@ class Network:
         self.rpc = self._node_template._network_rpc
         self._release: Callable[[], None] | None = None
         self._before_close: Callable[[BaseException | None], None] | None = None
+        self._before_delete: Callable[[], None] | None = None
         self._closed = False
         self._close_lock = Lock()
         self._wait_checks: set[Callable[[str], None]] = set()  # One for each loop with applications in virtual time.
@@ -337,6 +338,8 @@ class Network:
 
     def delete(self) -> None:
         """Deletes the network and stops its nodes. The server keeps running."""
+        if self._before_delete is not None:
+            run_blocking(self._before_delete)
         self._call(self.rpc.DeleteNetwork, pb.DeleteNetworkRequest(network=self.name))
 
     def add_node(

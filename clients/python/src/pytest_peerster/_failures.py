@@ -1,0 +1,76 @@
+"""Finds the nodes that have exited unexpectedly or have violated the protocol, so that their test fails."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from peerster import Network, Node, PeersterError
+from peerster.v1alpha import network_pb2 as pb
+
+_TIMEOUT_SECONDS = 5.0
+_ALL_NODES = "*"
+_EXIT_ADVICE = "If the test expects an exit, call expect_exit() on that node."
+
+
+class NodeFailure(NamedTuple):
+    """An unexpected exit or a protocol violation."""
+
+    node: str
+    description: str
+    is_exit: bool = True
+
+
+class FailureCheck:
+    """Reports each failure of a node or network once, so that a shared network fails only one test."""
+
+    def __init__(self, resource: Node | Network) -> None:
+        self._resource: Node | Network | None = resource
+        self._expected_exits = (resource if isinstance(resource, Node) else resource._node_template)._expected_exits
+        self._seen: set[NodeFailure] = set()
+        self._pending: list[NodeFailure] = []
+
+    def before_close(self) -> None:
+        """Collects the failures of a network for the last time. The process of a node keeps its exits after it stops."""
+        if isinstance(self._resource, Network):
+            self._collect()
+            self._resource = None
+
+    def take(self) -> list[NodeFailure]:
+        """Returns the failures since the previous call, except the exits that the test expects."""
+        self._collect()
+        failures, self._pending = self._pending, []
+        return [each for each in failures if not (each.is_exit and self._expected_exits & {each.node, _ALL_NODES})]
+
+    def _collect(self) -> None:
+        resource = self._resource
+        if isinstance(resource, Node) and resource.process is not None:
+            self._pending += [NodeFailure(resource.name, text) for text in resource.process._take_unexpected_exits()]
+        elif isinstance(resource, Network):
+            failures = [each for each in _list_failures(resource) if each not in self._seen]
+            self._seen.update(failures)
+            self._pending += failures
+
+
+def _list_failures(network: Network) -> list[NodeFailure]:
+    failures: list[NodeFailure] = []
+    request = pb.ListNodeFailuresRequest(network=network.name)
+    try:
+        while True:
+            page = network._call(network.rpc.ListNodeFailures, request, _TIMEOUT_SECONDS)
+            for each in page.failures:
+                failures.append(NodeFailure(each.node, each.description, each.kind == pb.NODE_FAILURE_KIND_EXIT))
+            if not page.next_page_token:
+                break
+            request.page_token = page.next_page_token
+    except PeersterError as error:
+        if error.reason != "UNKNOWN_NETWORK":
+            failures.append(NodeFailure(_ALL_NODES, f'cannot check the nodes ("*") of {network.name}: {error}'))
+    return failures
+
+
+def describe_failures(checks: Iterable[FailureCheck]) -> str:
+    """Takes the new failures from the checks. Returns the text that fails a test, or an empty string."""
+    failures = [failure for check in checks for failure in check.take()]
+    advice = [_EXIT_ADVICE] if any(each.is_exit for each in failures) else []
+    return "\n".join([*(each.description for each in failures), *advice])

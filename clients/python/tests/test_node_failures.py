@@ -1,0 +1,144 @@
+"""Tests that a test fails if and only if one of its nodes exits unasked or violates the protocol."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+pytestmark = pytest.mark.slow
+
+PROGRAM = Path(__file__).parents[3] / "test/fixtures/stdio-node/node.mjs"
+
+HEADER = f"""
+import asyncio, contextlib, os, signal, time
+import pytest
+from peerster import ExternalProgram, PeersterError
+
+def with_fault(fault):
+    return dict(nodes=2, external=ExternalProgram(node=f"node {PROGRAM} --fault {{fault}}", interface="stdio"))
+
+def crash(node):
+    with contextlib.suppress(PeersterError):
+        node.send("fatal")
+
+def await_exit(node):
+    while node.process.is_running:
+        time.sleep(0.01)
+"""
+
+
+def run_suite(pytester: pytest.Pytester, source: str) -> str:
+    """Checks that the name of each test states its outcome, and returns the output."""
+    pytester.makepyfile(HEADER + source)
+    result = pytester.runpytest_inprocess("-v")
+    result.assert_outcomes(failed=source.count("def test_fails"), passed=source.count("def test_passes"))
+    result.stdout.no_re_match_line(r".*::(test_fails.* PASSED|test_passes.* FAILED)")
+    return result.stdout.str()
+
+
+def test_exit_of_a_program_fails_the_test_whatever_the_test_does_afterward(pytester: pytest.Pytester) -> None:
+    source = """
+@pytest.fixture
+def crashed(peerster_network):
+    network = peerster_network(**with_fault("crash-on-publish"))
+    crash(network["n2"])
+    return network
+
+def test_fails_after_a_restart(crashed): crashed.restart("*")
+def test_fails_after_a_close(crashed): crashed.close()
+def test_fails_after_a_deletion(crashed): crashed.delete()
+def test_fails_if_another_node_may_exit(crashed): crashed["n1"].expect_exit()
+def test_fails_only_once(crashed): assert False
+def test_passes_if_all_nodes_may_exit(crashed): crashed["*"].expect_exit()
+def test_passes_if_the_node_may_exit(crashed):
+    crashed.close()
+    crashed["n2"].expect_exit()
+"""
+    output = run_suite(pytester, source)
+    assert "at 0.000 s, n2 crashed: Error: the planted bug" in output
+    assert output.count("\nIf the test expects an exit, call expect_exit() on that node.") == 5
+
+
+def test_exit_of_a_standalone_node_fails_the_test_unless_it_was_requested(pytester: pytest.Pytester) -> None:
+    source = """
+def test_fails_after_a_restart(peerster_node):
+    os.kill((node := peerster_node("alice")).process.pid, signal.SIGKILL)
+    await_exit(node)
+    node.restart()
+
+def test_passes_if_the_node_may_exit(peerster_node):
+    os.kill((node := peerster_node()).process.pid, signal.SIGKILL)
+    node.expect_exit()
+
+def test_passes_after_requested_stops(peerster_node):
+    (node := peerster_node(peers="127.0.0.1:9", flags=["--set=drainTimeout=100ms"])).kill()
+    node.restart()
+    node.send("lost")
+    with pytest.raises(PeersterError, match="HANDOVER_FAILED"):
+        node.shutdown()
+    await_exit(node)
+    node.restart()
+    os.kill(node.process.pid, signal.SIGTERM)
+    await_exit(node)
+"""
+    assert 'node "alice" has exited with signal SIGKILL' in run_suite(pytester, source)
+
+
+def test_exit_fails_one_test_of_a_shared_network_an_asyncio_test_and_an_example(pytester: pytest.Pytester) -> None:
+    source = """
+from hypothesis import given, settings, strategies
+
+@pytest.fixture(scope="module")
+def shared(peerster_network):
+    return peerster_network(**with_fault("crash-on-publish"))
+
+def test_passes_before_the_exit(shared): pass
+def test_fails_during_the_exit(shared): crash(shared["n2"])
+def test_passes_after_the_exit(shared): pass
+
+async def crash_with_asyncio(start):
+    async with await start(**with_fault("crash-on-publish")) as network:
+        with contextlib.suppress(PeersterError):
+            await network["n2"].send("fatal")
+        return network["n2"]
+
+def test_fails_with_asyncio(peerster_aio_network): asyncio.run(crash_with_asyncio(peerster_aio_network))
+def test_passes_with_asyncio(peerster_aio_network): asyncio.run(crash_with_asyncio(peerster_aio_network)).expect_exit()
+
+@settings(deadline=None, database=None)
+@given(is_fatal=strategies.booleans())
+def test_fails_in_an_example(peerster_network, is_fatal):
+    network = peerster_network(**with_fault("crash-on-publish"))
+    if is_fatal:
+        crash(network["n2"])
+"""
+    assert "is_fatal=True" in run_suite(pytester, source)
+
+
+def test_protocol_violation_and_exit_of_the_server_fail_the_test(pytester: pytest.Pytester) -> None:
+    source = """
+def test_fails_after_a_violation(peerster_network):
+    network = peerster_network(**with_fault("ids-start-at-0"))
+    crash(network["n1"])
+    network.advance(2)
+
+def test_fails_without_its_server(peerster_network):
+    os.kill(peerster_network().process.pid, signal.SIGKILL)
+"""
+    output = run_suite(pytester, source)
+    assert "protocol violation " in output
+    assert "the network server has exited with signal SIGKILL" in output
+
+
+def test_exit_during_the_teardown_is_an_error(pytester: pytest.Pytester) -> None:
+    source = """
+@pytest.fixture
+def network(peerster_network):
+    yield (network := peerster_network(**with_fault("crash-on-publish")))
+    crash(network["n2"])
+
+def test_nothing(network): pass
+"""
+    pytester.makepyfile(HEADER + source)
+    pytester.runpytest_inprocess().assert_outcomes(passed=1, errors=1)
