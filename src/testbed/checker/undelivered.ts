@@ -50,7 +50,7 @@ export type FileLookup = (node: string, metahash: string) => Promise<'all' | 'so
 
 /** Time after the last block for which a download without outstanding requests counts as active, in milliseconds. */
 const ACTIVE_TIME_MS = 1_000;
-/** Time after a node's last transmission during which a packet at that node counts as queued, in milliseconds. */
+/** Time after the round trip of a node's last packet during which another packet counts as queued, in milliseconds. */
 const MAX_QUEUED_TIME_MS = 1_000;
 
 /** Diagnoses private messages and downloads in the current state of a network. */
@@ -180,7 +180,9 @@ export class UnicastDiagnoser {
     const [subject, to] = [flow.kind === 'dataReply' ? 'the reply' : 'the request', this.nameOf(hop.to)];
     if (hop.fate === 'dropped')
       return { ...diagnoseLoss(hop, `${subject} was lost`, from, to), path, link: { a: from, b: to } };
-    if (this.engine.time.now - hop.arrivesAt > MAX_QUEUED_TIME_MS) return diagnosis;
+    // The next packet may wait for the acknowledgment of this hop, which needs about as long as the hop to return.
+    const acknowledgedAt = hop.arrivesAt + (hop.arrivesAt - hop.sentAt);
+    if (this.engine.time.now - acknowledgedAt > MAX_QUEUED_TIME_MS) return diagnosis;
     return { status: 'in-flight', path, cause: `${subject} is probably queued at ${from}` };
   }
 

@@ -110,10 +110,12 @@ describe('a relay that does not forward a repeated request', () => {
     return { engine, time, diagnose };
   }
 
-  test('has a route until a second after the first copy has arrived', async () => {
+  test('has a route until a second after the round trip of the first copy', async () => {
     const { time, diagnose } = repeatRequest(500);
     expect(await diagnose()).toMatchObject({ status: 'in-flight' });
     time.now = 2_000;
+    expect(await diagnose()).toMatchObject({ path: ['a', 'b', 'c'] });
+    time.now = 2_020;
     expect(await diagnose()).toMatchObject({ status: 'no-route', path: ['a', 'b'] });
   });
 

@@ -177,15 +177,22 @@ describe('Explain with overlapping retransmissions', { tags: ['slow'] }, () => {
     'loss, duplication and reordering': [LOSS, DUPLICATION, delay(0, 500)],
   };
 
-  /** Downloads a file, and returns the results of Explain after each progress event and 10 s after the download. */
+  /** Downloads a file, and returns the results of Explain every 250 ms and 10 s after the download. */
   async function explainDownload(faults: keyof typeof FAULTS, seed: number) {
     const { networks, node, share } = await startLine({ seed: BigInt(seed) });
     const metahash = await share();
     await networks.addFaults({ faults: FAULTS[faults].map((kind) => ({ kind })) });
     const explain = async () => (await networks.explain({ download: { node: 'n1', metahash } })).deliveries;
     const deliveries = [];
-    for await (const _ of node('n1').downloadFile({ metahash, name: 'a.txt', sources: ['n4'] }))
+    // Without a speed, the call would run the download to its end. At this speed, the clock does not move.
+    await networks.setSpeed({ speed: 1e-9 });
+    for await (const _ of node('n1').downloadFile({ metahash, name: 'a.txt', sources: ['n4'] })) break;
+    await networks.setSpeed({ speed: 0 });
+    for (let step = 0, isDone = false; step < 1_000 && !isDone; step++) {
+      await networks.advance({ duration: toDuration(250) });
       deliveries.push(...(await explain()));
+      isDone = (await node('n1').listFiles({})).files.some((file) => file.storedChunkCount === 3n);
+    }
     await networks.advance({ duration: toDuration(10_000) });
     return [...deliveries, ...(await explain())];
   }
@@ -195,6 +202,7 @@ describe('Explain with overlapping retransmissions', { tags: ['slow'] }, () => {
       "omits no node from a download's path under %s",
       async (faults) => {
         const deliveries = await explainDownload(faults, seed);
+        expect(deliveries.length, replayHint(seed)).toBeGreaterThan(1);
         for (const { path } of deliveries) expect(path, replayHint(seed)).toEqual(ROUND_TRIP.slice(0, path.length));
         expect(deliveries.at(-1)?.path, replayHint(seed)).toEqual(ROUND_TRIP);
       },
