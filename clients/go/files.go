@@ -114,6 +114,9 @@ type Download struct {
 // Download starts downloading the file with the given metahash into the node's downloads directory, under name. The
 // sources are node names. Without sources, the node uses the results of its earlier searches, and the call fails with
 // reason NO_SOURCE if there are none.
+//
+// In virtual time without a speed, Download returns when the download has ended. To interrupt the download, schedule a
+// fault before the call, for example in the timeline of a network file.
 func (n *Node) Download(ctx context.Context, metahash, name string, sources ...string) (*Download, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stream, err := n.RPC.DownloadFile(ctx, &pb.DownloadFileRequest{Metahash: metahash, Name: name, Sources: sources})
@@ -141,7 +144,7 @@ func (n *Node) DeleteFile(ctx context.Context, metahash, name string) error {
 }
 
 // Progress returns a single-use iterator that yields about four updates per second until the download completes or
-// fails. An emulated network advances during the iteration.
+// fails.
 func (d *Download) Progress() iter.Seq2[*pb.DownloadProgress, error] {
 	return func(yield func(*pb.DownloadProgress, error) bool) {
 		defer d.cancel(errLeftLoop)
@@ -183,7 +186,8 @@ type Search struct {
 
 // Search starts a search for files on other nodes whose names contain one of the keywords. The budget is the maximum
 // number of nodes to query. With a budget of 0, the search widens until it has two full matches or has reached every
-// node. In the course mode, it stops at a budget of 32.
+// node. In the course mode, it stops at a budget of 32. In virtual time without a speed, Search returns when the search
+// has ended.
 //
 // Search fails with codes.InvalidArgument if there are no keywords, and with reason TOO_MANY_SEARCHES if 64 searches
 // are running.
@@ -199,7 +203,7 @@ func (n *Node) Search(ctx context.Context, budget uint64, keywords ...string) (*
 }
 
 // Matches returns a single-use iterator that yields matches until the search ends. A match is yielded again when its
-// set of chunks changes. An emulated network advances during the iteration.
+// set of chunks changes.
 func (s *Search) Matches() iter.Seq2[*pb.SearchMatch, error] {
 	return func(yield func(*pb.SearchMatch, error) bool) {
 		defer s.cancel(errLeftLoop)

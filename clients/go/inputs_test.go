@@ -169,6 +169,7 @@ func TestFailedDownloadRepeatsItsError(t *testing.T) {
 	t.Parallel()
 	ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 2))
 	node, metahash := network.Node("n1"), strings.Repeat("ab", 32)
+	check(t, network.SetSpeed(ctx, 0.001)) // Without a speed, the download would end before it could be canceled.
 	download := must(node.Download(ctx, metahash, "copy", "n2"))(t)
 	check(t, node.CancelDownload(ctx, metahash))
 	for range 2 {

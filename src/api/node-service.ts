@@ -65,10 +65,15 @@ export function createNodeService(
   };
 }
 
-/** Drains the node, and closes it in the next event-loop iteration, so that the response is sent first. */
+/**
+ * Drains and closes the node. A real node closes in the next event-loop iteration, so that the response is sent first.
+ * An emulated node closes before the response, because its departure from a cluster advances virtual time, and the
+ * caller's next command would race with the clock.
+ */
 async function shutdown({ control }: ServiceContext): Promise<ShutdownResponse> {
   const report = await control.drain();
-  setImmediate(() => void control.leave());
+  if (control.clock.isVirtual) await control.leave();
+  else setImmediate(() => void control.leave());
   checkDrainReport(report);
   return {};
 }

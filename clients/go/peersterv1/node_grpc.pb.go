@@ -167,7 +167,7 @@ type NodeServiceClient interface {
 	//
 	// The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
 	// the call does not stop the search. Use CancelSearch to stop the search, or call SearchFiles with `search_id` to
-	// receive its results again.
+	// receive its results again. In virtual time without a speed, the first response is sent when the search has ended.
 	//
 	// Fails with INVALID_ARGUMENT if a new search has no keywords, and with NOT_FOUND if the search ID is unknown. See
 	// SearchFilesRequest for the error reasons.
@@ -200,7 +200,8 @@ type NodeServiceClient interface {
 	//
 	// The stream returns `started`, then `progress` about four times per second, and finally `file`. Canceling the call
 	// does not stop the download. Use CancelDownload to stop the download, or repeat the request to follow its progress
-	// again. The node keeps the chunks of a failed download, so a retry resumes the download.
+	// again. The node keeps the chunks of a failed download, so a retry resumes the download. In virtual time without a
+	// speed, the first response is sent when the download has ended, and unchanged progress is not repeated.
 	//
 	// Fails with NOT_FOUND if no node is known to have the file, and with DEADLINE_EXCEEDED if the sources stop
 	// responding. See DownloadFileRequest for details and other errors.
@@ -246,7 +247,8 @@ type NodeServiceClient interface {
 	//
 	// The node stops accepting messages and hands over the messages that no remaining neighbor has. The call returns when
 	// the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
-	// failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
+	// failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope. In
+	// virtual time, the call returns when the node has also left its cluster and stopped.
 	//
 	// Fails with DATA_LOSS if a message that was sent through this node may have no other copy. See ShutdownRequest for
 	// details.
@@ -701,7 +703,7 @@ type NodeServiceServer interface {
 	//
 	// The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
 	// the call does not stop the search. Use CancelSearch to stop the search, or call SearchFiles with `search_id` to
-	// receive its results again.
+	// receive its results again. In virtual time without a speed, the first response is sent when the search has ended.
 	//
 	// Fails with INVALID_ARGUMENT if a new search has no keywords, and with NOT_FOUND if the search ID is unknown. See
 	// SearchFilesRequest for the error reasons.
@@ -734,7 +736,8 @@ type NodeServiceServer interface {
 	//
 	// The stream returns `started`, then `progress` about four times per second, and finally `file`. Canceling the call
 	// does not stop the download. Use CancelDownload to stop the download, or repeat the request to follow its progress
-	// again. The node keeps the chunks of a failed download, so a retry resumes the download.
+	// again. The node keeps the chunks of a failed download, so a retry resumes the download. In virtual time without a
+	// speed, the first response is sent when the download has ended, and unchanged progress is not repeated.
 	//
 	// Fails with NOT_FOUND if no node is known to have the file, and with DEADLINE_EXCEEDED if the sources stop
 	// responding. See DownloadFileRequest for details and other errors.
@@ -780,7 +783,8 @@ type NodeServiceServer interface {
 	//
 	// The node stops accepting messages and hands over the messages that no remaining neighbor has. The call returns when
 	// the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
-	// failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
+	// failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope. In
+	// virtual time, the call returns when the node has also left its cluster and stopped.
 	//
 	// Fails with DATA_LOSS if a message that was sent through this node may have no other copy. See ShutdownRequest for
 	// details.

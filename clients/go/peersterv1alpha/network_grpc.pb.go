@@ -8,7 +8,10 @@
 //
 // Network time is the time since a network was created, expressed as a google.protobuf.Duration. On an emulated
 // network, this time is virtual. Virtual time advances only while a call is waiting (for example Advance, RunUntil,
-// AwaitConverged or AwaitRumors), unless SetSpeed has set a constant rate. gRPC deadlines always use real time.
+// AwaitConverged or AwaitRumors), unless SetSpeed has set a constant rate. Without such a rate, a call responds only
+// after it has stopped waiting, so the clock stands still when the response arrives, unless another call is waiting.
+// DownloadFile and SearchFiles therefore run to their end before they send their first response. To interrupt them,
+// schedule a fault with RunTimeline before the call. gRPC deadlines always use real time.
 //
 // A WatchRumors stream never advances virtual time, so a client calls ListMessages with `wait_timeout` before each
 // read. To wait for best-effort messages too, which are in no log, open each stream with the metadata

@@ -555,7 +555,7 @@ export class Node implements AsyncDisposable {
 
   /**
    * Searches other nodes for files whose names contain any of the keywords. The search starts when the iteration
-   * starts.
+   * starts. In virtual time without a speed, the first match is yielded when the search has ended.
    *
    * @param options - `budget` is the maximum number of nodes to reach. By default, the search widens until it has
    *   two full matches or has reached every node. In the course mode, it stops at a budget of 32.
@@ -594,7 +594,8 @@ export class Node implements AsyncDisposable {
 
   /**
    * Downloads a file into the node's downloads directory. The download starts when you iterate over the result or call
-   * its `file` method.
+   * its `file` method. In virtual time without a speed, the first progress report is yielded when the download has
+   * ended. To interrupt the download, schedule a fault before it starts, for example in the timeline of a network file.
    *
    * @param metahash - The file's metahash, as 64 hexadecimal digits.
    * @param name - File name under which to store the download.

@@ -55,6 +55,7 @@ import { withDestinationCheck } from './destination-check.js';
 import { runEventLoop, withLoopSupport } from './event-loop/run-event-loop.js';
 import { getFailureReport } from './failure-report/report.js';
 import { withTracedSends } from './failure-report/traced-sends.js';
+import { withHeldResponses } from './held-responses.js';
 import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
 import { withLastingPolls } from './long-polls.js';
 import { addLinks, addNodes, applyNodeCommand, removeLinks, restartNodes } from './methods/commands.js';
@@ -302,9 +303,10 @@ export function createNetworkApi(networks: NetworkRegistry, shutdownSignal: Abor
     ...nodeMethods.map((method) => (method.path === SEND_MESSAGE ? withRouteAnnouncement(method, networks) : method)),
   ];
   for (const method of methods) methodsByPath.set(method.path, method);
-  return methods.map((method) =>
-    withLoopSupport(method, (request, call) => findAffectedNetwork(networks, method.path, request, call)),
-  );
+  return methods.map((method) => {
+    const find = (request: Uint8Array, call: CallContext) => findAffectedNetwork(networks, method.path, request, call);
+    return withHeldResponses(withLoopSupport(method, find), find);
+  });
 }
 
 /** Returns the network whose clock or nodes a call can change. The method itself reports an invalid request. */

@@ -112,10 +112,7 @@ export function withLoopSupport(
       const hosted = findNetwork(request as Uint8Array, context);
       const release = isWait ? hosted?.engine.time.drive?.() : undefined;
       try {
-        for await (const response of method.call(request, context)) {
-          if (!method.responseStream) release?.();
-          yield response;
-        }
+        yield* method.call(request, context);
       } finally {
         release?.();
         if (hosted !== undefined && hosted.eventLoopCount > 0)

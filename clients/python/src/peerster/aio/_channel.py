@@ -266,10 +266,10 @@ class Stream(AsyncIterator[Out], Generic[Out]):
             if _has_content(response):
                 return response
 
-    async def first(self) -> Out:
+    async def first(self, timeout: float | None = CALL_TIMEOUT_SECONDS) -> Out:
         """Returns the response that confirms the subscription. Closes the stream on failure."""
         try:
-            return await self.read(Deadline(CALL_TIMEOUT_SECONDS))
+            return await self.read(Deadline(timeout))
         except BaseException:
             self.close()
             raise

@@ -32,7 +32,7 @@ class Download(ItemStream[DownloadProgress]):
     @classmethod
     async def _open(cls, stub: NodeStub, metadata: Metadata, request: pb.DownloadFileRequest) -> Download:
         responses = Stream.open(stub.DownloadFile, request, metadata)
-        await responses.first()
+        await responses.first(timeout=None)  # In virtual time, the whole download precedes the first response.
         return cls(responses)
 
     async def _accept(self, response: pb.DownloadFileResponse) -> None:

@@ -33,7 +33,8 @@ class Search(ItemStream[SearchMatch]):
     @classmethod
     async def _open(cls, stub: NodeStub, metadata: Metadata, request: pb.SearchFilesRequest) -> Search:
         responses = Stream.open(stub.SearchFiles, request, metadata)
-        return cls(stub, metadata, (await responses.first()).started.search_id, responses)
+        first = await responses.first(timeout=None)  # In virtual time, the whole search precedes the first response.
+        return cls(stub, metadata, first.started.search_id, responses)
 
     async def _accept(self, response: pb.SearchFilesResponse) -> None:
         if response.WhichOneof("event") == "found":

@@ -267,10 +267,10 @@ class Stream(Iterator[Out], Generic[Out]):
             if _has_content(response):
                 return response
 
-    def first(self) -> Out:
+    def first(self, timeout: float | None = CALL_TIMEOUT_SECONDS) -> Out:
         """Returns the response that confirms the subscription. Closes the stream on failure."""
         try:
-            return self.read(Deadline(CALL_TIMEOUT_SECONDS))
+            return self.read(Deadline(timeout))
         except BaseException:
             self.close()
             raise

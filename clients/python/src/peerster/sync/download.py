@@ -33,7 +33,7 @@ class Download(ItemStream[DownloadProgress]):
     @classmethod
     def _open(cls, stub: NodeStub, metadata: Metadata, request: pb.DownloadFileRequest) -> Download:
         responses = Stream.open(stub.DownloadFile, request, metadata)
-        responses.first()
+        responses.first(timeout=None)  # In virtual time, the whole download precedes the first response.
         return cls(responses)
 
     def _accept(self, response: pb.DownloadFileResponse) -> None:

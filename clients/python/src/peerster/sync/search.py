@@ -34,7 +34,8 @@ class Search(ItemStream[SearchMatch]):
     @classmethod
     def _open(cls, stub: NodeStub, metadata: Metadata, request: pb.SearchFilesRequest) -> Search:
         responses = Stream.open(stub.SearchFiles, request, metadata)
-        return cls(stub, metadata, (responses.first()).started.search_id, responses)
+        first = responses.first(timeout=None)  # In virtual time, the whole search precedes the first response.
+        return cls(stub, metadata, first.started.search_id, responses)
 
     def _accept(self, response: pb.SearchFilesResponse) -> None:
         if response.WhichOneof("event") == "found":
