@@ -5,12 +5,15 @@ from __future__ import annotations
 import socket
 import threading
 import time
+from collections.abc import Callable
 
 
 class Proxy:
     def __init__(self, target: str, host: str = "127.0.0.1", delay: float = 0) -> None:
         """Each new connection waits for ``delay`` seconds before it is forwarded."""
         self._delay = delay
+        self.before_forwarding: Callable[[], None] = lambda: None
+        """Called before each piece of data is forwarded in either direction, for example to delay it."""
         self.set_target(target)
         self._listener = socket.create_server((host, 0))
         self._open: set[socket.socket] = set()
@@ -59,11 +62,13 @@ class Proxy:
             with self._lock:
                 self._open |= {client, server}
             for source, sink in ((client, server), (server, client)):
+                sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 threading.Thread(target=self._pump, args=(source, sink), daemon=True).start()
 
     def _pump(self, source: socket.socket, sink: socket.socket) -> None:
         try:
             while data := source.recv(65_536):
+                self.before_forwarding()
                 if source not in self._blackholed:
                     sink.sendall(data)
         except OSError:
