@@ -27,6 +27,7 @@ import type { Engine } from '../engines/engine.js';
 import { createPacer } from '../engines/time-slicing.js';
 import { foreignTokenError } from './resume-token-guard.js';
 import type { StreamedPositions } from './streamed-positions.js';
+import type { WatchStarts } from './watch-starts.js';
 
 const { fullName, methods } = api.NodeServiceDefinition;
 const { watchRumors, listMessages } = methods;
@@ -50,8 +51,7 @@ interface WatchedNetwork {
   readonly engine: Engine;
   readonly streamedPositions: StreamedPositions;
   readonly nodeRoutes: { to(node: number): NodeRoute; endOfLog(node: number): string | undefined };
-  /** Time of each node's latest crash, in milliseconds of network time, by node index. */
-  readonly crashTimes: ReadonlyMap<number, number>;
+  readonly watchStarts: WatchStarts;
   /** Signal that is aborted when the network starts to close. */
   readonly closing: AbortSignal;
   /** Throws CLOSED if the network is closing. */
@@ -84,6 +84,8 @@ export function checkAllNodesMethod(path: string): void {
 
 /** The combined resume token of a client that has not read anything yet. */
 const INITIAL_TOKEN = '*{}';
+/** The key of a combined resume token whose value is an ID from `WatchStarts`. No node has this name. */
+const START_KEY = '';
 
 /**
  * The resume tokens of all nodes, by node name. The combined token is `*` followed by a JSON object.
@@ -149,6 +151,7 @@ class ResumeTokens {
 
 /** Matches the entry of one node: an optional resume token, followed by an optional `@TIME`. */
 const ENTRY_PATTERN = /^([\w~]{17})?(@\d{1,15}(\.\d+)?)?$/;
+const START_ID_PATTERN = /^[\w-]+$/;
 
 /**
  * Parses a combined resume token. Throws INVALID_REQUEST if the token is
@@ -156,7 +159,7 @@ const ENTRY_PATTERN = /^([\w~]{17})?(@\d{1,15}(\.\d+)?)?$/;
  */
 function parseResumeTokens(text: string, engine: Engine): ResumeTokens {
   const entries = text === '' ? [] : parseEntries(text);
-  if (entries.some(([name]) => engine.find(name) === undefined)) throw foreignTokenError();
+  if (entries.some(([name]) => name !== START_KEY && engine.find(name) === undefined)) throw foreignTokenError();
   return new ResumeTokens(entries);
 }
 
@@ -165,7 +168,9 @@ function parseEntries(text: string): [node: string, text: string][] {
     const entries = text.startsWith('*{')
       ? Object.entries(JSON.parse(text.slice(1)) as Record<string, string>)
       : undefined;
-    if (entries?.every(([, token]) => typeof token === 'string' && ENTRY_PATTERN.test(token)) === true) return entries;
+    const isValid = ([key, value]: [string, unknown]): boolean =>
+      typeof value === 'string' && (key === START_KEY ? START_ID_PATTERN : ENTRY_PATTERN).test(value);
+    if (entries?.every(isValid) === true) return entries;
   } catch {
     // Malformed JSON is reported below.
   }
@@ -185,6 +190,8 @@ interface QueuedResponse {
 class AllNodesWatch {
   private readonly tokens: ResumeTokens;
   private readonly seen = new Map<string, Deduplicator>();
+  /** The rumors that precede a watch of new messages, by node name. Filled until the subscription is confirmed. */
+  private readonly start = new Map<string, readonly api.VersionVectorEntry[]>();
   private readonly followed = new Set<number>();
   /** Nodes that have changed their state since their latest stream was opened. */
   private readonly changed = new Set<number>();
@@ -210,6 +217,7 @@ class AllNodesWatch {
   ) {
     this.tokens = parseResumeTokens(request.resumeToken, hosted.engine);
     this.isFromBeginning = request.fromBeginning || request.resumeToken !== '';
+    for (const [name, vector] of hosted.watchStarts.get(this.tokens.get(START_KEY) ?? '')) this.markOld(name, vector);
   }
 
   async *responses(): AsyncGenerator<api.WatchRumorsResponse> {
@@ -236,6 +244,8 @@ class AllNodesWatch {
       );
       await this.awaitStart();
       this.checkFailure(); // Report an invalid request before confirming the subscription.
+      if (!this.isFromBeginning && this.start.size > 0)
+        this.tokens.set(START_KEY, this.hosted.watchStarts.add(this.tokens.text, this.start));
       this.isFromBeginning = true;
       yield {
         event: {
@@ -310,34 +320,25 @@ class AllNodesWatch {
     return kind === api.MessageKind.MESSAGE_KIND_RESET || this.tokens.ageOf(node, fromTimestamp(acceptTime)) >= 0;
   }
 
-  private versionVectorOf(node: number): api.VersionVectorEntry[] {
-    return this.hosted.engine.vector(node).map(toVersionVectorEntry);
-  }
-
+  /** Records the start of a watch of new messages for a node that has not confirmed its stream. */
   private markAbsent(node: number): void {
+    if (this.isFromBeginning) return;
     const { engine } = this.hosted;
     const name = engine.names[node] as string;
-    if (this.isFromBeginning) {
-      // A resumed watch must not skip the messages that the node may have accepted since the watch started.
-      if (!this.hasBeenDown(node)) return;
-    } else {
-      this.tokens.markAbsent(name, engine.time.toWall(engine.time.now));
-      // Old and new messages can have the same virtual time, so only a position in the log separates them.
-      const token = this.hosted.nodeRoutes.endOfLog(node);
-      if (token !== undefined) this.tokens.set(name, token);
-    }
-    const seen = this.deduplicatorFor(name);
-    seen.markSeen(this.versionVectorOf(node));
-    seen.startNewLog(); // The node may restart without its state and receive every rumor again.
+    this.tokens.markAbsent(name, engine.time.toWall(engine.time.now));
+    // Old and new messages can have the same virtual time, so only a position in the log separates them.
+    const token = this.hosted.nodeRoutes.endOfLog(node);
+    if (token !== undefined) this.tokens.set(name, token);
+    this.markOld(name, engine.vector(node).map(toVersionVectorEntry));
   }
 
-  /** Reports whether a node is down and has been down since the watch originally started. */
-  private hasBeenDown(node: number): boolean {
-    const { engine, crashTimes } = this.hosted;
-    const name = engine.names[node] as string;
-    return (
-      engine.state(node) === 'down' && this.tokens.ageOf(name, engine.time.toWall(crashTimes.get(node) ?? -1)) <= 0
-    );
+  /** Drops the rumors that precede the watch if the node accepts them again, even if no reset entry comes first. */
+  private markOld(node: string, vector: readonly api.VersionVectorEntry[]): void {
+    if (vector.length === 0) return;
+    if (!this.isFromBeginning) this.start.set(node, vector);
+    const seen = this.deduplicatorFor(node);
+    seen.markSeen(vector);
+    seen.startNewLog();
   }
 
   private deduplicatorFor(node: string): Deduplicator {
@@ -407,7 +408,7 @@ class AllNodesWatch {
       return this.enqueue(node, name, { ...response, event: { $case: 'batch', value: { messages } } });
     }
     if (response.event?.$case === 'subscribed') {
-      this.deduplicatorFor(name).markSeen(response.event.value.versionVector);
+      this.markOld(name, response.event.value.versionVector);
       this.tokens.set(name, response.resumeToken);
       // Send a progress response, so that the client's resume token includes this node's position.
       const progress = {

@@ -49,6 +49,7 @@ import { RemoteNodeRoute } from './remote-node-route.js';
 import { ResumeTokenGuard } from './resume-token-guard.js';
 import { StreamedPositions } from './streamed-positions.js';
 import type { TimelineCommand } from './timeline-command.js';
+import { WatchStarts } from './watch-starts.js';
 
 interface HostedNetworkOptions {
   /** The default dissemination strategy, as written in the request. Defaults to the scenario's strategy. */
@@ -97,6 +98,7 @@ export class HostedNetwork {
   readonly nodeRoutes: NodeRoutes;
   readonly latestOrigins: LatestOrigins;
   readonly streamedPositions: StreamedPositions;
+  readonly watchStarts = new WatchStarts();
   /** Time of each node's latest crash, in milliseconds of network time, by node index. */
   readonly crashTimes = new Map<number, number>();
   /** Indexes of the nodes that have received a Shutdown call and have not stopped yet. */
