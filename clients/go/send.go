@@ -38,13 +38,18 @@ func AsBinary() SendOption {
 	return sendOption(func(o *sendOptions) { o.isBinary = true })
 }
 
-// TopicOption is the result of [WithTopic]. It is a [SendOption] and an option of [Application.OnMessage].
+// TopicOption is the result of [WithTopic]. It is a [SendOption], a [WatchOption] and an option of [Application.OnMessage].
 type TopicOption struct{ topic string }
 
 func (o TopicOption) applyToSend(send *sendOptions) { send.topic = o.topic }
 
+func (o TopicOption) applyToWatch(watch *watchOptions) { watch.topics = append(watch.topics, o.topic) }
+
 // WithTopic sets the topic by which readers can filter the message: up to 255 ASCII letters, digits and "._-/:". A topic
 // is not supported in the course mode.
+//
+// For a watch of messages, WithTopic sets the topic of the filter (see [WithFilter]). The watch then delivers only the
+// rumors with this topic, and gaps, which may hide such rumors. An empty topic does not restrict a watch.
 func WithTopic(topic string) TopicOption { return TopicOption{topic} }
 
 // WithDestination makes [Node.Send] send a private message, without a topic, to the named node. The message can be

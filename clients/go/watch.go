@@ -23,7 +23,8 @@ import (
 
 const heartbeatsPerStallTimeout = 4
 
-// WatchOption configures [Node.Watch], [Network.Watch] and [Node.WatchMembers]. [WithTimeout] is also a WatchOption.
+// WatchOption configures [Node.Watch], [Network.Watch] and [Node.WatchMembers]. [WithTimeout] and [WithTopic] are also
+// WatchOptions.
 type WatchOption interface{ applyToWatch(*watchOptions) }
 
 type watchOption func(*watchOptions)
@@ -32,7 +33,9 @@ func (option watchOption) applyToWatch(o *watchOptions) { option(o) }
 
 type watchOptions struct {
 	request *pb.WatchRumorsRequest
-	// timeout limits a read in real time, and virtualTimeout limits a poll. They differ only in their defaults.
+	topics  []string // from WithTopic
+	// virtualTimeout limits a read that advances virtual time, and timeout limits any other read. They differ only in
+	// their defaults.
 	timeout, virtualTimeout time.Duration
 	stallTimeout            time.Duration
 	// isPassive is true if no read advances virtual time, and isActive is true if every read does.
@@ -45,6 +48,13 @@ func configureWatch(options []WatchOption) (watchOptions, error) {
 	o := watchOptions{request: &pb.WatchRumorsRequest{}, timeout: never, virtualTimeout: networkWaitTimeout, stallTimeout: stallTimeout}
 	for _, option := range options {
 		option.applyToWatch(&o)
+	}
+	for _, topic := range o.topics {
+		o.request.Filter = cmp.Or(o.request.Filter, &pb.MessageFilter{})
+		if other := o.request.Filter.Topic; other != "" && other != topic {
+			return o, invalidRequest("cannot watch both topic %q and topic %q: open one watch per topic", other, topic)
+		}
+		o.request.Filter.Topic = topic
 	}
 	return o, checkDuration("WithTimeout", o.timeout)
 }
@@ -92,7 +102,7 @@ type Watch struct {
 // watch receives in the background until ctx is done, or until the watch or its client is closed.
 //
 // Watch fails with codes.Unavailable if the node is unreachable or does not respond within 30 seconds, and with reason
-// INVALID_REQUEST if the timeout is negative.
+// INVALID_REQUEST if the timeout is negative or the options name different topics.
 func (n *Node) Watch(ctx context.Context, options ...WatchOption) (*Watch, error) {
 	o, err := configureWatch(options)
 	if err != nil {

@@ -104,6 +104,25 @@ func TestWatchStartsAfterResumeToken(t *testing.T) {
 	}
 }
 
+func TestWatchCombinesTopicWithFilter(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), peerstertest.StartNetwork(t, peerster.WithNodes(2))
+	node, topic := network.Node("n1"), peerster.WithTopic("t")
+	filter := peerster.WithFilter(&pb.MessageFilter{Origin: "n2"})
+	watches := []*peerster.Watch{must(node.Watch(ctx, topic, filter))(t), must(network.Watch(ctx, filter, topic))(t)}
+	topicOnly := must(node.Watch(ctx, topic))(t)
+	must(node.Send(ctx, "no topic"))(t)
+	must(node.Send(ctx, "other origin", topic))(t)
+	must(network.Node("n2").Send(ctx, "other topic", peerster.WithTopic("u")))(t)
+	must(network.Node("n2").Send(ctx, "match", topic))(t)
+	for _, watch := range watches {
+		expectEqual(t, must(watch.Next())(t).GetText(), "match")
+	}
+	expectEqual(t, must(topicOnly.Next())(t).GetText(), "other origin")
+	expectEqual(t, peerster.ReasonOf(errorOf(node.Watch(ctx, topic, peerster.WithTopic("u")))), peerster.ReasonInvalidRequest)
+	expectEqual(t, peerster.ReasonOf(errorOf(node.WatchMembers(ctx, topic))), peerster.ReasonInvalidRequest)
+}
+
 func TestWatchEndsWhenContextIsCanceled(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(testContext(t))
