@@ -263,6 +263,10 @@ func (s *subscription[T]) read(isForeground bool) (none T, _ error) {
 		s.set.foregroundReadCount.Add(1)
 	}
 	start, hasRetried := time.Now(), false
+	timeout, advancesTime := s.timeout, isForeground && s.snapshot().isVirtual
+	if advancesTime {
+		timeout = s.virtualTimeout
+	}
 	for {
 		crash, state, limit := s.exits.findCrash(), s.snapshot(), never
 		switch {
@@ -274,12 +278,12 @@ func (s *subscription[T]) read(isForeground bool) (none T, _ error) {
 			return none, state.failure
 		case state.failure != nil && crash != nil:
 			return none, crash
-		case !isForeground || !state.isVirtual || state.status == unreachable:
+		case !advancesTime || state.status == unreachable:
 			if err := s.checkStall(state.progress, start); err != nil {
 				return none, err
 			}
 			signal(state.retryAfterBackoff)
-			limit = s.timeout - time.Since(start)
+			limit = timeout - time.Since(start)
 		// A refusal from before this read may be outdated. Running the network without a stream would then lose messages.
 		case state.status == disconnected || state.status == refused && !hasRetried:
 			signal(state.retryNow)
@@ -293,8 +297,8 @@ func (s *subscription[T]) read(isForeground bool) (none T, _ error) {
 				return none, err
 			}
 		}
-		if !s.awaitChange(state.changed, limit) && time.Since(start) >= s.timeout {
-			return none, s.explainTimeout(&state)
+		if !s.awaitChange(state.changed, limit) && time.Since(start) >= timeout {
+			return none, s.explainTimeout(&state, timeout)
 		}
 	}
 }
@@ -332,22 +336,22 @@ func (s *subscription[T]) checkStall(progress *pb.WatchProgress, start time.Time
 }
 
 // explainTimeout returns the error of a read that has timed out in real time.
-func (s *subscription[T]) explainTimeout(state *watchState[T]) error {
+func (s *subscription[T]) explainTimeout(state *watchState[T], timeout time.Duration) error {
 	var detail string
 	switch {
 	case state.failure != nil:
-		err := timedOut("no %s received within %v, and the watch is disconnected%s", s.item, s.timeout, afterColon(s.exits.describe()))
+		err := timedOut("no %s received within %v, and the watch is disconnected%s", s.item, timeout, afterColon(s.exits.describe()))
 		err.cause = state.failure
 		return err
 	case state.isVirtual:
 		detail = ". " + foregroundHint
-	case s.canExplain && s.timeout > 0:
+	case s.canExplain && timeout > 0:
 		ctx, cancel := context.WithTimeout(s.ctx, explainTimeout)
 		defer cancel()
 		_, explanation, _ := s.source.poll(ctx, streamPosition{token: state.token}, 0)
 		detail = afterColon(explanation)
 	}
-	return timedOut("no %s received within %v%s", s.item, s.timeout, detail)
+	return timedOut("no %s received within %v%s", s.item, timeout, detail)
 }
 
 func afterColon(text string) string {

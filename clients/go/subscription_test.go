@@ -82,6 +82,17 @@ func TestReadsKeepTimeoutWhileReceiverBacksOff(t *testing.T) {
 	}
 }
 
+func TestForegroundWaitKeepsDefaultTimeoutWithoutServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		watch := must((&peerster.Node{RPC: &fakeNode{isVirtual: true, next: failAtOnce}}).Watch(ctx))(t)
+		start := time.Now()
+		expectTimeout(t, errorOf(watch.Next()), "no message received within 1m0s")
+		expectEqual(t, time.Since(start), time.Minute)
+	})
+}
+
 func TestAttemptToResubscribeHasItsOwnLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake := &fakeNode{isSilent: true, next: failAtOnce}

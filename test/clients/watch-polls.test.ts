@@ -2,10 +2,10 @@
 
 import { once } from 'node:events';
 import { setImmediate, setTimeout } from 'node:timers/promises';
-import { Metadata } from 'nice-grpc-common';
+import { Metadata, Status } from 'nice-grpc-common';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { toDuration } from '../../clients/typescript/src/durations.js';
-import type { PeersterError } from '../../clients/typescript/src/errors.js';
+import { PeersterError } from '../../clients/typescript/src/errors.js';
 import { EventLoop } from '../../clients/typescript/src/event-loop.js';
 import { createLazyConnection } from '../../clients/typescript/src/lazy-connection.js';
 import { Network } from '../../clients/typescript/src/network.js';
@@ -76,6 +76,25 @@ test('a foreground wait counts real time only while the server is unreachable', 
   expect((await watch.next()).value).toMatchObject({ text: 'hello' });
   proxy.close();
   await expect(watch.next()).rejects.toThrow('within 10 ms: the network server is unreachable');
+});
+
+test('a foreground wait keeps its default timeout while the server is unreachable', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  async function* watchRumors() {
+    yield WatchRumorsResponse.create({ event: { $case: 'subscribed', value: { virtualTime: true } } });
+    throw lost;
+  }
+  const lost = new PeersterError(Status.UNAVAILABLE, '', 'connection reset');
+  const node = { watchRumors, listMessages: () => Promise.reject(lost) };
+  const watch = await new Node({ address: '', node: node as never, close: () => {} }).watch();
+  onTestFinished(async () => void (await watch.return()));
+  const onError = vi.fn();
+  watch.next().catch(onError);
+  await vi.advanceTimersByTimeAsync(59_000);
+  expect(onError).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect(onError.mock.lastCall).toMatchObject([{ reason: 'TIMED_OUT' }]);
 });
 
 test('a loop that releases its stream between reads resumes without a backoff', async () => {

@@ -99,6 +99,29 @@ def test_foreground_wait_reconnects_before_it_advances_virtual_time(create_netwo
             next(every)
 
 
+def test_foreground_wait_keeps_its_default_timeout_without_a_server(
+    create_network: StartNetwork, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("peerster.sync.watch.DEFAULT_VIRTUAL_TIMEOUT_SECONDS", 0.01)
+    network = create_network(None, nodes=1, join="n1")
+    with closing(Proxy(network.address)) as proxy, Network.open(proxy.address, network.name) as remote:
+        members = remote["n1"].watch_members()
+        next(members)
+        watches: list[Iterator[object]] = [remote["n1"].watch(), remote.watch(), members]
+        proxy.close()
+        for watch in watches:
+            with pytest.raises(PeersterError, match="nothing was received within 0.01 s"):
+                next(watch)
+
+
+def test_network_watch_filters_by_conversation(create_network: StartNetwork) -> None:
+    network = create_network(nodes=2)
+    with network.watch(conversation="n2") as watch:
+        network["n1"].send("public")
+        network["n1"].send("private", destination="n2")
+        assert next(watch).text == "private"
+
+
 class FlappingService(node_pb2_grpc.NodeServiceServicer):
     """Fails every stream directly after its first response."""
 

@@ -15,7 +15,7 @@ import { Turns } from './turns.js';
 
 /** Time after a loop has failed at which its stream is closed, unless another read has started. */
 const IDLE_LOOP_TIMEOUT_MS = 1_000;
-/** Virtual time for which an emulated network runs during a foreground wait without a timeout. */
+/** Default timeout of a foreground wait in an emulated network. */
 const DEFAULT_VIRTUAL_TIMEOUT_MS = 60_000;
 /** Time after which a failed poll is repeated. The failure usually ends the stream sooner. */
 const POLL_RETRY_INTERVAL_MS = 250;
@@ -140,7 +140,9 @@ export class Subscription<Item> implements Watch<Item> {
 
   private async awaitItem(isForeground: boolean, startedAt: number): Promise<IteratorResult<Item, void>> {
     const { receiver, source } = this;
-    const { timeout = Number.POSITIVE_INFINITY, advanceTime } = this.options;
+    const advancesTime = isForeground && source.isVirtual;
+    const defaultTimeout = advancesTime ? DEFAULT_VIRTUAL_TIMEOUT_MS : Number.POSITIVE_INFINITY;
+    const { timeout = defaultTimeout, advanceTime } = this.options;
     receiver.retain();
     for (const loop of runningLoops) loop.onWatchRead();
     let hasRetried = false;
@@ -150,7 +152,7 @@ export class Subscription<Item> implements Watch<Item> {
       const { status, eventCount } = receiver;
       if (status !== 'subscribed') this.connection.monitor?.().throwIfCrashed();
       let limit = Number.POSITIVE_INFINITY;
-      if (!isForeground || !source.isVirtual || status === 'unreachable') {
+      if (!advancesTime || status === 'unreachable') {
         if (!isForeground && advanceTime === undefined) source.checkStall?.(startedAt);
         receiver.resubscribe('after backoff');
         limit = Math.max(0, startedAt + timeout - performance.now());
@@ -158,7 +160,7 @@ export class Subscription<Item> implements Watch<Item> {
         // A refusal from before this read may be outdated. Running the network without a stream would then lose messages.
         receiver.resubscribe('now');
         hasRetried = true;
-      } else if (!(await this.advance())) limit = POLL_RETRY_INTERVAL_MS;
+      } else if (!(await this.advance(timeout))) limit = POLL_RETRY_INTERVAL_MS;
       else if (receiver.eventCount === eventCount) receiver.resubscribe('now'); // If the node was unavailable, it is back.
       // Even a read with a timeout of zero waits once, so that a loop of such reads lets the receiver run.
       const hasEvent = await receiver.until(() => receiver.eventCount > eventCount, limit);
@@ -172,8 +174,7 @@ export class Subscription<Item> implements Watch<Item> {
    * Runs the network until the stream has a new response, or until an unavailable node is back. Returns false after a
    * transient error. There is no limit in real time, because simulating the timeout can take arbitrarily long.
    */
-  private async advance(): Promise<boolean> {
-    const { timeout = DEFAULT_VIRTUAL_TIMEOUT_MS } = this.options;
+  private async advance(timeout: number): Promise<boolean> {
     const poll = await this.source.poll(this.receiver.streamId, timeout, this.signal).catch((error: unknown) => {
       if (!this.signal.aborted && asTransientError(error) === undefined) throw error;
     });

@@ -17,7 +17,7 @@ from abc import abstractmethod
 from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from peerster._deadline import Deadline
 from peerster._requests import Seconds, duration, timeout_seconds
@@ -32,7 +32,7 @@ from peerster.models import MemberChange, MemberSnapshot, Message
 from peerster.v1 import node_pb2 as pb
 
 DEFAULT_VIRTUAL_TIMEOUT_SECONDS = 60.0
-"""Virtual time for which an emulated network runs during a foreground wait without a timeout."""
+"""Default timeout of a foreground wait in an emulated network."""
 
 STALL_TIMEOUT_SECONDS = 20.0
 """Real time after which a background reader fails if its next message needs a virtual clock that is not advancing."""
@@ -104,7 +104,10 @@ class _BaseWatch(Iterator[_Item]):
     def _read(self, is_loop: bool) -> _Item:
         subscription, client = self._subscription, self._client
         foreground = is_foreground(is_loop, client.thread) if self._advance_time is None else self._advance_time
-        deadline = Deadline(client.default_timeout if foreground and self._timeout is None else self._timeout)
+        advances_time, timeout = foreground and subscription.is_virtual, self._timeout
+        if timeout is None and foreground:
+            timeout = client.default_timeout or (DEFAULT_VIRTUAL_TIMEOUT_SECONDS if advances_time else None)
+        deadline = Deadline(timeout)
         stall_deadline = Deadline(STALL_TIMEOUT_SECONDS if not foreground and self._advance_time is None else None)
         has_retried = False
         while not self._items or subscription.is_closed:
@@ -112,7 +115,7 @@ class _BaseWatch(Iterator[_Item]):
                 if not subscription.is_subscribed and not subscription.is_ready and (crash := client.find_crash()):
                     raise crash
                 latest, limit = self._latest, None
-                if not foreground or not subscription.is_virtual or latest.status is Status.UNREACHABLE:
+                if not advances_time or latest.status is Status.UNREACHABLE:
                     subscription.replace(latest, skip_backoff=False)
                     limit = deadline.remaining()
                 elif latest.status is Status.DISCONNECTED or (latest.status is Status.REFUSED and not has_retried):
@@ -120,7 +123,7 @@ class _BaseWatch(Iterator[_Item]):
                     has_retried = not subscription.is_ready
                     subscription.replace(latest, skip_backoff=True)
                 elif self._needs_poll():
-                    if self._advance(deadline.seconds):
+                    if self._advance(cast(float, timeout)):
                         subscription.replace(latest, skip_backoff=True)  # If the node was unavailable, it is back.
                     else:
                         limit = POLL_RETRY_INTERVAL_SECONDS
@@ -140,13 +143,12 @@ class _BaseWatch(Iterator[_Item]):
         may_skip = self._subscription.is_ready and current_flush.get() is None
         return not self._subscription.is_closed and not may_skip
 
-    def _advance(self, timeout: float | None) -> bool:
+    def _advance(self, seconds: float) -> bool:
         """Runs the network until the stream has a new response, or until an unavailable node is back.
 
         Returns false after a transient error. There is no limit in real time, because simulating the timeout can take
         arbitrarily long.
         """
-        seconds = DEFAULT_VIRTUAL_TIMEOUT_SECONDS if timeout is None else timeout
         try:
             is_due, explanation = self._poll(seconds, None)
         except PeersterError as error:
@@ -195,6 +197,8 @@ class Watch(_BaseWatch[Message]):
     error explains why matching private messages have not arrived. The watch remains usable and no message is lost.
     A foreground wait runs an emulated network only until the next message arrives. See ``Node.watch``.
 
+    A watch has one reader: only one thread or task may read from it at a time. Open one watch for each reader.
+
     Call ``close``, or use the watch as a context manager, to cancel the subscription.
     """
 
@@ -230,6 +234,8 @@ class MemberWatch(_BaseWatch[MemberSnapshot | MemberChange]):
 
     If nothing changes within the timeout, iteration raises PeersterError with reason TIMED_OUT, and the watch remains
     usable. Call ``close``, or use the watch as a context manager, to cancel the subscription.
+
+    A watch has one reader: only one thread or task may read from it at a time. Open one watch for each reader.
     """
 
     _revision = ""
