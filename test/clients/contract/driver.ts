@@ -24,9 +24,9 @@ import {
 import { descendantsOf, snapshotSleepingThreads } from '../../support/process-tree.js';
 import { WatchProxy } from './proxy.js';
 import { type Command, ENVIRONMENT, type Reply, type Runner } from './runner.js';
-import type { Scenario, Setup, Step } from './steps.js';
+import { type Scenario, type Setup, type Step, UNPREDICTED_LABELS } from './steps.js';
 
-/** Real time after which a step or a read counts as hung. */
+/** Real time after which a step or a read counts as hung, in addition to the time that the step must take. */
 const STEP_TIMEOUT_MS = 45_000;
 const CHECK_INTERVAL_MS = 3;
 /** Time after which a client has released the stream of a loop that timed out. */
@@ -70,13 +70,14 @@ export async function runScenario(
 ): Promise<void> {
   const driver = new Driver(setup, runner, server);
   const history: string[] = [];
-  const attempt = (description: string, action: () => Promise<unknown>) => {
+  const attempt = (description: string, action: () => Promise<unknown>, duration = 0) => {
     history.push(`  ${description}`);
-    return driver.limit(action);
+    return driver.limit(action, duration);
   };
   try {
     await attempt(describe({ do: 'set-up', ...setup }), () => driver.setUp());
-    for (const step of steps) await attempt(describe(step), () => driver.execute(step));
+    for (const step of steps)
+      await attempt(describe(step), () => driver.execute(step), step.do === 'time-out' ? step.takes?.[0] : 0);
     await attempt('check that nothing remains', () => driver.finish());
   } catch (error) {
     const lines = [(error as Error).message, 'The last of these steps failed:', ...history];
@@ -125,9 +126,9 @@ class Driver {
   }
 
   /** Fails if a step hangs. */
-  limit(step: () => Promise<unknown>): Promise<unknown> {
+  limit(step: () => Promise<unknown>, duration: number): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      this.hangTimer = setTimeout(() => reject(new Error(this.hangViolation)), STEP_TIMEOUT_MS);
+      this.hangTimer = setTimeout(() => reject(new Error(this.hangViolation)), duration + STEP_TIMEOUT_MS);
       step()
         .finally(() => clearTimeout(this.hangTimer))
         .then(resolve, reject);
@@ -200,6 +201,8 @@ class Driver {
         return this.measure(step, () => this.timeOut(step));
       case 'read-backlog':
         return this.readBacklog(step);
+      case 'fail-read':
+        return this.failRead(step);
       case 'begin-read':
         this.pendingReads.set(step.watch, this.read(step, 1));
         return this.awaitIdle();
@@ -235,6 +238,10 @@ class Driver {
         return networks.resumeNodes({ network, nodes: N1 });
       case 'converge':
         return networks.awaitConverged({ network, timeout: toDuration(60_000) });
+      case 'remove-node':
+        return networks.removeNodes({ network, nodes: N1 });
+      case 'delete-network':
+        return networks.deleteNetwork({ network });
       case 'wait':
         return sleep(step.ms);
       case 'advance':
@@ -253,10 +260,16 @@ class Driver {
       await this.call({ do: 'send', client: 'main', node, texts: batch, isBestEffort });
   }
 
-  private async flood({ count }: StepOf<'flood'>): Promise<void> {
-    const texts = Array.from({ length: count }, (_, index) => `f${index}`.padEnd(MAX_MESSAGE_BYTES));
-    while (texts.length > 0)
-      await this.callNode((node) => node.batchSendMessages({ texts: texts.splice(0, FLOOD_BATCH_SIZE) }));
+  private async flood({ kind, count }: StepOf<'flood'>): Promise<void> {
+    const values = Array.from({ length: count }, (_, index) => `f${index}`);
+    await this.callNode(async (node) => {
+      if (kind === 'members') for (const value of values) await node.updateTags({ tags: { value } });
+      else
+        while (values.length > 0) {
+          const texts = values.splice(0, FLOOD_BATCH_SIZE).map((text) => text.padEnd(MAX_MESSAGE_BYTES));
+          await node.batchSendMessages({ texts });
+        }
+    });
     await this.awaitIdle();
   }
 
@@ -275,9 +288,18 @@ class Driver {
     check(/timeout/i.test(message), `the error does not name the invalid option: ${message}`);
   }
 
-  private read({ watch, isLoop }: { watch: number; isLoop: boolean }, attempts: number): Promise<Reply> {
+  private async read({ watch, isLoop }: { watch: number; isLoop: boolean }, attempts: number): Promise<Reply> {
     this.hangTimer?.refresh(); // A step can make a thousand reads.
-    return this.runner.call({ do: 'read', client: String(watch), isLoop, attempts });
+    for (;;) {
+      const reply = await this.runner.call({ do: 'read', client: String(watch), isLoop, attempts });
+      if (reply.error !== undefined || !UNPREDICTED_LABELS.includes(reply.item)) return reply;
+    }
+  }
+
+  private async failRead(step: StepOf<'fail-read'>): Promise<void> {
+    this.hangViolation = `the watch never fails with ${step.reason}`;
+    this.readCounts.set(step.watch, (this.readCounts.get(step.watch) ?? 0) + 1);
+    checkResult(await this.read(step, 1e9), step.reason);
   }
 
   /** Runs reads, and checks their effect on the clock and their number of polls. */
@@ -314,6 +336,7 @@ class Driver {
       }
       checkResult(reply, item);
     }
+    if (isPaused) await this.dispatch({ do: 'resume' });
   }
 
   private async timeOut(step: StepOf<'time-out'>): Promise<void> {

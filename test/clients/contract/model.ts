@@ -8,7 +8,16 @@
 // `confirm` adds steps that prove the subscription. Every read therefore has exactly one correct result.
 
 import { Random } from '../../../src/core/protocol/random.js';
-import type { LifecycleCall, LifecycleOutcome, Outage, Scenario, Setup, Step, WatchSettings } from './steps.js';
+import type {
+  LifecycleCall,
+  LifecycleOutcome,
+  Outage,
+  Scenario,
+  Setup,
+  Step,
+  WatchKind,
+  WatchSettings,
+} from './steps.js';
 
 const ACTIONS_PER_SCENARIO = 24;
 const MAX_OPEN_WATCHES = 3;
@@ -36,6 +45,8 @@ const SERIES_LENGTH = 10;
 const FEW_POLLS = 4;
 /** Number of messages of the maximum size that exceed a client's buffer. */
 const FLOOD_COUNT = 1_000;
+/** Number of member changes that exceed a client's buffer after the proxy has enlarged them. */
+const MEMBER_FLOOD_COUNT = 100;
 
 type NodeState = 'up' | 'down' | 'paused' | 'closed';
 
@@ -56,8 +67,8 @@ interface Watch extends WatchSettings {
   hasPendingRead: boolean;
   outage: Outage | undefined;
   subscriptions: number;
-  /** The log from which the watch has last read, and the rumors that it must not deliver again. */
-  logId: number;
+  /** The log in which the watch has a position, if any, and the rumors that it must not deliver again. */
+  logId: number | undefined;
   readonly seen: Set<string>;
 }
 
@@ -65,9 +76,10 @@ interface Watch extends WatchSettings {
  * Returns the scenario of a seed.
  *
  * @param releasesIdleLoops Whether the client releases a stream after a loop has timed out, as TypeScript's does.
+ * @param maySpendMinute Whether the scenario may wait for the default timeout in real time.
  */
-export function generateScenario(seed: number, releasesIdleLoops: boolean): Scenario {
-  return new Model(new Random(seed), releasesIdleLoops).generate();
+export function generateScenario(seed: number, releasesIdleLoops: boolean, maySpendMinute: boolean): Scenario {
+  return new Model(new Random(seed), releasesIdleLoops).generate(maySpendMinute);
 }
 
 class Model {
@@ -90,13 +102,13 @@ class Model {
     this.setup = {
       target,
       hasStorage: random.chance(0.4),
-      hasPeer: this.isVirtual && random.chance(0.3),
+      hasPeer: this.isVirtual && random.chance(0.4),
       anyPort: this.pickWeighted([3, '0'], [1, '00']),
       hasShellOptions: target === 'standalone' && random.chance(0.2),
     };
   }
 
-  generate(): Scenario {
+  generate(maySpendMinute: boolean): Scenario {
     this.open();
     for (let count = 0; count < ACTIONS_PER_SCENARIO; count++) this.pickWeighted(...this.listActions())();
     if (this.random.chance(0.7)) {
@@ -104,8 +116,10 @@ class Model {
       for (const watch of this.watches) this.drain(watch);
     }
     for (const watch of this.watches) this.close(watch);
-    if (this.state === 'up' && !this.setup.hasPeer && this.random.chance(0.04)) this.flood();
+    if (this.state === 'up' && !this.setup.hasPeer && this.random.chance(0.06)) this.flood();
+    if (this.state === 'up' && this.isVirtual && this.random.chance(0.06) && maySpendMinute) this.loseServer();
     if (this.setup.target === 'standalone') this.closeNode();
+    else if (this.state === 'up' && this.random.chance(0.3)) this.loseSource();
     return { setup: this.setup, steps: this.steps };
   }
 
@@ -114,8 +128,11 @@ class Model {
     const { state, isVirtual, watches } = this;
     const when = (isPossible: boolean, weight: number) => (isPossible ? weight : 0);
     const [isUp, isStandalone] = [state === 'up', this.setup.target === 'standalone'];
+    const canOpen = watches.length < MAX_OPEN_WATCHES;
     const actions: [number, () => void][] = [
-      [when(isUp && watches.length < MAX_OPEN_WATCHES, watches.length === 0 ? 50 : 5), () => this.open()],
+      [when(isUp && canOpen, watches.length === 0 ? 50 : 5), () => this.open()],
+      [when(!isUp && !isStandalone && canOpen, 2), () => this.open(this.pickSettings('network'))],
+      [when(isUp && this.setup.hasPeer && canOpen, 3), () => this.replayHistory()],
       [when(isUp, 0.3), () => this.refuse()],
       [when(isUp, 6), () => this.publish(this.pick(1, 1, 2, 8))],
       [when(isUp, 5), () => this.sendBestEffort()],
@@ -134,7 +151,7 @@ class Model {
       ...actions,
       [18, () => this.read(watch)],
       [when(this.canSync(watch), 2), () => this.sync(watch)],
-      [when(this.canSync(watch) && !watch.outage, 3), () => this.cut(watch, this.pickOutage(watch))],
+      [when(this.canSync(watch) && !watch.outage, 3), () => this.cut(watch, this.pickOutage())],
       [when(watch.outage !== undefined, 8), () => this.restore(watch)],
       [when(isUp && !watch.outage && this.canKeepWaiting(watch), 3), () => this.readDuringAction(watch)],
       [when(this.canSchedule(watch), isUp ? 3 : 10), () => this.readScheduled(watch)],
@@ -275,7 +292,8 @@ class Model {
       hasPendingRead: false,
       outage: undefined,
       subscriptions: 0,
-      logId: this.logId,
+      // The server can find the end of an unavailable node's log only in an emulated network.
+      logId: this.state === 'up' || (this.isVirtual && !settings.fromBeginning) ? this.logId : undefined,
       seen: new Set(settings.fromBeginning ? [] : this.log),
     };
     const [stream, poll] = [this.pick(...delays), this.pick(0, ...delays)];
@@ -285,8 +303,7 @@ class Model {
     return watch;
   }
 
-  private pickSettings(): WatchSettings {
-    const kind = this.pickKind();
+  private pickSettings(kind = this.pickKind()): WatchSettings {
     const [tiny, huge] = this.isVirtual ? [1, LONG_MS] : [0.001, HUGE_MS];
     return {
       kind,
@@ -296,10 +313,23 @@ class Model {
     };
   }
 
-  /** The model does not predict what the other kinds of watches would report about a peer. */
-  private pickKind(): WatchSettings['kind'] {
-    if (this.setup.hasPeer) return 'messages';
-    return this.pickWeighted([4, 'messages'], [2, 'members'], [this.setup.target === 'standalone' ? 0 : 1, 'network']);
+  /** A network with a peer has no membership, because the model does not predict failure detection. */
+  private pickKind(): WatchKind {
+    const { hasPeer, target } = this.setup;
+    return this.pickWeighted(
+      [2, 'messages'],
+      [hasPeer ? 0 : 3, 'members'],
+      [target === 'standalone' ? 0 : 3, 'network'],
+    );
+  }
+
+  /** Lets the peer send rumors that precede a watch again, after the watch has lost its first stream. */
+  private replayHistory(): void {
+    this.publish(2);
+    const watch = this.open();
+    this.cut(watch, this.pickOutage());
+    this.restart();
+    this.drain(watch);
   }
 
   private refuse(): void {
@@ -318,8 +348,8 @@ class Model {
     this.add({ do: 'end-read', watch: watch.id, result: what === 'watch' ? 'ENDED' : 'CLIENT_CLOSED' });
   }
 
-  private pickOutage({ kind }: Watch): Outage | undefined {
-    return this.pick(undefined, undefined, 'drop', 'reject', 'stall', kind === 'messages' ? 'flap' : 'reject');
+  private pickOutage(): Outage | undefined {
+    return this.pick(undefined, undefined, 'drop', 'reject', 'stall', 'flap');
   }
 
   private cut(watch: Watch, outage: Outage | undefined): void {
@@ -358,7 +388,7 @@ class Model {
         if (watch.kind === 'members') enqueue(watch, `snapshot:${this.tag}`);
       }
       if (watch.streamed === undefined || watch.kind === 'members' || this.state !== 'up') continue;
-      if (watch.logId !== this.logId) enqueue(watch, 'reset');
+      if (watch.logId !== undefined && watch.logId !== this.logId) enqueue(watch, 'reset');
       watch.logId = this.logId;
       for (const text of this.log) if (!watch.seen.has(text)) enqueue(watch, text);
       for (const text of this.log) watch.seen.add(text);
@@ -434,7 +464,7 @@ class Model {
       items,
       retries,
       advances: this.isVirtual && (isCertain || !isForeground) ? advances : undefined,
-      maxPolls: isPollCountKnown ? pollCount : undefined,
+      maxPolls: isPollCountKnown ? pollCount + this.countPollsForPeer(watch, isLoop) : undefined,
     });
     watch.arrivedCount = Math.max(0, watch.arrivedCount - count);
     if (watch.streamed !== undefined && watch.queue.length < watch.streamed.length) markConfirmed(watch);
@@ -459,13 +489,23 @@ class Model {
     } else if (watch.isReconnecting) {
       this.add(step);
     } else {
-      this.add({ ...step, advances: count * timeout, maxPolls: count + FEW_POLLS });
+      this.add({
+        ...step,
+        advances: count * timeout,
+        maxPolls: count + FEW_POLLS + this.countPollsForPeer(watch, isLoop),
+      });
       if (watch.streamed !== undefined) markConfirmed(watch);
     }
     if (!releases) return;
     this.add({ do: 'release', watch: watch.id });
     this.detach(watch);
     watch.isResuming = false;
+  }
+
+  /** Returns the maximum number of polls for the messages of `n2`, which the driver reads past. */
+  private countPollsForPeer(watch: Watch, isLoop: boolean): number {
+    const readsPeer = this.setup.hasPeer && watch.kind === 'network' && this.advancesTime(watch, isLoop);
+    return readsPeer ? FEW_POLLS * this.log.length : 0;
   }
 
   private beginRead(watch: Watch): void {
@@ -496,7 +536,7 @@ class Model {
   }
 
   private canSchedule(watch: Watch): boolean {
-    const { queue, streamed, isConfirmed, isReconnecting, kind, timeout } = watch;
+    const { queue, streamed, isConfirmed, isReconnecting, timeout } = watch;
     const isSettled = this.state === 'down' || (streamed !== undefined && isConfirmed);
     return (
       this.advancesTime(watch, false) &&
@@ -504,8 +544,7 @@ class Model {
       isSettled &&
       !isReconnecting &&
       queue.length === 0 &&
-      (timeout === undefined || timeout >= SHORT_MS) &&
-      (kind !== 'members' || this.state === 'down')
+      (timeout === undefined || timeout >= SHORT_MS)
     );
   }
 
@@ -516,8 +555,9 @@ class Model {
     // A restart causes an item by itself, unless the watch continues in the same log.
     const causesItem = state === 'down' && (!hasStorage || watch.kind === 'members');
     const { timeout = DEFAULT_VIRTUAL_TIMEOUT_MS } = watch;
-    const startsOver = state === 'down' && watch.kind === 'messages' && isPatient(watch) && this.random.chance(0.5);
-    const text = causesItem || startsOver ? undefined : `m${this.nextId++}`;
+    const isSilent = state !== 'up' && isPatient(watch) && this.random.chance(0.5);
+    const text = causesItem || isSilent ? undefined : `m${this.nextId++}`;
+    const wasDetached = watch.streamed === undefined;
     const recovery = state === 'up' ? undefined : state === 'down' ? 'restart' : 'resume';
     this.add({ do: 'schedule', after: SCHEDULE_MS, recovery, text });
     const count = Math.floor(SCHEDULE_MS / timeout);
@@ -529,8 +569,9 @@ class Model {
     const rest = SCHEDULE_MS - count * timeout;
     const syncTime = hasStorage && text !== undefined ? DISK_SYNC_MS : 0;
     if (watch.queue.length === 0) {
-      // The timeout starts over when the watch has subscribed to the restarted node.
-      this.add({ do: 'time-out', watch: watch.id, isLoop: false, count: 1, advances: rest + timeout });
+      // The timeout starts over only if the watch has to subscribe again.
+      const advances = (wasDetached ? rest : 0) + timeout;
+      this.add({ do: 'time-out', watch: watch.id, isLoop: false, count: 1, advances });
       markConfirmed(watch);
     } else if (watch.queue[0] === text) {
       this.readItems(watch, 1, false, rest + syncTime);
@@ -542,15 +583,43 @@ class Model {
 
   /** Fills the buffer of a watch, and then reads everything or abandons the rest. */
   private flood(): void {
-    const watch = this.open({ kind: 'messages', timeout: LONG_MS }, [0]);
-    this.add({ do: 'flood', count: FLOOD_COUNT });
-    this.log.push(...Array.from({ length: FLOOD_COUNT }, (_, index) => `f${index}`));
+    const kind = this.pickKind();
+    const watch = this.open({ kind, timeout: LONG_MS }, [0]);
+    const count = kind === 'members' ? MEMBER_FLOOD_COUNT : FLOOD_COUNT;
+    this.add({ do: 'flood', kind, count });
+    const values = Array.from({ length: count }, (_, index) => `f${index}`);
+    if (kind === 'members') for (this.tag of values) enqueue(watch, `change:${this.tag}`);
+    else this.log.push(...values);
     this.update();
     if (this.isVirtual && this.random.chance(0.5)) {
       this.add({ do: 'pause' });
       this.add({ do: 'read-backlog', watch: watch.id, items: watch.queue.splice(0) });
-    } else this.readItems(watch, this.pick(1, FLOOD_COUNT), this.pickIsLoop());
+    } else this.readItems(watch, this.pick(1, watch.queue.length), this.pickIsLoop());
     this.close(watch);
+  }
+
+  /** Lets a foreground wait without a timeout expire in real time, because its server is gone. */
+  private loseServer(): void {
+    const watch = this.open({ kind: this.pickKind() });
+    this.readQueue(watch);
+    this.cut(watch, this.pick('drop', 'reject'));
+    this.timeOut(watch, 1, false);
+    this.close(watch);
+  }
+
+  /** Removes what a watch observes. The watch delivers what it has received, and then fails. */
+  private loseSource(): void {
+    const watch = this.open();
+    if (watch.kind === 'members') this.changeTag();
+    else this.publish(2);
+    const removesNode = watch.kind !== 'network' && this.random.chance(0.5);
+    if (!removesNode || !this.isVirtual) this.sync(watch);
+    this.add({ do: removesNode ? 'remove-node' : 'delete-network' });
+    for (const item of watch.queue.splice(0))
+      this.add({ do: 'read', watch: watch.id, isLoop: this.pickIsLoop(), items: [item], retries: true });
+    const reason = removesNode ? 'UNKNOWN_NODE' : 'UNKNOWN_NETWORK';
+    this.add({ do: 'fail-read', watch: watch.id, isLoop: this.pickIsLoop(), reason });
+    this.add({ do: 'close', watch: watch.id, what: 'watch', subscriptions: watch.subscriptions });
   }
 
   private advancesTime({ advanceTime }: Watch, isLoop: boolean): boolean {

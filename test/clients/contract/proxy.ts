@@ -15,6 +15,7 @@ import type { Delays, Outage } from './steps.js';
 
 /** Size of the prefix of a gRPC message: a compression flag and the length. */
 const PREFIX_BYTES = 5;
+const PADDING_BYTES = 80_000;
 const RESPONSE_HEADERS = { ':status': 200, 'content-type': 'application/grpc' };
 const UNAVAILABLE = { 'grpc-status': '14', 'grpc-message': 'the proxy cannot reach the server' };
 /**
@@ -117,7 +118,7 @@ export class WatchProxy {
     const forward = () => void this.forward(call, headers, method).catch(() => end(call, UNAVAILABLE));
     if (this.outage === undefined) forward();
     else if (this.outage === 'stall') this.stall(call, forward);
-    else if (this.outage === 'flap' && method === 'WatchRumors') this.flap(call).catch(() => {});
+    else if (this.outage === 'flap' && method.startsWith('Watch')) this.flap(call, method).catch(() => {});
     else end(call, UNAVAILABLE);
   }
 
@@ -126,13 +127,9 @@ export class WatchProxy {
     this.stalledCalls.push(() => (performance.now() < expiry ? forward() : end(call, UNAVAILABLE)));
   }
 
-  private async flap(call: http2.ServerHttp2Stream): Promise<void> {
-    const { resumeToken } = WatchRumorsRequest.decode((await readRequest(call)).subarray(PREFIX_BYTES));
-    const event = { $case: 'subscribed', value: { virtualTime: this.isVirtual } } as const;
-    const response = WatchRumorsResponse.encode(WatchRumorsResponse.fromPartial({ event, resumeToken })).finish();
-    const prefix = Buffer.alloc(PREFIX_BYTES);
-    prefix.writeUInt32BE(response.length, 1);
-    await write(call, Buffer.concat([prefix, response]));
+  private async flap(call: http2.ServerHttp2Stream, method: string): Promise<void> {
+    const response = encodeConfirmation(method, (await readRequest(call)).subarray(PREFIX_BYTES), this.isVirtual);
+    await write(call, addPrefix(response));
     end(call, UNAVAILABLE);
   }
 
@@ -154,7 +151,7 @@ export class WatchProxy {
     const subscription: Subscription = { call, items: [] };
     for await (const messages of splitMessages(request)) {
       if (delay > 0) await sleep(delay);
-      await write(call, Buffer.concat(messages));
+      await write(call, Buffer.concat(method === 'WatchMembers' ? messages.map(padFloodChange) : messages));
       if (!isWatch) continue;
       if (!this.subscriptions.includes(subscription)) {
         this.subscriptions.push(subscription);
@@ -164,6 +161,33 @@ export class WatchProxy {
     }
     end(call, trailers);
   }
+}
+
+/** Returns the first response of a stream. */
+function encodeConfirmation(method: string, request: Uint8Array, virtualTime: boolean): Uint8Array {
+  if (method === 'WatchMembers') {
+    const event = { $case: 'snapshot' as const, value: { members: [{ name: 'n1', tags: { value: 'flap' } }] } };
+    const response = WatchMembersResponse.fromPartial({ event, revision: 'flap', virtualTime });
+    return WatchMembersResponse.encode(response).finish();
+  }
+  const { resumeToken } = WatchRumorsRequest.decode(request);
+  const event = { $case: 'subscribed', value: { virtualTime } } as const;
+  return WatchRumorsResponse.encode(WatchRumorsResponse.fromPartial({ event, resumeToken })).finish();
+}
+
+/** Enlarges the changes of a flood, because real changes are too small to fill a client's buffer quickly. */
+function padFloodChange(message: Buffer): Buffer {
+  const response = WatchMembersResponse.decode(message.subarray(PREFIX_BYTES));
+  const tags = response.event?.$case === 'change' ? response.event.value.member?.tags : undefined;
+  if (!tags?.['value']?.startsWith('f')) return message;
+  tags['padding'] = ' '.repeat(PADDING_BYTES);
+  return addPrefix(WatchMembersResponse.encode(response).finish());
+}
+
+function addPrefix(message: Uint8Array): Buffer {
+  const prefix = Buffer.alloc(PREFIX_BYTES);
+  prefix.writeUInt32BE(message.length, 1);
+  return Buffer.concat([prefix, message]);
 }
 
 function isRegularHeader([name]: readonly [string, unknown]): boolean {
@@ -215,6 +239,6 @@ function toLabels(method: string, response: Uint8Array): readonly string[] {
   }
   const { event } = WatchRumorsResponse.decode(response);
   if (event?.$case === 'subscribed') return event.value.logReset ? ['reset'] : [];
-  const messages = event?.$case === 'batch' ? event.value.messages : [];
+  const messages = event?.$case === 'batch' ? event.value.messages.filter(({ node }) => node !== 'n2') : [];
   return messages.map(({ kind, text }) => (kind === MessageKind.MESSAGE_KIND_RESET ? 'reset' : text.trimEnd()));
 }

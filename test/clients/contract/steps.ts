@@ -5,6 +5,12 @@
 // `change:VALUE` for a member watch, where VALUE is the node's tag `value`. A read without an item reports `ENDED` or
 // the reason of its error, such as `TIMED_OUT`.
 
+/**
+ * The labels of a message that `n2` has accepted, and of a snapshot from a flapping proxy. Real time decides where such
+ * items appear, so the model does not predict them, and the driver reads past them.
+ */
+export const UNPREDICTED_LABELS: readonly unknown[] = ['peer', 'snapshot:flap'];
+
 export interface Scenario {
   readonly setup: Setup;
   readonly steps: readonly Step[];
@@ -73,6 +79,8 @@ export type Step =
    * The node then resumes, and the remaining items must follow.
    */
   | { readonly do: 'read-backlog'; readonly watch: number; readonly items: readonly string[] }
+  /** Reads until a read does not time out. That read must fail with this reason. */
+  | { readonly do: 'fail-read'; readonly watch: number; readonly isLoop: boolean; readonly reason: string }
   /** Starts a read that waits during the following steps. */
   | { readonly do: 'begin-read'; readonly watch: number; readonly isLoop: boolean }
   | { readonly do: 'end-read'; readonly watch: number; readonly result: string }
@@ -106,10 +114,10 @@ export type Step =
   | { readonly do: 'restore'; readonly watch: number }
   /** Checks that a restarted standalone node has its original name and addresses, and this many rumors. */
   | { readonly do: 'identify'; readonly rumorCount: number }
-  /** Publishes more than a client buffers. The texts are `f0`, `f1` and so on. */
-  | { readonly do: 'flood'; readonly count: number }
+  /** Causes more items than a client buffers. The texts or the values of the tag are `f0`, `f1` and so on. */
+  | { readonly do: 'flood'; readonly kind: WatchKind; readonly count: number }
   | { readonly do: 'tag'; readonly value: string }
-  | { readonly do: 'pause' | 'resume' | 'converge' }
+  | { readonly do: 'pause' | 'resume' | 'converge' | 'remove-node' | 'delete-network' }
   /** Lets real time or virtual time pass. */
   | { readonly do: 'wait' | 'advance'; readonly ms: number }
   /** Schedules the node's recovery, a rumor, or both in virtual time. */

@@ -40,7 +40,7 @@ for (const [client, prerequisites] of [
       const runner = idleRunners.pop() ?? new Runner(command);
       const replay = `make verify CHECK=clients ARGS="--client=${client} --seed=${seed}"`;
       try {
-        await runScenario(generateScenario(seed, client === 'typescript'), runner, server, replay);
+        await runScenario(generateScenario(seed, client === 'typescript', seed > SAMPLE_SIZE), runner, server, replay);
         idleRunners.push(runner);
       } catch (error) {
         runner.kill();

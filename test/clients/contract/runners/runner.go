@@ -196,6 +196,9 @@ func reader[T any](next func() (T, error), all func() iter.Seq2[T, error], label
 }
 
 func messageLabel(message *pb.NodeMessage) string {
+	if message.GetNode() == "n2" {
+		return "peer"
+	}
 	if message.GetKind() == peerster.MessageReset {
 		return "reset"
 	}

@@ -120,6 +120,8 @@ async def read(source: Any, is_loop: bool) -> Json:
         return {"item": f"snapshot:{item.members[0].tags.get('value', '')}"}
     if isinstance(item, MemberChange):
         return {"item": f"change:{item.member.tags.get('value', '')}"}
+    if item.node == "n2":
+        return {"item": "peer"}
     return {"item": "reset" if item.kind == MessageKind.RESET else item.text.rstrip()}
 
 

@@ -102,6 +102,7 @@ async function read({ client, isLoop, attempts }: Extract<Command, { do: 'read' 
 function toLabel(item: NodeMessage | MemberUpdate): string {
   if (item.kind === 'snapshot') return `snapshot:${item.members[0]?.tags['value'] ?? ''}`;
   if (item.kind === 'change') return `change:${item.member.tags['value'] ?? ''}`;
+  if (item.node === 'n2') return 'peer';
   return item.kind === MessageKind.MESSAGE_KIND_RESET ? 'reset' : item.text.trimEnd();
 }
 
