@@ -44,7 +44,7 @@ class Proxy:
             self._blackholed |= self._open
 
     def close(self) -> None:
-        self._listener.close()
+        _close_socket(self._listener)  # After only close(), a pending accept would take one more connection.
         self.disconnect()
 
     def _accept(self) -> None:
