@@ -89,7 +89,7 @@ test('a foreground wait keeps its default timeout while the server is unreachabl
   const node = { watchRumors, listMessages: () => Promise.reject(lost) };
   const watch = await new Node({ address: '', node: node as never, close: () => {} }).watch();
   onTestFinished(async () => void (await watch.return()));
-  const onError = vi.fn();
+  const onError = vi.fn<(error: unknown) => void>();
   watch.next().catch(onError);
   await vi.advanceTimersByTimeAsync(59_000);
   expect(onError).not.toHaveBeenCalled();
