@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
+from traceback import clear_frames
 from typing import Any, Generic, TypeVar, cast
 from weakref import finalize
 
@@ -116,5 +117,13 @@ class StreamReader(Generic[Out]):
             self._finalizer.detach()
             self._on_end()
             # A call keeps the connection of a closed asyncio channel open, even if only a traceback refers to it.
+            _clear_locals(error)
             self._call, self._error, self._has_ended = None, None if self.is_closed else error, True
             self._arrival.set()
+
+
+def _clear_locals(error: BaseException | None) -> None:
+    """Releases the local variables in the tracebacks of an error and of the errors that have caused it."""
+    while error is not None:
+        clear_frames(error.__traceback__)
+        error = error.__context__
