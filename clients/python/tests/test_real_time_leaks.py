@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass
+from datetime import timedelta
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -48,7 +49,13 @@ SCRIPTS: dict[str, Script] = {}
 
 RING = {"topology": "ring", "nodes": 6}
 CLUSTER = {"topology": None, "nodes": 6, "join": "n1"}
-BUSY = {**RING, "nodes": 40, "membership": True, "delay": 0.1, "settings": {"keepaliveInterval": 10}}
+BUSY = {
+    **RING,
+    "nodes": 40,
+    "membership": True,
+    "delay": 0.1,
+    "settings": {"keepaliveInterval": timedelta(milliseconds=10)},
+}
 """A network with so many events that a short wait takes several slices."""
 OUTAGE = """{ nodes: 10, topology: ring, links: { delay: 1 ms }, warmUp: 3 s,
   timeline: [{ at: 271 ms, crash: n9 }, { at: 640 ms, crash: n3 }, { at: 30 s, restart: n3 }] }"""
@@ -57,6 +64,7 @@ NEVER_WAIT = """
     AddPeer RemovePeer ListPeers GetNode UpdateTags ForceLeave ListRoutes AnnounceRoute ListFiles CancelDownload
     DeleteFile GetVersionVector CreateNetwork ListNetworks GetNetwork DeleteNetwork ListNodes ListLinks AddLinks
     RemoveLinks ListFaults SetSpeed Explain ListRumors GetRumor ListOutputLines GetReport GetReplay GetFailureReport
+    ListNodeFailures
 """
 """The unary methods that need no script, because they never wait for network time."""
 
