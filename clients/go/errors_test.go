@@ -67,6 +67,7 @@ func TestDeadlineErrorIncludesRetryAdvice(t *testing.T) {
 	})
 	network := createNetwork(t, peerster.WithDialOptions(silence))
 	isSilent = true
+	defer func() { isSilent = false }() // The cleanup checks the nodes through this client.
 	calls := map[string]func(context.Context) error{
 		"GetReport received no response within 50ms": func(ctx context.Context) error { _, err := network.Report(ctx); return err },
 		"CrashNodes received no response within 50ms; the call may still take effect: check whether it did before retrying, because a retry then fails": func(ctx context.Context) error {
