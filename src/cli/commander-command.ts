@@ -371,8 +371,10 @@ function hasVariable(option: Option, command: Parser): boolean {
 
 /**
  * Sets options from their variables, unless the command line has the option or a conflicting option. A conflict is
- * reported, because the user may rely on the variable. For example, `send --lines` overrides PEERSTER_SEND_TO, so it
- * publishes to all nodes.
+ * reported, because the user may rely on the variable.
+ *
+ * PEERSTER_SEND_TO is kept despite a conflict, so that `checkConflicts` refuses the command. Otherwise, `send --lines`
+ * and `send --topic` would publish a private message to all nodes, which cannot be undone.
  */
 function readEnvironment(command: Parser, io: Io): void {
   const isOnCommandLine = (option: Option) => command.getOptionValueSource(option.attributeName()) === 'cli';
@@ -390,7 +392,7 @@ function readEnvironment(command: Parser, io: Io): void {
     const other = isOff
       ? undefined
       : chosen.find((each) => excludes(command, each, option) || excludes(command, option, each));
-    if (other === undefined)
+    if (other === undefined || variable === 'PEERSTER_SEND_TO')
       command.setOptionValueWithSource(option.attributeName(), parseValue(option, variable, text), 'env');
     else io.err(`${fullName(command)}: ignoring ${variable}, because it conflicts with ${other.long}\n`);
   }
@@ -407,7 +409,7 @@ function excludes(command: Parser, option: Option, other: Option): boolean {
   );
 }
 
-/** Throws UsageError if variables conflict. Commander's own check runs before the environment variables are read. */
+/** Throws UsageError if options conflict. Commander's own check runs before the environment variables are read. */
 function checkConflicts(command: Parser): void {
   const sourceOf = (option: Option) => command.getOptionValueSource(option.attributeName());
   const nameOf = (option: Option) => (sourceOf(option) === 'env' ? optionVariable(option, command) : option.long);

@@ -181,6 +181,12 @@ test.each([
   expect([status, stderr]).toEqual([2, `peerster ${argv[0]}: ${message}\n`]);
 });
 
+test.each(['--lines', '--topic=news'])('send refuses to publish a private message because of %s', async (option) => {
+  const io = new FakeIo({ PEERSTER_ADDRESS: server.address, PEERSTER_SEND_TO: 'n2' }, inputChunks('secret\n'));
+  expect(await main(['send', option, '-'], io)).toBe(2);
+  expect(io.stderr).toBe(`peerster send: ${option.split('=')[0]} cannot be used with PEERSTER_SEND_TO\n`);
+});
+
 test('two environment variables are refused if their options conflict', async () => {
   const env = { PEERSTER_ADDRESS: server.address, PEERSTER_SEND_TO: 'n2', PEERSTER_SEND_LINES: 'true' };
   const io = new FakeIo(env, inputChunks('secret\n'));
