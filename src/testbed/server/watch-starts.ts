@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import type { VersionVectorEntry } from '../../gen/peerster/v1/node.js';
 
 /** Number of version vector entries above which the least recently used starts are discarded. */
-const MAX_ENTRY_COUNT = 100_000;
+export const MAX_ENTRY_COUNT = 100_000;
 const ID_LENGTH = 12;
 
 /** The nonempty version vectors, by node name. */
