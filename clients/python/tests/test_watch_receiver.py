@@ -225,3 +225,31 @@ def test_watch_drains_the_backed_up_stream_of_a_paused_node_without_advancing_ti
         start = network.advance(0)
         assert [next(watch).id for _ in range(count)] == list(range(1, count + 1))
         assert network.advance(0) == start
+
+
+class RevokingService(node_pb2_grpc.NodeServiceServicer):
+    """Fails every stream permanently after its first response."""
+
+    def __init__(self) -> None:
+        self.is_revoked = threading.Event()
+
+    def WatchMembers(self, request: object, context: grpc.ServicerContext) -> Iterator[pb.WatchMembersResponse]:
+        yield pb.WatchMembersResponse(snapshot=pb.MemberSnapshot())
+        self.is_revoked.wait()
+        context.abort(grpc.StatusCode.PERMISSION_DENIED, "revoked")
+
+
+def test_failed_watch_reports_that_its_client_is_closed() -> None:
+    server, service = grpc.server(ThreadPoolExecutor()), RevokingService()  # type: ignore[abstract]
+    node_pb2_grpc.add_NodeServiceServicer_to_server(service, server)
+    port = server.add_insecure_port("127.0.0.1:0")
+    server.start()
+    with Node(f"127.0.0.1:{port}") as node:
+        watch = node.watch_members()
+        service.is_revoked.set()
+        with pytest.raises(PeersterError, match="revoked"):
+            list(watch)
+    server.stop(None)
+    with pytest.raises(PeersterError) as failure:
+        next(watch)
+    assert failure.value.reason == "CLIENT_CLOSED"

@@ -70,7 +70,16 @@ class Subscription(StreamReader[Update]):
         self._replaced_id = self._urgent_id = ""
         self._skips_backoff = False
         self._trial = Deadline(None)  # Expires when the current stream becomes healthy.
-        super().__init__(None, owner, on_end=lambda: client.subscriptions.discard(self))
+        super().__init__(None, owner, on_end=self._unregister)
+
+    def close(self, error: Exception | None = None) -> None:
+        super().close(error)
+        self._unregister()
+
+    def _unregister(self) -> None:
+        # A watch that has failed permanently stays registered, so that its reads report a later close of the client.
+        if self.is_closed:
+            self._client.subscriptions.discard(self)
 
     def replace(self, failure: Update, skip_backoff: bool) -> None:
         """Asks for one attempt to replace a failed stream. Has no effect if the update is outdated or is no failure."""
