@@ -176,9 +176,10 @@ class Owners:
             error, failures = sys.exc_info()[1], example.take_failures()
             if example.is_reported and (error is not None or failures):
                 test.saved_sections += self.describe([example], error)
-            example.end()
-            if error is None and failures:
-                raise AssertionError(failures)  # fail_if_any would hide the example that Hypothesis attaches as a note.
+            late_failures = example.end()
+            if error is None and (failures or late_failures):
+                # fail_if_any would hide the example that Hypothesis attaches as a note.
+                raise AssertionError(failures or late_failures)
 
         hypothesis.cleanup(end_example)
         return example
