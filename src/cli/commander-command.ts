@@ -370,11 +370,15 @@ function hasVariable(option: Option, command: Parser): boolean {
 }
 
 /**
+ * Matches the variables that protect the user. They are kept despite a conflict, so that `checkConflicts` refuses the
+ * command. Otherwise, `send --lines` would publish a message for PEERSTER_SEND_TO to all nodes, and `--in-place` would run
+ * an untrusted program outside its sandbox. Neither can be undone.
+ */
+export const PROTECTIVE_VARIABLE = /_(SEND_TO|SANDBOX|CLUSTER_KEY)$/;
+
+/**
  * Sets options from their variables, unless the command line has the option or a conflicting option. A conflict is
  * reported, because the user may rely on the variable.
- *
- * PEERSTER_SEND_TO is kept despite a conflict, so that `checkConflicts` refuses the command. Otherwise, `send --lines`
- * and `send --topic` would publish a private message to all nodes, which cannot be undone.
  */
 function readEnvironment(command: Parser, io: Io): void {
   const isOnCommandLine = (option: Option) => command.getOptionValueSource(option.attributeName()) === 'cli';
@@ -392,7 +396,7 @@ function readEnvironment(command: Parser, io: Io): void {
     const other = isOff
       ? undefined
       : chosen.find((each) => excludes(command, each, option) || excludes(command, option, each));
-    if (other === undefined || variable === 'PEERSTER_SEND_TO')
+    if (other === undefined || PROTECTIVE_VARIABLE.test(variable))
       command.setOptionValueWithSource(option.attributeName(), parseValue(option, variable, text), 'env');
     else io.err(`${fullName(command)}: ignoring ${variable}, because it conflicts with ${other.long}\n`);
   }

@@ -100,8 +100,8 @@ Every option can also be set with an environment variable, for example
 PEERSTER_NETWORK_UP_NODES. The variables of node and client omit the command, as
 in PEERSTER_UI_PORT. A command's full help lists the variables commonly used
 in deployments. An option overrides its own variable, and the variable of an
-option that it can never be used with, except that no option makes a message
-for PEERSTER_SEND_TO public. Empty variables are ignored.
+option that it can never be used with, unless that variable asks for a private
+message, a sandbox or a cluster key. Empty variables are ignored.
 For a list option such as --public-url, separate the values with commas. For a
 repeatable option such as --set, the variable holds a single value, except
 that the variable of --tag holds a comma-separated list. With --ignore-env, a

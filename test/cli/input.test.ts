@@ -187,6 +187,16 @@ test.each(['--lines', '--topic=news'])('send refuses to publish a private messag
   expect(io.stderr).toBe(`peerster send: ${option.split('=')[0]} cannot be used with PEERSTER_SEND_TO\n`);
 });
 
+test.each([
+  ['PEERSTER_CLUSTER_KEY', 'cluster.key', 'node --course'],
+  ['PEERSTER_NETWORK_RUN_SANDBOX', 'true', 'network run --node=true --in-place examples/networks/broadcast.yaml'],
+])('an option does not remove the protection of %s', async (variable, value, command) => {
+  const io = new FakeIo({ [variable]: value });
+  expect(await main(command.split(' '), io)).toBe(2);
+  expect(io.stderr).toMatch(/cluster-key|sandbox/i);
+  expect(io.stderr).not.toContain('ignoring');
+});
+
 test('two environment variables are refused if their options conflict', async () => {
   const env = { PEERSTER_ADDRESS: server.address, PEERSTER_SEND_TO: 'n2', PEERSTER_SEND_LINES: 'true' };
   const io = new FakeIo(env, inputChunks('secret\n'));

@@ -329,7 +329,7 @@ type NetworkServiceClient interface {
 	//     `max_output_lines`.
 	ListOutputLines(ctx context.Context, in *ListOutputLinesRequest, opts ...grpc.CallOption) (*ListOutputLinesResponse, error)
 	// Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
-	// unless this list is empty.
+	// for each entry, except the exits that the test expects.
 	//
 	// An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
 	// for a large network.
@@ -925,7 +925,7 @@ type NetworkServiceServer interface {
 	//     `max_output_lines`.
 	ListOutputLines(context.Context, *ListOutputLinesRequest) (*ListOutputLinesResponse, error)
 	// Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
-	// unless this list is empty.
+	// for each entry, except the exits that the test expects.
 	//
 	// An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
 	// for a large network.

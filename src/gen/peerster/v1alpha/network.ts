@@ -20951,7 +20951,7 @@ export const NetworkServiceDefinition = {
     },
     /**
      * Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
-     * unless this list is empty.
+     * for each entry, except the exits that the test expects.
      *
      * An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
      * for a large network.
@@ -21339,7 +21339,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
   ): Promise<DeepPartial<ListOutputLinesResponse>>;
   /**
    * Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
-   * unless this list is empty.
+   * for each entry, except the exits that the test expects.
    *
    * An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
    * for a large network.
@@ -21704,7 +21704,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
   ): Promise<ListOutputLinesResponse>;
   /**
    * Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
-   * unless this list is empty.
+   * for each entry, except the exits that the test expects.
    *
    * An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
    * for a large network.

@@ -567,7 +567,7 @@ class NetworkServiceServicer(object):
 
     def ListNodeFailures(self, request, context):
         """Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
-        unless this list is empty.
+        for each entry, except the exits that the test expects.
 
         An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
         for a large network.

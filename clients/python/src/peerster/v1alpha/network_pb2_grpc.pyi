@@ -429,7 +429,7 @@ class NetworkServiceStub:
         peerster.v1alpha.network_pb2.ListNodeFailuresResponse,
     ]
     """Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
-    unless this list is empty.
+    for each entry, except the exits that the test expects.
 
     An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
     for a large network.
@@ -835,7 +835,7 @@ class NetworkServiceAsyncStub:
         peerster.v1alpha.network_pb2.ListNodeFailuresResponse,
     ]
     """Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
-    unless this list is empty.
+    for each entry, except the exits that the test expects.
 
     An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
     for a large network.
@@ -1299,7 +1299,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1alpha.network_pb2.ListNodeFailuresResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ListNodeFailuresResponse]]:
         """Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
-        unless this list is empty.
+        for each entry, except the exits that the test expects.
 
         An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
         for a large network.
