@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
@@ -36,6 +37,11 @@ def test_sweep_returns_one_row_per_run(file: Path, capsys: pytest.CaptureFixture
     medians = frame.groupby(["strategy", "links.delay_ms"], observed=True)["time_to_100_ms"].median()
     assert medians["tree", 40] > medians["tree", 10]
     assert "12" in capsys.readouterr().err
+
+
+def test_sweep_accepts_a_timedelta_for_a_duration(file: Path) -> None:
+    frame = peerster.sweep(file, {"antiEntropy": [timedelta(milliseconds=250), timedelta(minutes=1)]}, runs=1)
+    assert sorted(frame["antiEntropy_ms"]) == [250, 60_000]
 
 
 def test_each_value_of_a_long_sweep_is_one_category(tmp_path: Path) -> None:

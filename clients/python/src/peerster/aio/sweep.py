@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
+from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -35,7 +36,7 @@ async def sweep(
 
     Args:
         file: Path of the network file.
-        vary: Values for each parameter.
+        vary: Values for each parameter. A duration is a ``timedelta``, or a string with a unit such as ``"500 ms"``.
         runs: Number of runs per combination, each with a different seed. Defaults to 30. With ``until``, this is the
             maximum number of runs and defaults to 1,000.
         seed: Seed from which the seeds of the runs are derived.
@@ -79,4 +80,6 @@ def _format_parameter(name: str, values: Sequence[object]) -> str:
 
 def _format(value: object) -> str:
     """Formats a value as it is written in a network file."""
+    if isinstance(value, timedelta):
+        return f"{value / timedelta(milliseconds=1):.15g} ms"
     return str(value).lower() if isinstance(value, bool) else str(value)
