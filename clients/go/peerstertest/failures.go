@@ -43,7 +43,7 @@ func listNetworkFailures(network *peerster.Network) (failures []nodeFailure) {
 		if peerster.ReasonOf(err) == peerster.ReasonUnknownNetwork {
 			return failures
 		} else if err != nil {
-			description := fmt.Sprintf("cannot check the nodes (%q) of %s: %v", allNodes, network.Name(), err)
+			description := fmt.Sprintf("cannot get the node failures of %s from its server (node %q): %v", network.Name(), allNodes, err)
 			return append(failures, nodeFailure{description, []*peerster.Node{all}})
 		}
 		for _, each := range page.Failures {

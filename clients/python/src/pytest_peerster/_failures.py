@@ -65,7 +65,8 @@ def _list_failures(network: Network) -> list[NodeFailure]:
             request.page_token = page.next_page_token
     except PeersterError as error:
         if error.reason != "UNKNOWN_NETWORK":
-            failures.append(NodeFailure(_ALL_NODES, f'cannot check the nodes ("*") of {network.name}: {error}'))
+            description = f'cannot get the node failures of {network.name} from its server (node "*"): {error}'
+            failures.append(NodeFailure(_ALL_NODES, description))
     return failures
 
 

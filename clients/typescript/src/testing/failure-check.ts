@@ -70,7 +70,7 @@ async function listFailures(network: Network): Promise<readonly NodeFailure[]> {
     }));
   } catch (error) {
     if (error instanceof PeersterError && error.reason === 'UNKNOWN_NETWORK') return [];
-    const description = `cannot check the nodes ("${ALL_NODES}") of ${network.name}: ${(error as Error).message}`;
+    const description = `cannot get the node failures of ${network.name} from its server (node "${ALL_NODES}"): ${(error as Error).message}`;
     return [{ description, exemptedBy: [all] }];
   }
 }
