@@ -42,7 +42,9 @@ def test_crashed_or_stopped_server_is_replaced(
 ) -> None:
     monkeypatch.setattr("pytest_peerster._servers._RESPONSE_TIMEOUT_SECONDS", 0.5)
     monkeypatch.setattr("pytest_peerster._digests._TIMEOUT_SECONDS", 0.5)
+    monkeypatch.setattr("pytest_peerster._failures._TIMEOUT_SECONDS", 0.5)
     with peerster_network() as first:
+        first["*"].expect_exit()
         if is_idle:
             first.close()
         os.kill(server_of(first).pid, number)
