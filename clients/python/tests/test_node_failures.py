@@ -142,3 +142,19 @@ def test_nothing(network): pass
 """
     pytester.makepyfile(HEADER + source)
     pytester.runpytest_inprocess().assert_outcomes(passed=1, errors=1)
+
+
+def test_failed_handover_of_a_process_counts_as_a_requested_exit(pytester: pytest.Pytester) -> None:
+    source = """
+from datetime import timedelta
+
+def test_passes(peerster_network):
+    network = peerster_network(nodes=2, engine="processes", settings={"drainTimeout": timedelta(milliseconds=100)})
+    network.kill("n1")
+    network["n2"].send("lost")
+    with pytest.raises(PeersterError, match="HANDOVER_FAILED"):
+        network["n2"].shutdown()
+    while network.node_statuses()[1].state.name == "UP":
+        time.sleep(0.01)
+"""
+    run_suite(pytester, source)

@@ -316,7 +316,7 @@ async function* recordMessage({ hosted, node, call, forward }: RoutedCall, reque
 }
 
 /** Records that a node is stopping, because Shutdown returns before the node has left its cluster and exited. */
-async function* recordShutdown({ hosted, node, forward }: RoutedCall) {
+async function* recordShutdown({ hosted, node, call, forward }: RoutedCall) {
   const index = node === undefined ? undefined : hosted.engine.find(resolveName(hosted, node));
   if (index === undefined) return yield* forward();
   hosted.stoppingNodes.add(index);
@@ -324,7 +324,8 @@ async function* recordShutdown({ hosted, node, forward }: RoutedCall) {
     yield* forward();
   } catch (error) {
     const isDraining = hosted.engine.control(index)?.query((each) => each.isDraining) === true;
-    if (!isDraining) hosted.stoppingNodes.delete(index);
+    // A node in another process has no control. It exits with status 1 after a failed handover.
+    if (!isDraining && !hasReason(error, 'HANDOVER_FAILED', call)) hosted.stoppingNodes.delete(index);
     throw error;
   }
 }
