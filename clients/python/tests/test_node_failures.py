@@ -158,3 +158,20 @@ def test_passes(peerster_network):
         time.sleep(0.01)
 """
     run_suite(pytester, source)
+
+
+def test_error_of_a_custom_strategy_fails_the_test(pytester: pytest.Pytester) -> None:
+    pytester.makefile(".mjs", faulty="export default () => ({ onRumor() { throw new Error('the planted bug'); } });")
+    source = """
+from pathlib import Path
+
+def start(peerster_network, engine):
+    network = peerster_network(nodes=2, engine=engine, strategy=Path("faulty.mjs").resolve())
+    crash(network["n1"])
+    return network
+
+def test_fails_in_virtual_time(peerster_network): start(peerster_network, "emulated")
+def test_fails_in_real_time(peerster_network): start(peerster_network, "local")
+def test_passes_if_all_nodes_may_exit(peerster_network): start(peerster_network, "emulated")["*"].expect_exit()
+"""
+    assert "faulty.mjs:1: Error: the planted bug" in run_suite(pytester, source)

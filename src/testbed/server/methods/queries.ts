@@ -168,6 +168,13 @@ export const listNodeFailures: NetworkHandler<'listNodeFailures'> = async ({ net
     kind: api.NodeFailureKind.NODE_FAILURE_KIND_EXIT,
     description: `at ${formatSeconds(at)}, ${description}`,
   }));
+  // The error would end a node in its own process. Here, all nodes share the strategy's module and keep running.
+  if (network.strategyError !== undefined)
+    exits.push({
+      node: '*',
+      kind: api.NodeFailureKind.NODE_FAILURE_KIND_EXIT,
+      description: `the custom strategy of the nodes ("*") failed: ${network.strategyError.message}`,
+    });
   const violations = (await network.listConclusiveViolations()).map((violation) => ({
     node: violation.node,
     kind: api.NodeFailureKind.NODE_FAILURE_KIND_VIOLATION,
