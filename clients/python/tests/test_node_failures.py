@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from pathlib import Path
 
 import pytest
@@ -175,3 +176,20 @@ def test_fails_in_real_time(peerster_network): start(peerster_network, "local")
 def test_passes_if_all_nodes_may_exit(peerster_network): start(peerster_network, "emulated")["*"].expect_exit()
 """
     assert "faulty.mjs:1: Error: the planted bug" in run_suite(pytester, source)
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux shows that a process has begun to exit")
+def test_exit_of_a_process_in_the_last_instant_fails_the_test(pytester: pytest.Pytester) -> None:
+    source = """
+import re
+
+def kill(peerster_network):
+    network = peerster_network(nodes=1, engine="processes")
+    os.kill(int(re.search(r'"pid":([0-9]+)', str(network.output("n1")))[1]), signal.SIGKILL)
+    return network
+
+def test_fails_at_its_end(peerster_network): kill(peerster_network)
+def test_fails_after_a_restart(peerster_network): kill(peerster_network).restart("n1")
+def test_fails_after_a_removal(peerster_network): kill(peerster_network).remove("n1")
+"""
+    assert run_suite(pytester, source).count("\nIf the test expects an exit") >= 3

@@ -185,7 +185,11 @@ export class HostedNetwork {
 
   /** Runs a command after all earlier commands have finished. Throws CLOSED if the network is closing by then. */
   runExclusively<T>(command: () => T | Promise<T>): Promise<T> {
-    const result = this.lastCommand.then(() => {
+    // If a command stopped a node that has just died, the exit would count as requested.
+    const previous = this.engine.awaitPendingExits
+      ? this.lastCommand.then(() => this.engine.awaitPendingExits?.())
+      : this.lastCommand;
+    const result = previous.then(() => {
       this.checkOpen();
       return command();
     });

@@ -11,6 +11,10 @@ import { ClientQueue } from './client-queue.js';
 import { excerptOutput, OMISSION_MARKER } from './crash-report.js';
 import type { LaunchOptions, OutputLine, ProcessExit, SupervisorCommand, SupervisorMessage } from './protocol.js';
 import { killGroup } from './supervised-process.js';
+import { isExiting } from './usage-watch.js';
+
+/** Maximum wait for the report of an exit. A process whose main thread has ended can look as if it exits, but run on. */
+const EXIT_REPORT_TIMEOUT_MS = 2_000;
 
 /** Receives the output lines that `LaunchOptions.reportsLines` selects. */
 type LineListener = (lines: readonly string[]) => void;
@@ -48,6 +52,15 @@ export class ProcessHandle {
   /** Whether the supervisor has reported that the process was spawned. */
   get hasStarted(): boolean {
     return this.pid !== undefined;
+  }
+
+  /** Waits for `exited` if the process has begun to exit. The supervisor reports an exit only after the last output. */
+  async awaitPendingExit(): Promise<void> {
+    if (this.pid === undefined || !isExiting(this.pid)) return;
+    await new Promise<void>((resolve) => {
+      const cancelTimer = SYSTEM_CLOCK.after(EXIT_REPORT_TIMEOUT_MS, resolve);
+      void this.exited.then(cancelTimer).then(() => resolve());
+    });
   }
 
   /** Waits for the process to exit, and kills the process if it is still running after `timeout` milliseconds. */
@@ -220,6 +233,11 @@ export class SupervisorClient {
    */
   runClient(options: LaunchOptions, timeout: number): Promise<ProcessExit> {
     return this.clients.run(() => this.launch(options).exitWithin(timeout));
+  }
+
+  /** Waits until the exits that have already begun have been reported. */
+  async awaitPendingExits(): Promise<void> {
+    await Promise.all(Array.from(this.processes.values(), (process) => process.awaitPendingExit()));
   }
 
   /** Asks the supervisor to remove a directory after all processes have exited, even if this process crashes. */

@@ -159,3 +159,18 @@ export function readChildren(pid: number, threads: readonly number[]): readonly 
 export function listThreads(pid: number): readonly number[] {
   return tryListDirectory(`/proc/${pid}/task`).map(Number);
 }
+
+/** PF_EXITING and PF_SIGNALED in the flags of a Linux task. */
+const EXITING_FLAGS = 0x4 | 0x400;
+/** SIGKILL in a signal mask. Linux makes it pending in every thread as soon as a process is going to end. */
+const SIGKILL_MASK = 1 << 8;
+
+/** Reports whether a process has exited or has begun to exit. Always false on systems without Linux's /proc. */
+export function isExiting(pid: number): boolean {
+  const stat = readProcFile(`/proc/${pid}/stat`);
+  if (stat === '') return readProcFile('/proc/self/stat') !== '';
+  // The fields after the command name begin with field 3 of proc_pid_stat(5).
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  const [flags, pendingSignals] = [Number(fields[9 - 3]), Number(fields[31 - 3])];
+  return (flags & EXITING_FLAGS) !== 0 || (pendingSignals & SIGKILL_MASK) !== 0;
+}

@@ -99,6 +99,10 @@ export class ProcessEngine extends SocketEngine {
     });
   }
 
+  awaitPendingExits(): Promise<void> {
+    return this.supervisor.awaitPendingExits();
+  }
+
   protected override async release(): Promise<void> {
     await this.supervisor.close();
     await this.launcher?.close();

@@ -163,6 +163,7 @@ const FAILURE_PAGE_LIMITS: PageSizeLimits = { defaultSize: 100, maxSize: 100 };
 
 /** Returns a page of the unexpected exits and violations. Throws INVALID_REQUEST for a bad page size or token. */
 export const listNodeFailures: NetworkHandler<'listNodeFailures'> = async ({ network, engine, name }, request) => {
+  await engine.awaitPendingExits?.();
   const exits = network.evidence.exits.map(({ node, at, description }) => ({
     node: engine.names[node] as string,
     kind: api.NodeFailureKind.NODE_FAILURE_KIND_EXIT,
