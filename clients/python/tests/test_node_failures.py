@@ -193,3 +193,21 @@ def test_fails_after_a_restart(peerster_network): kill(peerster_network).restart
 def test_fails_after_a_removal(peerster_network): kill(peerster_network).remove("n1")
 """
     assert run_suite(pytester, source).count("\nIf the test expects an exit") >= 3
+
+
+def test_skip_does_not_hide_an_exit(pytester: pytest.Pytester) -> None:
+    source = """
+@pytest.fixture(scope="module")
+def shared(peerster_network):
+    crash((network := peerster_network(**with_fault("crash-on-publish")))["n2"])
+    return network
+
+def test_skips_with_a_shared_network(shared): pytest.skip()
+def test_fails_after_the_skip(shared): pass
+
+def test_skips_with_its_own_network(peerster_network):
+    crash(peerster_network(**with_fault("crash-on-publish"))["n2"])
+    pytest.skip()
+"""
+    pytester.makepyfile(HEADER + source)
+    pytester.runpytest_inprocess().assert_outcomes(skipped=2, failed=1, errors=1)

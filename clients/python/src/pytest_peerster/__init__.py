@@ -256,8 +256,10 @@ def pytest_runtest_makereport(
     is_end = call.when == "call" or (call.when == "setup" and report.failed)
     if is_end and (report.failed or expected) and (notice := check_replay(digests, expected)):
         setattr(report, _NOTICE_ATTRIBUTE, notice)
-    # A test that has failed or was skipped takes its nodes' failures, so that they do not also fail its teardown.
-    failures = item.config.stash[_OWNERS].take_failures(item) if call.excinfo and call.when != "teardown" else ""
+    # A test that has failed takes its nodes' failures, so that they do not also fail its teardown. A skipped test has
+    # no report that would show them.
+    has_failed = call.excinfo is not None and not call.excinfo.errisinstance(pytest.skip.Exception)
+    failures = item.config.stash[_OWNERS].take_failures(item) if has_failed and call.when != "teardown" else ""
     if report.failed and is_relevant:
         sections = [("peerster, node failures", failures)] if failures else []
         sections += item.config.stash[_OWNERS].describe(owners, call.excinfo.value if call.excinfo else None)
