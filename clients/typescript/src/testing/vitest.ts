@@ -40,7 +40,8 @@ export async function startNetwork(options: StartNetworkOptions = {}): Promise<S
   network.close = async () => {
     await close();
     // A hook or a test without the fixtures may have caused a failure that no test has reported.
-    if (runningTestCount === 0) failIfAny(await suiteScope.takeFailures());
+    const failures = runningTestCount === 0 ? await suiteScope.takeFailures() : '';
+    if (failures !== '') throw new Error(failures);
   };
   return network;
 }
@@ -108,8 +109,7 @@ async function provideScope(task: TestContext['task'], use: (scope: TestScope) =
   const failures = [await suiteScope.takeFailures(), await scope.takeFailures()].filter(Boolean).join('\n');
   const ownError = task.result?.errors?.slice(earlierErrorCount).at(-1);
   if (ownError !== undefined && failures !== '') appendToError(ownError, failures);
-  const nodeError = ownError === undefined && failures !== '' ? new Error(failures) : undefined;
-  const error = ownError ?? nodeError;
+  const error = ownError ?? failTask(task, failures);
   const notice = error !== undefined || check.expected.length > 0 ? await check.finish() : '';
   // Some reporters hide the console output of a test that passes.
   if (notice !== '') process.stderr.write(`peerster: ${task.name}: ${notice}\n`);
@@ -125,13 +125,21 @@ async function provideScope(task: TestContext['task'], use: (scope: TestScope) =
       appendToError(error, `to shrink this run: ${formatShrinkTestCommand(check.shrinkPrefix, command)}`);
   }
   await scope.close();
-  if (nodeError !== undefined) throw nodeError;
   // This process may learn of a recent exit only while it stops the node.
-  if (error === undefined) failIfAny(await scope.takeFailures());
+  if (error === undefined) failTask(task, await scope.takeFailures());
 }
 
-function failIfAny(failures: string): void {
-  if (failures !== '') throw new Error(failures);
+/**
+ * Fails a test, even a skipped one, unless `failures` is empty. Returns the error that the test will report.
+ *
+ * A fixture must not throw instead. Vitest would then skip the remaining teardowns, and would throw the same error again
+ * in every retry and repetition.
+ */
+function failTask(task: TestContext['task'], failures: string) {
+  if (failures === '' || task.result === undefined) return undefined;
+  const error = { name: 'Error', message: failures, stack: `Error: ${failures}` };
+  Object.assign(task.result, { state: 'fail', pending: false, errors: [...(task.result.errors ?? []), error] });
+  return error;
 }
 
 /**
