@@ -10097,7 +10097,7 @@ func (x *ListNodeFailuresResponse) GetNextPageToken() string {
 // An unexpected exit or a protocol violation of a node.
 type NodeFailure struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The name of the node.
+	// The name of the node, or "*" for the error of a custom strategy that runs in the server's process.
 	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	// What the node did.
 	Kind NodeFailureKind `protobuf:"varint,2,opt,name=kind,proto3,enum=peerster.v1alpha.NodeFailureKind" json:"kind,omitempty"`

@@ -2795,7 +2795,7 @@ export interface ListNodeFailuresResponse {
 
 /** An unexpected exit or a protocol violation of a node. */
 export interface NodeFailure {
-  /** The name of the node. */
+  /** The name of the node, or "*" for the error of a custom strategy that runs in the server's process. */
   node: string;
   /** What the node did. */
   kind: NodeFailureKind;

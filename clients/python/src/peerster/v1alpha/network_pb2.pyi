@@ -4743,7 +4743,7 @@ class NodeFailure(google.protobuf.message.Message):
     KIND_FIELD_NUMBER: builtins.int
     DESCRIPTION_FIELD_NUMBER: builtins.int
     node: builtins.str
-    """The name of the node."""
+    """The name of the node, or "*" for the error of a custom strategy that runs in the server's process."""
     kind: global___NodeFailureKind.ValueType
     """What the node did."""
     description: builtins.str

@@ -5152,7 +5152,7 @@ export const ListNodeFailuresResponseSchema: GenMessage<ListNodeFailuresResponse
  */
 export type NodeFailure = Message<"peerster.v1alpha.NodeFailure"> & {
   /**
-   * The name of the node.
+   * The name of the node, or "*" for the error of a custom strategy that runs in the server's process.
    *
    * @generated from field: string node = 1;
    */
