@@ -258,7 +258,7 @@ def pytest_runtest_makereport(
         setattr(report, _NOTICE_ATTRIBUTE, notice)
     # A test that has failed takes its nodes' failures, so that they do not also fail its teardown. A skipped test has
     # no report that would show them.
-    has_failed = call.excinfo is not None and not call.excinfo.errisinstance(pytest.skip.Exception)
+    has_failed = call.excinfo is not None and not isinstance(call.excinfo.value, pytest.skip.Exception)
     failures = item.config.stash[_OWNERS].take_failures(item) if has_failed and call.when != "teardown" else ""
     if report.failed and is_relevant:
         sections = [("peerster, node failures", failures)] if failures else []

@@ -132,8 +132,8 @@ async function provideScope(task: TestContext['task'], use: (scope: TestScope) =
 /**
  * Fails a test, even a skipped one, unless `failures` is empty. Returns the error that the test will report.
  *
- * A fixture must not throw instead. Vitest would then skip the remaining teardowns, and would throw the same error again
- * in every retry and repetition.
+ * A fixture must not throw instead. Vitest would then not tear down the other fixtures, and would throw the same
+ * error again in every retry and repetition.
  */
 function failTask(task: TestContext['task'], failures: string) {
   if (failures === '' || task.result === undefined) return undefined;
