@@ -195,7 +195,9 @@ describe('network server commands', () => {
   });
 
   test('peerster files shows how many chunks of a partial download have been stored', async () => {
-    await outputOf('create', write('slow.yaml', 'nodes: 2\ntopology: line\nsettings: { uploadRate: 100 }\n'));
+    await outputOf('create', write('slow.yaml', 'nodes: 2\ntopology: line\nsettings: { uploadRate: 10 }\n'));
+    // Without a speed, a download ends before it responds.
+    expect((await run('call', 'SetSpeed', '{"speed": 1}')).status).toBe(0);
     const [, metahash = ''] = (
       await run('share', write('film', Buffer.from(seededBytes(409_600)).toString('hex')), '--node', 'n1')
     ).stdout.split('\n');
