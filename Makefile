@@ -79,11 +79,11 @@ else
 endif
 
 .PHONY: bench
-bench: dev-build venv ## Run the benchmarks and update docs/studies/benchmarks.md (ARGS=--only=gossip runs one)
+bench: dev-build venv ## Run the benchmarks and update docs/studies/benchmarks.md (ARGS=--only=latency runs one)
 	@node bench/run.mjs $(ARGS)
 
 .PHONY: bench-check
-bench-check: dev-build venv ## Run the benchmarks and fail if a result misses its regression guard
+bench-check: dev-build venv ## Fail if the CPU time has risen since the pinned commit, or if a result misses its guard
 	@node bench/run.mjs --check $(ARGS)
 
 .PHONY: verify

@@ -29,8 +29,9 @@ function formatWholeTest(results: Results): string {
 A Go test (\`bench/comparison/whole_test.go\`) starts five fully linked nodes, delivers 100 messages, kills and restarts one
 node, and stops. Peerster runs with its default settings on Node.js ${NODE_VERSION}, and the other systems have the setup of the
 [next section](#new-nodes-and-single-calls). Each cell shows the median and the range of the rounds, so the steps may not add up to the total.
+The speed of a shared machine drifts, so the times vary between recordings. Each ratio compares two tests of the same round.
 
-${formatWholeTestTable((id) => formatRow(results, id))}
+${formatWholeTestTable(results)}
 
 **The first four rows run the same steps.** Each test starts five servers concurrently, kills one with SIGKILL, and stops all
 of them concurrently. The [floor](#a-healthy-cluster-beside-a-minimal-nodejs-program) is a gRPC server on Node.js without a

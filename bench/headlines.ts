@@ -35,52 +35,14 @@ a node's first message takes longer. Nodes use trees by default, and mongering i
     ],
   },
   {
-    heading: 'Throughput',
-    text: `All nodes of the same network publish a burst of messages. A delivery is one message reaching one node. Peerster
-sends several rumors per datagram unless its protocol extensions are off, so a delivery can cost less than a datagram.`,
-    charts: [
-      {
-        name: 'gossip',
-        title: 'CPU time per delivery, in microseconds',
-        bars: {
-          'one bare datagram': 'gossip.baseline.cpu',
-          tree: 'gossip.tree.cpu',
-          'tree, on-disk log': 'gossip.disk.cpu',
-          mongering: 'gossip.mongering.cpu',
-          'without extensions': 'gossip.plain.cpu',
-        },
-      },
-    ],
-  },
-  {
-    heading: 'API',
-    text: 'A client in another process publishes 100-byte messages. The baseline is a gRPC server that does no work.',
-    charts: [
-      {
-        name: 'send',
-        title: 'Messages published per second',
-        bars: {
-          'gRPC echo (baseline)': 'send.echo.rate',
-          SendMessage: 'send.memory.rate',
-          'with an on-disk log': 'send.disk.rate',
-          'with mutual TLS': 'send.tls.rate',
-          'batches of 100': 'batch.memory.rate',
-          'batches, on-disk log': 'batch.disk.rate',
-        },
-      },
-    ],
-  },
-  {
     heading: 'Emulator',
     text: `The networks are random 8-regular graphs with link delays of 10 to 100 ms. The measurements include the setup and
-the report. The baseline, \`bench/workers/flat-model.ts\`, models the mongering of one rumor in typed arrays. It has no
-payloads, version vectors, timeouts or faults, so it is a floor for an emulator that runs the real protocol.`,
+the report.`,
     charts: [
       {
         name: 'emulator-cpu',
         title: 'CPU time per delivery, in microseconds (one rumor: 20,000 nodes; 60 rumors: 400 nodes)',
         bars: {
-          'flat model (baseline)': 'emulated.baseline.cpu',
           'one rumor, mongering': 'emulated.mongering.cpu',
           'one rumor, tree': 'emulated.tree.cpu',
           '60 rumors, tree': 'emulated.many-rumors.cpu',
@@ -137,22 +99,6 @@ monitors the machine for overload. Attached nodes report each datagram, and the 
           'line, attached': 'idle.attached.cpu',
           'cluster (baseline)': 'idle.standalone-cluster.cpu',
           'cluster, processes': 'idle.cluster.cpu',
-        },
-      },
-    ],
-  },
-  {
-    heading: 'Startup',
-    text: '`peerster node` is timed until it is ready, and the other commands until they exit.',
-    charts: [
-      {
-        name: 'start',
-        title: 'Startup time, in milliseconds',
-        bars: {
-          'node -e 0 (baseline)': 'start.nothing',
-          'peerster --help': 'start.help',
-          'peerster client': 'start.client',
-          'peerster node': 'start.ready',
         },
       },
     ],

@@ -1,6 +1,6 @@
 // Bundles the benchmarks and runs them in plain Node.js, so that no test runner's instrumentation is measured.
 //
-//   node bench/run.mjs [--check] [--only=NAME[.JOB],…] [--reps=N] [--saved]
+//   node bench/run.mjs [--check [--base=COMMIT]] [--only=NAME[.JOB],…] [--reps=N] [--saved]
 //   node bench/run.mjs fuzz [DATAGRAMS] [SEED]
 import { spawnSync } from 'node:child_process';
 import { readdirSync, rmSync } from 'node:fs';

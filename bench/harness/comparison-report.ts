@@ -1,7 +1,6 @@
 // Formats the comparisons with other systems for README.md and docs/studies/benchmarks.md.
 
 import * as Plot from '@observablehq/plot';
-import { IMAGE_NODE_MAJOR } from '../../scripts/lib/node-versions.mjs';
 import { composeFigure } from '../../src/testbed/report/charts/figure.js';
 import { lineStyle, renderChart } from '../../src/testbed/report/charts/plot.js';
 import { color } from '../../src/testbed/report/charts/theme.js';
@@ -10,7 +9,7 @@ import { SYSTEM_NAMES, SYSTEMS, type System } from '../measurements/comparison-d
 import { FAILURE_METRICS, SCENARIOS } from '../measurements/failures.js';
 import { METRICS, metricsOf, WORKLOADS } from '../measurements/jetstream.js';
 import { NEW_CLUSTER_METRICS, NEW_CLUSTER_SYSTEMS } from '../measurements/new-cluster.js';
-import { WARM_UP_TESTS, WHOLE_TEST_METRICS, WHOLE_TEST_SETUPS } from '../measurements/whole-test.js';
+import { WHOLE_TEST_METRICS, WHOLE_TEST_SETUPS, wholeTest } from '../measurements/whole-test.js';
 import type { Distribution } from './distribution.js';
 import type { Results } from './results.js';
 
@@ -18,40 +17,45 @@ export const FAILURE_CHART_TITLE = "Messages delivered when Peerster's relay or 
 /** Time at which the killed server restarts. Equals `faultDuration` in bench/comparison/faults.go. */
 const RESTART_SECONDS = 10;
 const CHART_END_SECONDS = 13;
-const MIN_README_ROUNDS = 5;
-/** To stay short, the README shows the fixture's first test only for the default engine. */
-const README_SETUPS = WHOLE_TEST_SETUPS.filter(({ name }) => name !== 'first-local');
+const README_SETUPS = {
+  'warm-emulated': 'Default fixture',
+  'first-emulated': 'Default fixture, first test',
+  peerster: 'Five Peerster processes',
+  jetstream: 'Five NATS JetStream processes',
+};
 
 /** Matches the rows that have no winner, because the two values come with different guarantees. */
 const INCOMPARABLE_ROWS = /^failures\.(freeze-local\.|freeze\.(pause|longest-pause|failed))/;
 
 /** Returns the text of the README's section "Speed". Throws if a figure is missing or comes from too few rounds. */
 export function formatReadmeResults(results: Results): string {
-  const median = (id: string): string => {
-    const [name, row] = [measurementOf(id), findRow(results, id)];
-    if (row === undefined || (results[name]?.rounds ?? 0) < MIN_README_ROUNDS)
+  const { name, repetitions } = wholeTest;
+  const median = (id: string, precision: number): string => {
+    const row = findRow(results, `${name}.${id}`);
+    if (row === undefined || (results[name]?.rounds ?? 0) < repetitions)
       throw new Error(
-        `README.md needs at least ${MIN_README_ROUNDS} recorded rounds of ${id}; run \`make bench ARGS=--only=${name}\``,
+        `README.md needs ${repetitions} recorded rounds of ${id}; run \`make bench ARGS=--only=${name}\``,
       );
-    return formatValue(row.median);
+    return formatNumber(Number(row.median.toPrecision(precision)));
   };
-  return `A whole Go test takes longer and needs more memory with five Peerster processes than with NATS. These are medians of ${results['whole-test']?.rounds} runs on one machine, with Node.js ${IMAGE_NODE_MAJOR} ([all benchmarks](docs/studies/benchmarks.md)).
+  const rows = Object.entries(README_SETUPS).map(([setup, label]) => [
+    label,
+    `${median(`total.${setup}.nats-ratio`, 2)}×`,
+    `${median(`memory.${setup}`, 2)} MB`,
+  ]);
+  return `With the default fixture, a Go test that starts five nodes, delivers 100 messages and restarts a node takes about ${median('total.warm-emulated', 1)} ms. The fixture emulates all nodes in one process, which its first test starts ([all benchmarks](docs/studies/benchmarks.md)).
 
-${formatWholeTestTable(median, README_SETUPS)}
-
-The floor is a gRPC server without a protocol. The fixture (\`emulated\` by default) reuses one process, which is warm after ${WARM_UP_TESTS} tests, and only simulates the crash. With batches of 250, five new nodes deliver ${median('new-cluster.batch-rate.peerster')} messages per second instead of ${median('new-cluster.rate.peerster')} with single calls, and JetStream delivers ${median('new-cluster.batch-rate.jetstream')}.`;
+${formatMarkdownTable([`Median of ${repetitions} rounds`, 'Time ÷ five core NATS processes', 'Memory'], rows)}`;
 }
 
-/** Returns the table of the whole test. `formatCell` receives the ID of a row of the results. */
-export function formatWholeTestTable(formatCell: (id: string) => string, setups = [...WHOLE_TEST_SETUPS]): string {
-  const rows = setups.map(({ name: setup, label }) => [
+export function formatWholeTestTable(results: Results): string {
+  const rows = WHOLE_TEST_SETUPS.map(({ name: setup, label }) => [
     label,
-    ...WHOLE_TEST_METRICS.map(({ name }) => {
-      const cell = formatCell(`whole-test.${name}.${setup}`);
-      return name === 'total' ? `**${cell}**` : cell;
-    }),
+    ...WHOLE_TEST_METRICS.map(({ name }) => formatRow(results, `whole-test.${name}.${setup}`)),
+    setup === 'nats' ? '1' : formatRow(results, `whole-test.total.${setup}.nats-ratio`),
   ]);
-  return formatMarkdownTable(['Lower is better', ...WHOLE_TEST_METRICS.map(formatMetric)], rows);
+  const headings = ['Lower is better', ...WHOLE_TEST_METRICS.map(formatMetric), 'Whole test ÷ core NATS'];
+  return formatMarkdownTable(headings, rows);
 }
 
 /** Returns the range of the factors by which the current Node.js version delivers more messages per second than Node.js 20. */

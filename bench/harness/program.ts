@@ -1,20 +1,10 @@
-// Starts and times the built `peerster` program.
+// Starts the built `peerster` program.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 
 export const PROGRAM_PATH = 'dist/peerster.cjs';
-
-/** Runs Node.js and returns the elapsed time in milliseconds. Throws if the exit status is not 0. */
-export async function timeToExit(args: readonly string[]): Promise<number> {
-  const start = performance.now();
-  const child = spawn(process.execPath, args, { stdio: 'ignore' });
-  const code = await new Promise<number | null>((resolve) => child.once('exit', resolve));
-  const milliseconds = performance.now() - start;
-  if (code !== 0) throw new Error(`node ${args.join(' ')} exited with status ${code}`);
-  return milliseconds;
-}
 
 export const programArgs = (...args: string[]): string[] => [PROGRAM_PATH, ...args];
 
@@ -69,7 +59,7 @@ export async function startNetworkServer(
 }
 
 /** Resolves to the first line of `input`. Rejects if the process exits before printing a line. */
-function firstLine(child: ChildProcess, input: Readable): Promise<string> {
+export function firstLine(child: ChildProcess, input: Readable): Promise<string> {
   return new Promise<string>((resolve, reject) => {
     createInterface({ input }).once('line', resolve);
     child.once('exit', (code) => reject(new Error(`peerster exited with status ${code} before it was ready`)));

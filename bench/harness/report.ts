@@ -50,8 +50,15 @@ ${sections.join('\n\n')}
 
 ## Regression guards
 
-The guards in \`bench/thresholds.ts\` leave room for noise. They detect regressions and are not performance targets.
-If a result misses its guard, \`make bench-check\` triples the number of rounds and checks the median of all rounds.
+\`make bench-check\` first compares the CPU time of the working tree with that of the commit in \`bench/duet/pinned-commit\`.
+Both builds run each workload at the same time on one core, so that the machine's noise affects both equally (duet
+benchmarking). The workloads cover the emulator, single sends, batches, watches, downloads, TLS and startup. **The check fails
+if a workload needs over 3% more CPU time.** To accept a slowdown, or to keep a gain, move the pin in a commit that gives the
+reason. The comparison needs Linux, \`taskset\` and a clone that has the pinned commit.
+
+The duet cannot see memory or waiting, so the check then enforces the following guards from \`bench/thresholds.ts\`. They
+leave room for noise, and are not performance targets. The comparisons with other systems never fail the check. If a result
+misses its limit, or if the CPU time has risen by more than 1.5%, the check runs four more rounds and uses the median.
 
 ${formatTable(guards, 'description')}
 
@@ -59,25 +66,24 @@ ${formatTable(guards, 'description')}
 
 | Command | Effect |
 | --- | --- |
-| \`make bench-check\` | Runs the benchmarks and fails if a result misses its guard. Changes no tracked files. |
+| \`make bench-check\` | Runs the duet and the benchmarks that have guards, and fails after a regression. Changes no tracked files. |
+| \`make bench-check ARGS="--only=duet --base=HEAD"\` | Compares only the CPU time, with another commit than the pinned one. |
 | \`make bench\` | Runs the benchmarks, saves all results in \`bench/results.json\` and regenerates this page, its charts and the README's table. |
 | \`make bench ARGS=--saved\` | Regenerates this page from the saved results. |
 
-\`ARGS="--only=gossip,send --reps=5"\` selects benchmarks and sets the number of rounds. The slow benchmarks of the link
-proxy (\`links\`) and the web UI (\`page\`, \`page-memory\`) run only if \`--only\` names them. Use an idle machine. A result
+\`ARGS="--only=latency,idle --reps=5"\` selects benchmarks and sets the number of rounds. The slow benchmarks of the link
+proxy (\`links\`) and the web UI (\`page\`, \`page-memory\`) run only if \`--only\` names them. Except for the duet, use an idle machine. A result
 is \`invalid\` if the kernel dropped datagrams in every attempt because a receive buffer overflowed.
 
 \`ARGS=--only=whole-test,new-cluster,jetstream,failures\` repeats the comparisons with other systems. These benchmarks need Linux and Go 1.26
 or later, install nats-server, Serf and two Node.js versions into \`.cache\`, and take up to about 15 minutes each.
 \`jetstream\` and \`failures\` keep runs with dropped datagrams, because recovery is part of their result.
 
-The following options help to evaluate a change. With any of them, the results are printed but not saved.
+The following options help to evaluate a change. With either of them, the results are printed but not saved.
 
 - \`--reps\` also accepts fewer rounds than a benchmark's default.
 - \`--only\` also accepts single jobs. For example, \`jetstream.base,jetstream.disk,jetstream.large\` selects the batches
   in memory, on disk and with 4 kB messages.
-- \`BENCH_BASELINE=PATH\` in the environment runs another build's \`peerster.cjs\` in the same rounds of \`new-cluster\` and
-  \`jetstream\`. The rows that end in \`baseline-ratio\` divide this build's result by the other build's result.
 `;
   writeFileSync(PAGE_PATH, page);
   return PAGE_PATH;

@@ -81,6 +81,12 @@ function verdictOf({ median, isInvalid }: RowSummary, threshold: Threshold | und
   return ('atLeast' in threshold ? median >= threshold.atLeast : median <= threshold.atMost) ? 'ok' : 'missed';
 }
 
+/** Reports whether a result misses its guard or comes close to it, so that one round cannot decide. */
+export function isDoubtful({ verdict, median, threshold }: RowResult): boolean {
+  const limit = threshold !== undefined && 'atMost' in threshold ? threshold.doubtfulAbove : undefined;
+  return verdict === 'missed' || median > (limit ?? Number.POSITIVE_INFINITY);
+}
+
 /** Returns the names of the jobs that a row uses. Rows do not declare their jobs, so a proxy records the reads. */
 export function jobsReadBy(row: Row): string[] {
   const read: string[] = [];

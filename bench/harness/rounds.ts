@@ -24,9 +24,9 @@ export async function runRounds(
   const rounds: Round[] = [];
   const invalidJobs = new Set<string>();
   for (let number = 1; number <= repetitions; number++) {
-    log(`${measurement.name}: round ${number} of ${repetitions}`);
     const round: Record<string, Metrics> = {};
     for (const job of measurement.jobs) {
+      log(`${measurement.name}.${job.name}: round ${number} of ${repetitions}`);
       const { metrics, lost } = await withoutExtraCertificates(() => runJob(job, log));
       if (lost) invalidJobs.add(job.name);
       round[job.name] = metrics;

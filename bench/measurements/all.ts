@@ -1,14 +1,11 @@
 import type { Measurement } from '../harness/measurement.js';
-import { batch } from './batch.js';
 import { collections } from './collections.js';
 import { emulated } from './emulated.js';
-import { encryption } from './encryption.js';
 import { loopEvents, loopSeeds } from './event-loop.js';
 import { failures } from './failures.js';
 import { files } from './files.js';
 import { firstMessage } from './first-message.js';
 import { fixtures, fixturesMemory } from './fixtures.js';
-import { gossip } from './gossip.js';
 import { idle } from './idle.js';
 import { jetstream } from './jetstream.js';
 import { latency } from './latency.js';
@@ -16,10 +13,8 @@ import { links } from './links.js';
 import { log } from './log.js';
 import { newCluster } from './new-cluster.js';
 import { page, pageMemory } from './page.js';
-import { send } from './send.js';
 import { stalled } from './stalled.js';
 import { start } from './start.js';
-import { watch } from './watch.js';
 import { wholeTest } from './whole-test.js';
 
 export const MEASUREMENTS: readonly Measurement[] = [
@@ -27,13 +22,8 @@ export const MEASUREMENTS: readonly Measurement[] = [
   newCluster,
   failures,
   jetstream,
-  gossip,
   latency,
-  encryption,
-  send,
-  batch,
   collections,
-  watch,
   files,
   stalled,
   log,

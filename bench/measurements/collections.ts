@@ -39,8 +39,8 @@ function run(major: number, ...v8Flags: readonly string[]): Promise<Metrics> {
       const client = start('call');
       const { uiAddress, gossipAddress } = JSON.parse(await readLine()) as { uiAddress: string; gossipAddress: string };
       peer = await startNode(`--peers=${gossipAddress}`, '--output=none', '--log-level=error');
-      await client.call('connect', { name: 'node', address: uiAddress });
-      await client.call('publish', { name: 'node', ...LOAD });
+      await client.call('connect', { address: uiAddress });
+      await client.call('publish', LOAD);
     } finally {
       node.kill('SIGTERM');
       await peer?.stop();

@@ -23,10 +23,6 @@ const FLOOR_PATH = resolve('.cache/bench/floor.cjs');
 const DRIVER_PATH = resolve('.cache/go/bin/comparison-bench');
 const WHOLE_TEST_PATH = `${DRIVER_PATH}.test`;
 
-/** Path of another build's peerster.cjs, which then runs in the same turns as this build. */
-export const BASELINE_PROGRAM = process.env.BENCH_BASELINE || undefined;
-export const BASELINE_SYSTEMS = BASELINE_PROGRAM === undefined ? [] : (['baseline'] as const);
-
 /** The label of each system, and the flags that select it in the Go program. */
 export const SYSTEMS = {
   peerster: { label: 'Peerster', flags: { system: 'peerster', program: PROGRAM_PATH } },
@@ -35,7 +31,6 @@ export const SYSTEMS = {
     label: 'small bundles',
     flags: { system: 'peerster', program: PROGRAM_PATH, 'no-loopback': true },
   },
-  baseline: { label: 'the other build', flags: { system: 'peerster', program: BASELINE_PROGRAM } },
   jetstream: { label: 'JetStream', flags: { system: 'jetstream', program: NATS_PATH } },
   nats: { label: 'core NATS', flags: { system: 'nats', program: NATS_PATH } },
   serf: { label: 'Serf', flags: { system: 'serf', program: SERF_PATH } },
@@ -63,8 +58,6 @@ export interface Driver {
 
 /** Builds the Go program and the floor, and installs the other programs. Throws or returns the reason if a step fails. */
 export function buildPrograms(): string | undefined {
-  if (BASELINE_PROGRAM !== undefined && !existsSync(BASELINE_PROGRAM))
-    return `invalid BENCH_BASELINE value "${BASELINE_PROGRAM}": must be the path of a built peerster.cjs`;
   for (const major of [IMAGE_NODE_MAJOR, OLD_NODE_MAJOR]) installNode(major);
   // Like Peerster, the floor starts from a bundle that includes its packages.
   buildSync({ entryPoints: ['bench/workers/floor.ts'], outfile: FLOOR_PATH, bundle: true, platform: 'node' });

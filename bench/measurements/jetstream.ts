@@ -8,7 +8,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Measurement, type Metrics, type Round, type Row, readMetric } from '../harness/measurement.js';
 import {
-  BASELINE_SYSTEMS,
   buildPrograms,
   type Driver,
   type DriverCommand,
@@ -98,7 +97,7 @@ type Turn = ReadonlyMap<System, Metrics>;
 
 /** Returns the systems that run a workload beside Peerster and JetStream. */
 function otherSystemsOf({ thirdSystem }: Workload): readonly System[] {
-  return thirdSystem ? [thirdSystem, ...BASELINE_SYSTEMS] : BASELINE_SYSTEMS;
+  return thirdSystem ? [thirdSystem] : [];
 }
 
 function systemsOf(workload: Workload): readonly System[] {

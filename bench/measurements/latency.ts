@@ -15,7 +15,7 @@ const PROGRAMS = {
 } as const;
 
 function jobOf([name, program]: [string, object]): Job {
-  const params = { ...program, nodes: 10, topology: 'regular:4', extensions: 1, messages: 400, seed: 5 };
+  const params = { ...program, nodes: 10, topology: 'regular:4', messages: 400, seed: 5 };
   const run = (): Promise<Metrics> => callOnce('latency', 'run', params);
   return name === 'gossipsub' ? { name, toleratesDrops: true, run } : { name, run };
 }
@@ -34,8 +34,8 @@ export const latency: Measurement = {
   checkPrerequisites: installGossipsub,
   jobs: Object.entries(PROGRAMS).map(jobOf),
   rows: [
-    ratioRow('latency.tree.bare-ratio', 'Latency, tree: median ÷ bare UDP', 'median', ['tree', 'bare']),
     ...['tree', 'mongering'].flatMap((name) => [
+      ratioRow(`latency.${name}.bare-ratio`, `Latency, ${name}: median ÷ bare UDP`, 'median', [name, 'bare']),
       ratioRow(`latency.${name}.gossipsub-ratio`, `Latency, ${name}: median ÷ gossipsub`, 'median', [
         name,
         'gossipsub',

@@ -2,15 +2,7 @@
 // NATS and the floor run the same workload. Every round starts new processes, so nothing is warmed up.
 
 import { type Job, type Measurement, metricRow, ratioRow } from '../harness/measurement.js';
-import {
-  BASELINE_SYSTEMS,
-  buildPrograms,
-  NODE_VERSION,
-  SYSTEM_NAMES,
-  SYSTEMS,
-  type System,
-  withDriver,
-} from './comparison-driver.js';
+import { buildPrograms, NODE_VERSION, SYSTEM_NAMES, SYSTEMS, type System, withDriver } from './comparison-driver.js';
 
 /** Number of messages whose latency is measured. Serf gets fewer, because each of them waits for a gossip interval. */
 export const LATENCY_SAMPLES = 150;
@@ -26,8 +18,6 @@ export const NEW_CLUSTER_METRICS = [
   { name: 'first-delivery', label: 'Time from the start to the first delivery', unit: 'ms' },
   { name: 'memory', label: 'Memory per server', unit: 'MB' },
 ] as const;
-
-const systems: readonly System[] = [...BASELINE_SYSTEMS, ...NEW_CLUSTER_SYSTEMS];
 
 function jobOf(system: System): Job {
   return {
@@ -65,9 +55,9 @@ export const newCluster: Measurement = {
   repetitions: 5,
   nodeVersion: NODE_VERSION,
   checkPrerequisites: buildPrograms,
-  jobs: [...systems.map(jobOf), ...SYSTEM_NAMES.map(batchJobOf)],
+  jobs: [...NEW_CLUSTER_SYSTEMS.map(jobOf), ...SYSTEM_NAMES.map(batchJobOf)],
   rows: NEW_CLUSTER_METRICS.flatMap(({ name, label, unit }) =>
-    systems.flatMap((system) => {
+    NEW_CLUSTER_SYSTEMS.flatMap((system) => {
       const id = `new-cluster.${name}.${system}`;
       const description = `New cluster: ${label}`;
       const value = metricRow(id, `${description}, ${SYSTEMS[system].label}`, unit, [system, name]);

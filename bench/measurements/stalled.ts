@@ -1,21 +1,20 @@
 // Checks backpressure: a watcher that stops reading must neither increase the node's memory use nor miss messages.
 
-import { clientServerJob, connect, SERVER, SINGLE_NODE } from '../harness/connect.js';
 import { type Job, type Measurement, type Metrics, type Round, readMetric } from '../harness/measurement.js';
-import type { Worker } from '../harness/process.js';
+import { type Worker, withWorkers } from '../harness/process.js';
 
 const [STEPS, MESSAGES_PER_STEP] = [10, 10_000];
 
 /** Returns a job with zero or one watchers. A watcher reads nothing until all messages have been published. */
 function job(name: string, watchers: number): Job {
   const run = async (server: Worker, client: Worker): Promise<Metrics> => {
-    await connect(server, client, 'node', SINGLE_NODE);
-    await client.call('watch', { name: SERVER, watchers, fromBeginning: false });
+    await client.call('connect', await server.call<object>('node'));
+    await client.call('watch', { watchers });
     const memory = await publishInSteps(server);
     await client.call('read', { messages: STEPS * MESSAGES_PER_STEP });
     return memory;
   };
-  return clientServerJob(name, run, ['--expose-gc']);
+  return { name, run: () => withWorkers((start) => run(start('serve', ['--expose-gc']), start('call'))) };
 }
 
 /** Publishes the messages in steps, and returns the server's live memory after each step, in bytes. */
@@ -48,6 +47,14 @@ export const stalled: Measurement = {
       description: 'Stalled watcher: extra live memory',
       unit: 'MB',
       value: megabytes,
+    },
+    {
+      id: 'stalled.per-message',
+      description: 'Live memory per stored message of 100 bytes',
+      unit: 'bytes',
+      value: (round) =>
+        (readMetric(round, 'unwatched', `bytes.${STEPS}`) - readMetric(round, 'unwatched', 'bytes.1')) /
+        ((STEPS - 1) * MESSAGES_PER_STEP),
     },
   ],
 };

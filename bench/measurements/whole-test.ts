@@ -58,14 +58,14 @@ function rowsOf({ name: setup, job, label }: (typeof WHOLE_TEST_SETUPS)[number])
     unit: '×',
     value: (round) => readMetric(round, job, `${setup}.total`) / readMetric(round, baseline, `${baseline}.total`),
   });
-  if (job === 'peerster') return rows.concat(ratioTo('nats'), ratioTo('floor'));
-  return job === 'emulated' || job === 'local' ? rows.concat(ratioTo('nats')) : rows;
+  return rows.concat(job === 'nats' ? [] : ratioTo('nats'), job === 'peerster' ? ratioTo('floor') : []);
 }
 
 export const wholeTest: Measurement = {
   name: 'whole-test',
   description: 'A Go test that starts five nodes, delivers 100 messages, restarts a node and stops, beside NATS',
-  repetitions: 7,
+  // Identical tests differ by a factor of two. With this many rounds, two recordings of a ratio agree within 15%.
+  repetitions: 21,
   nodeVersion: NODE_VERSION,
   checkPrerequisites: buildPrograms,
   jobs: [

@@ -11,23 +11,22 @@ const NETWORK_PATH = 'bench/large-network.yaml';
 handleRequests({
   /**
    * Runs the network with the given keys replaced. Returns the CPU microseconds, the datagrams and the bytes of live
-   * heap at the end of the last run, each per node and rumor.
+   * heap at the end of the run, each per node and rumor.
    */
-  async run({ keys, runs }: { readonly keys: object; readonly runs: number }) {
+  async run({ keys }: { readonly keys: object }) {
     const file = stringify({ ...parse(readFileSync(NETWORK_PATH, 'utf8')), ...keys });
     const scenario = parseNetworkFile(file, NETWORK_PATH);
     const heapBefore = measureLiveHeap();
     const cpuBefore = process.cpuUsage();
-    const total = { cpu: 0, heap: 0, datagrams: 0, deliveries: 0, runs: 0 };
+    const total = { cpu: 0, heap: 0, datagrams: 0, deliveries: 0 };
     await runScenarioRepeatedly(scenario, {
       engine: 'emulated',
       seed: 1,
-      runs,
+      runs: 1,
       onRunEnd(_network, { report }) {
         if (report.residue > 0) throw new Error('some rumors did not reach every node');
         total.deliveries += report.nodes * report.rumors;
         for (const { packets } of report.traffic) total.datagrams += packets;
-        if (++total.runs < runs) return;
         // Read the CPU time first, so that it excludes the forced garbage collection.
         const { user, system } = process.cpuUsage(cpuBefore);
         total.cpu = user + system;
@@ -35,7 +34,7 @@ handleRequests({
       },
     });
     const { cpu, heap, datagrams, deliveries } = total;
-    return { cpu: cpu / deliveries, heap: (heap * runs) / deliveries, datagrams: datagrams / deliveries };
+    return { cpu: cpu / deliveries, heap: heap / deliveries, datagrams: datagrams / deliveries };
   },
 });
 

@@ -3,7 +3,7 @@
 import { openUdpNode, type UdpNodeOptions } from '../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
 import { handleRequests } from '../harness/handle-requests.js';
-import { publish } from './messages.js';
+import { createPayload } from './messages.js';
 
 let node: UdpNode;
 
@@ -12,7 +12,7 @@ handleRequests({
   async open({ messages, ...options }: UdpNodeOptions & { readonly messages: number }) {
     node = await openUdpNode(options);
     await node.ready();
-    publish([node], 0, messages);
+    for (let index = 0; index < messages; index++) node.command((core) => core.publish(createPayload(index)));
     const { metahash } = await node.files.shareBytes('shared', fileContents());
     return { origin: node.query((core) => core.origin), file: metahash };
   },

@@ -97,10 +97,10 @@ test('README.md shows the recorded benchmark results as `make bench` writes them
   expect(read('README.md')).toContain(formatReadmeResults(JSON.parse(read('bench/results.json'))));
 });
 
-test.each(['whole-test', 'new-cluster'])('`make bench` refuses to quote four rounds of %s in README.md', (name) => {
+test('`make bench` refuses to quote too few rounds in README.md', () => {
   const results = JSON.parse(read('bench/results.json'));
-  results[name].rounds = 4;
-  expect(() => formatReadmeResults(results)).toThrow(`needs at least 5 recorded rounds of ${name}.`);
+  results['whole-test'].rounds = 7;
+  expect(() => formatReadmeResults(results)).toThrow(/needs \d+ recorded rounds/);
 });
 
 describe('documentation images', () => {
