@@ -1,6 +1,6 @@
 /**
  * Mutants of the stdio nodes in Go, Python and JavaScript, with at most one replacement per language. The list contains
- * those GO_MUTANTS (test/fixtures/mutants.ts) that a network run can detect, in the same order.
+ * typical bugs that a network run can detect.
  */
 
 const GO = 'examples/node/main.go';
