@@ -62,6 +62,13 @@ describe.each([
   });
 });
 
+test('the table of long-running checks lists every check with the duration that `make verify` prints', () => {
+  const page = readFileSync(join(ROOT, 'docs/development/long-running-checks.md'), 'utf8');
+  const rows = [...page.matchAll(/ \| `([a-z-]+)` \| (.+) \|$/gm)].map(([, name, duration]) => [name, duration]);
+  const checks = [...TASKS.matchAll(/^## Duration: (.+)\n(?:##.*\n)*verify-([a-z-]+):/gm)];
+  expect(Object.fromEntries(rows)).toEqual(Object.fromEntries(checks.map(([, duration, name]) => [name, duration])));
+});
+
 describe('task arguments', () => {
   test.each([
     ['checker-accuracy', 'misspelled'],
