@@ -139,10 +139,13 @@ describe.concurrent('conformance checks of the Go node on sockets', requires('go
     expect(countPassed(results)).toBeGreaterThan(70);
   });
 
+  // A single attempt on sockets can fail by chance, for example if the node stalls for an acknowledgment timeout.
+  // conform-stdio.test.ts checks in virtual time that this variant needs no retry.
   test('the checker waits for a node that is slow to handle its first packet', async ({ expect }) => {
     const only = new Set<Requirement>(['S2', 'G5', 'G11', 'I5']);
-    const { requirements } = await checkGoNode('-variant=slow-start', { only, attempts: 1 });
-    expect(requirements.map(({ state }) => state)).toEqual(['passed', 'passed', 'passed', 'passed']);
+    const results = await checkGoNode('-variant=slow-start', { only });
+    expect(listFailures(results)).toEqual([]);
+    expect(countPassed(results)).toBe(only.size);
   });
 
   test('a node that never acknowledges rumors fails the acknowledgment check (G5) but not the version vector (G2) or invalid-datagram (B1) checks', async ({
