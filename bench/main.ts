@@ -90,10 +90,11 @@ function select(measurement: Measurement): Measurement[] {
 }
 
 /** Returns a copy of a measurement with only some rows and the jobs that they need, or nothing if no row remains. */
-function withRows({ series: _, ...measurement }: Measurement, isKept: (row: Row) => boolean): Measurement[] {
+function withRows(measurement: Measurement, isKept: (row: Row) => boolean): Measurement[] {
+  const { series: _, ...withoutSeries } = measurement;
   const rows = measurement.rows.filter(isKept);
   const jobs = measurement.jobs.filter(({ name }) => rows.some((row) => jobsReadBy(row).includes(name)));
-  return rows.length === 0 ? [] : [{ ...measurement, jobs, rows }];
+  return rows.length === 0 ? [] : [{ ...withoutSeries, jobs, rows }];
 }
 
 /** Runs a measurement and adds it to `results`. Saves immediately, so that an interrupted run keeps its results. */

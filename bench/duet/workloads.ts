@@ -123,22 +123,21 @@ function replicate(
   return takeTurns(stepCount, async (side) => {
     const receiver = await side.startNode('receiver', ...flagsOf(side, 'receiver'));
     const { rpc } = await side.startNode('sender', `--peers=${receiver.gossipAddress}`, ...flagsOf(side, 'sender'));
-    const stream = await openWatch(receiver);
-    return () => Promise.all([rpc.batchSendMessages({ texts }), stream.read(texts.length)]);
+    const read = await openWatch(receiver);
+    return () => Promise.all([rpc.batchSendMessages({ texts }), read(texts.length)]);
   });
 }
 
-async function openWatch({ rpc }: StartedNode): Promise<{ read(count: number): Promise<void> }> {
+/** Watches a node from the beginning of its log. Returns a function that waits for `count` more messages. */
+async function openWatch({ rpc }: StartedNode): Promise<(count: number) => Promise<void>> {
   const responses = rpc.watchRumors({ fromBeginning: true })[Symbol.asyncIterator]();
   await responses.next();
-  return {
-    async read(count) {
-      for (let remaining = count; remaining > 0; ) {
-        const { done, value } = await responses.next();
-        if (done === true) throw new Error('the watch has ended early');
-        if (value.event?.$case === 'batch') remaining -= value.event.value.messages.length;
-      }
-    },
+  return async (count) => {
+    for (let remaining = count; remaining > 0; ) {
+      const { done, value } = await responses.next();
+      if (done === true) throw new Error('the watch has ended early');
+      if (value.event?.$case === 'batch') remaining -= value.event.value.messages.length;
+    }
   };
 }
 
@@ -150,16 +149,16 @@ function keyFlags({ directory }: Side, name: string): string[] {
 
 const liveWatches = takeTurns(250, async (side) => {
   const node = await side.startNode('publisher');
-  const watches = await Promise.all(Array.from({ length: 20 }, () => openWatch(node)));
+  const readers = await Promise.all(Array.from({ length: 20 }, () => openWatch(node)));
   const texts = BATCH.slice(0, 10);
-  return () => Promise.all([node.rpc.batchSendMessages({ texts }), ...watches.map(({ read }) => read(texts.length))]);
+  return () => Promise.all([node.rpc.batchSendMessages({ texts }), ...readers.map((read) => read(texts.length))]);
 });
 
 const catchUp = takeTurns(120, async (side) => {
   const node = await side.startNode('publisher');
   const batchCount = 30;
   for (let batch = 0; batch < batchCount; batch++) await node.rpc.batchSendMessages({ texts: BATCH });
-  return async () => (await openWatch(node)).read(batchCount * BATCH.length);
+  return () => openWatch(node).then((read) => read(batchCount * BATCH.length));
 });
 
 const FILE_COUNT = 48;
@@ -197,8 +196,12 @@ function start(measure: (side: Side) => Promise<number>): Workload {
     let totals = programs.map(() => 0);
     for (let repetition = 0; repetition < 6; repetition++) {
       const sides = programs.map((program) => new Side(program, directory));
-      const times = await Promise.all(sides.map(measure)).finally(() => Promise.all(sides.map((side) => side.close())));
-      totals = totals.map((total, index) => total + (times[index] as number));
+      try {
+        const times = await Promise.all(sides.map(measure));
+        totals = totals.map((total, index) => total + (times[index] as number));
+      } finally {
+        await Promise.all(sides.map((side) => side.close()));
+      }
     }
     return totals;
   };
