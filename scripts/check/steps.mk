@@ -65,11 +65,10 @@ check-python-style: venv
 check-python-types: venv
 	cd clients/python && ../../$(VENV)/bin/mypy
 
-# `go vet` omits bench/comparison, which requires a newer Go than the clients do.
 check-go-style:
 	! gofmt -l bench clients examples studies test 2>&1 | sed 's/^/gofmt: /' | grep .
-	for module in clients/go clients/go/gossipnode examples/counter/go examples/grader examples/node test/fixtures/go-node \
-		test/fixtures/go-rapid studies/seed-search/raftkv; \
+	for module in bench/comparison clients/go clients/go/gossipnode examples/counter/go examples/grader examples/node \
+		test/fixtures/go-node test/fixtures/go-rapid studies/seed-search/raftkv; \
 		do go vet -C $$module ./... || exit; done
 	go vet -C clients/go ../../test/clients/contract/runners/runner.go
 
@@ -149,7 +148,7 @@ test-python-figures: dev-build venv
 # gotestsum runs `go test` and writes a JUnit report. The version must build with the client's oldest Go.
 GOTESTSUM := .cache/go/bin/gotestsum
 $(GOTESTSUM):
-	GOBIN="$(CURDIR)/$(@D)" go install gotest.tools/gotestsum@v1.12.3
+	GOBIN="$(CURDIR)/$(@D)" go install gotest.tools/gotestsum@v1.13.0
 
 # Tests the Go module in the directory $(1) with the flags $(2). Go's result cache does not track the built program.
 go-test = cd $(1) && $(TEST_ENV) "$(CURDIR)/$(GOTESTSUM)" --format-hide-empty-pkg --hide-summary=skipped \

@@ -14,7 +14,7 @@ const TOOLS = {
   curl: { name: 'curl', probe: ['curl', '--version'], packages: 'curl' },
   firefox: { name: 'Firefox', probe: ['firefox', '--version'], packages: 'firefox-esr' },
   git: { name: 'Git', probe: ['git', '--version'], packages: 'git' },
-  go: { name: 'Go 1.25 or newer', probe: ['go', 'list', '-C', GO_CLIENT, '-m'], packages: 'golang-go' },
+  go: { name: 'Go 1.26 or newer', probe: ['go', 'list', '-C', GO_CLIENT, '-m'], packages: 'golang-go' },
   ip: { name: 'iproute2', probe: ['ip', '-V'], packages: 'iproute2' },
   javac: { name: 'The JDK', probe: ['javac', '-version'], packages: 'default-jdk-headless' },
   make: { name: 'Make', probe: ['make', '--version'], packages: 'make' },
