@@ -30,6 +30,7 @@ const counters = new Map<string, BestEffortCounter>();
 
 /** Counts the best-effort messages that one watch has sent or is about to send. */
 export class BestEffortCounter {
+  // oxlint-disable-next-line no-unused-private-class-members -- `hasUnread` reads the field.
   private count = 0;
   /** Number of streams that use the counter. A watch of all nodes has one for each node. */
   private streamCount = 0;

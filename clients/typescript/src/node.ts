@@ -385,6 +385,7 @@ export class Node implements AsyncDisposable {
   }
 
   /** Fetches the gossip address of a standalone node again. Keeps the last known address if the node is down. */
+  // oxlint-disable-next-line no-unused-private-class-members -- The method is called on another instance.
   private async refreshGossipAddress({ signal }: CallOptions): Promise<void> {
     if (this.isInNetwork || !this.identity.gossipAddress) return;
     const timeout = new AbortController();

@@ -8,12 +8,7 @@ import { createFile, replaceFile } from '../../node/storage/partial-files.js';
 
 /** File names in a certificate directory. A client needs only `ca.pem`, `client.pem` and `client-key.pem`. */
 export type CertificateFile =
-  | 'ca.pem'
-  | 'ca-key.pem'
-  | 'server.pem'
-  | 'server-key.pem'
-  | 'client.pem'
-  | 'client-key.pem';
+  'ca.pem' | 'ca-key.pem' | 'server.pem' | 'server-key.pem' | 'client.pem' | 'client-key.pem';
 
 /** A TLS server's certificate and key, and the certificate authority that it trusts for clients, in PEM format. */
 interface ServerCertificates {

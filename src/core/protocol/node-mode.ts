@@ -5,9 +5,7 @@
  * course mode (`CourseMode`) is compatible with the EPFL course (CS-438).
  */
 export type NodeMode =
-  | { readonly kind: 'course' }
-  | { readonly kind: 'plain' }
-  | { readonly kind: 'cluster'; readonly name: string };
+  { readonly kind: 'course' } | { readonly kind: 'plain' } | { readonly kind: 'cluster'; readonly name: string };
 
 export const COURSE_MODE: NodeMode = { kind: 'course' };
 

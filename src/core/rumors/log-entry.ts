@@ -22,8 +22,7 @@ export type LogEntry<From = Peer> = Acceptance<From> &
  * It is written only so that its ID is not reused after a restart.
  */
 export type DurableEntry<From = Peer> =
-  | LogEntry<From>
-  | (Acceptance<From> & { readonly kind: 'route'; readonly rumor: RouteRumor });
+  LogEntry<From> | (Acceptance<From> & { readonly kind: 'route'; readonly rumor: RouteRumor });
 
 interface Acceptance<From> {
   /** The peer that delivered the message or caused the gap, or undefined if this node published the message. */

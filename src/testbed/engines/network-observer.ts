@@ -68,13 +68,7 @@ export interface NetworkObserver {
 
 /** A change in a node's lifecycle state. `restarted` means that the node kept its in-memory state. */
 export type NodeStateChange =
-  | 'added'
-  | 'crashed'
-  | 'restarted'
-  | 'restarted-without-state'
-  | 'paused'
-  | 'resumed'
-  | 'removed';
+  'added' | 'crashed' | 'restarted' | 'restarted-without-state' | 'paused' | 'resumed' | 'removed';
 
 /** The observers of a network. Each notification is forwarded to all interested observers. */
 export class NetworkObservers {

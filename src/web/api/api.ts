@@ -116,8 +116,7 @@ function withHeaders(transport: Transport, added: Readonly<Record<string, string
  * - `replaced`: a different network now has the same name, so all cached state is invalid.
  */
 export type ConnectionState =
-  | { readonly kind: 'connecting' | 'live' | 'replaced' }
-  | { readonly kind: 'lost' | 'ended'; readonly reason: string };
+  { readonly kind: 'connecting' | 'live' | 'replaced' } | { readonly kind: 'lost' | 'ended'; readonly reason: string };
 
 /** Returns a user-facing message for an error. Uses the server's own message if the server responded. */
 export function describeError(error: unknown): string {

@@ -21,7 +21,8 @@ async function startPair() {
   vi.stubEnv('TMPDIR', temporary);
   const alice = await startNode('alice', { directories: { downloads: join(root, 'downloads') } });
   const bob = await startNode('bob', { peers: [alice], directories: { data: join(root, 'data') } });
-  await Promise.all([alice.awaitMessage(await bob.send('here')), bob.awaitMessage(await alice.send('there'))]);
+  await alice.awaitMessage(await bob.send('here'));
+  await bob.awaitMessage(await alice.send('there'));
   const { metahash } = await bob.files.shareBytes('film', seededBytes(20_000));
   return { alice, bob, metahash, temporary };
 }

@@ -197,7 +197,7 @@ class DryRun {
 
   private heal(named: readonly string[]): TimelineAction & { do: 'heal' } {
     const ids = named.length === 0 ? this.faults.healAll() : named;
-    if (named.length > 0) for (const id of named) this.faults.remove(id);
+    for (const id of named) this.faults.remove(id);
     for (const id of ids) this.indexesById.delete(id);
     return { do: 'heal', ids };
   }

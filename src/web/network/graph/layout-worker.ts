@@ -4,8 +4,7 @@ import { ForceLayout, type LayoutGraph } from './force-layout.js';
 
 /** A request to the layout worker, which either replaces the graph or pins a node. */
 export type LayoutRequest =
-  | { readonly graph: LayoutGraph }
-  | { readonly node: number; readonly x: number; readonly y: number };
+  { readonly graph: LayoutGraph } | { readonly node: number; readonly x: number; readonly y: number };
 
 /** Computation time between position updates to the main thread, in milliseconds. */
 const TIME_SLICE_MS = 12;

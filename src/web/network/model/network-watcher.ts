@@ -71,6 +71,7 @@ export class NetworkWatcher {
   private resumeToken = '';
   /** Network time up to which the model is known to contain every event, in milliseconds. */
   private completeUntil = -1;
+  // oxlint-disable-next-line no-unused-private-class-members -- The `??=` operator reads the field.
   private probe: Promise<unknown> | undefined;
   /** Aborts the current watch. */
   private connection = new AbortController();
