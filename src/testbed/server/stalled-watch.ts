@@ -6,8 +6,10 @@
 
 import { type CallContext, Metadata } from 'nice-grpc-common';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
+import { toEntryFilter } from '../../api/messages/log-messages.js';
 import { createServiceClient } from '../../api/rpc-method.js';
 import * as api from '../../gen/peerster/v1/node.js';
+import { matchesFilter } from '../../node/log-reader.js';
 import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
 import { splitOrigin } from '../../text/origin.js';
 import { type DeliveryObstacle, DeliveryObstacleFinder, findMissingRumors } from '../checker/missing-rumors.js';
@@ -66,13 +68,12 @@ export async function findPendingRumor(
   filter: api.MessageFilter | undefined,
   call: CallContext,
 ): Promise<string | undefined> {
-  const { MESSAGE_KIND_RUMOR: rumorKind } = api.MessageKind;
-  if (filter?.conversation || (filter?.kind || rumorKind) !== rumorKind) return undefined;
+  const wanted = toEntryFilter(filter, true);
   const obstacles = new DeliveryObstacleFinder(network, (from, to) => network.faults.affecting(from, to));
   for (const missing of findMissingRumors(network, MAX_EXAMINED_RANGES).missing) {
     const receiver = engine.names[missing.node];
     const { origin } = splitOrigin(missing.origin);
-    if ((node ?? receiver) !== receiver || (filter?.origin || origin) !== origin) continue;
+    if ((node ?? receiver) !== receiver || !matchesFilter({ kind: 'rumor', origin }, wanted)) continue;
     if (!obstacles.find(missing).some(({ kind }) => TEMPORARY_OBSTACLES.includes(kind))) continue;
     // Only a node that has the rumors can tell whether one of them matches the filter. Use separate headers and
     // trailers, so that this internal call does not affect the client's response.
@@ -80,7 +81,11 @@ export async function findPendingRumor(
     const replica = createServiceClient(api.NodeServiceDefinition, (path, requests) =>
       nodeRoutes.to(obstacles.holders(missing)[0] as number).call(path, requests, internalCall),
     ) as api.NodeServiceClient;
-    const request = { filter: { ...filter, origin, kind: rumorKind }, newestFirst: true, pageSize: 1 };
+    const request = {
+      filter: { ...filter, origin, kind: api.MessageKind.MESSAGE_KIND_RUMOR },
+      newestFirst: true,
+      pageSize: 1,
+    };
     // The call fails if the replica has stopped in the meantime.
     const id = (await replica.listMessages(request).catch(() => undefined))?.messages[0]?.id ?? 0;
     if (id >= missing.first)

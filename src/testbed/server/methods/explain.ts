@@ -7,9 +7,11 @@
 import { type CallContext, Metadata, ServerError } from 'nice-grpc-common';
 import { WATCH_READY_TRAILER_KEY } from '../../../../clients/typescript/src/watch-metadata.js';
 import { stringToEnum } from '../../../api/messages/enums.js';
+import { toEntryFilter } from '../../../api/messages/log-messages.js';
 import type { NodeRoute } from '../../../api/node-route.js';
 import { createServiceClient } from '../../../api/rpc-method.js';
 import { STATUS_DETAILS_KEY } from '../../../api/status.js';
+import { createContent } from '../../../core/protocol/content.js';
 import { type ErrorCode, invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { findEquivalentName } from '../../../core/protocol/names.js';
 import {
@@ -17,13 +19,13 @@ import {
   ListMessagesRequest,
   ListMessagesResponse,
   type MessageFilter,
-  MessageKind,
   type NodeServiceClient,
   NodeServiceDefinition,
   SendMessageRequest,
   WatchRumorsRequest,
 } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
+import { matchesFilter } from '../../../node/log-reader.js';
 import { timeoutSignal } from '../../../node/udp/system-clock.js';
 import { ellipsize } from '../../../text/format.js';
 import { formatPayload } from '../../../text/payload.js';
@@ -256,14 +258,10 @@ export function tryDecode<T>(type: { decode(bytes: Uint8Array): T }, bytes: Uint
 
 /** Returns a predicate for the private messages that a reader of `node` with `filter` would receive. */
 function toPrivateMessagePredicate(node: string | undefined, filter: MessageFilter | undefined) {
-  const { origin = '', conversation = '', topic = '', kind = MessageKind.MESSAGE_KIND_UNSPECIFIED } = filter ?? {};
-  const acceptsPrivate = kind === MessageKind.MESSAGE_KIND_UNSPECIFIED || kind === MessageKind.MESSAGE_KIND_PRIVATE;
-  return (message: TracedMessage): boolean =>
-    acceptsPrivate &&
-    topic === '' &&
-    (node === undefined || message.destination === node) &&
-    (origin === '' || message.origin === origin) &&
-    (conversation === '' || message.origin === conversation || message.destination === conversation);
+  // The filter is converted only when the node has accepted it, so that the node reports an invalid filter.
+  return ({ origin, destination, text }: TracedMessage): boolean =>
+    (node === undefined || destination === node) &&
+    matchesFilter({ kind: 'private', origin, destination, content: createContent(text) }, toEntryFilter(filter, true));
 }
 
 function explainStalledWatch({ hosted, node, call, forward }: RoutedCall, request: WatchRumorsRequest | undefined) {
