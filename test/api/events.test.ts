@@ -7,7 +7,12 @@ import { WatchQueue } from '../../src/api/methods/watch-events.js';
 import { createContent } from '../../src/core/protocol/content.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { rumor, simple, status, want } from '../../src/core/protocol/packet.js';
-import { EventKind, type TraceEvent, type WatchEventsResponse } from '../../src/gen/peerster/v1/node.js';
+import {
+  type DeepPartial,
+  EventKind,
+  type TraceEvent,
+  type WatchEventsResponse,
+} from '../../src/gen/peerster/v1/node.js';
 import { callError, startTestServer, stepReader } from './test-server.js';
 
 const peer = { host: '127.0.0.1', port: 5001 };
@@ -24,7 +29,7 @@ test('event kinds map one-to-one to the values of the EventKind enum', () => {
   expect(new Set(Object.values(API_EVENT_KINDS))).toEqual(new Set(numbers));
 });
 
-const CASES: readonly [NodeEvent, Partial<TraceEvent>][] = [
+const CASES: readonly [NodeEvent, DeepPartial<TraceEvent>][] = [
   [
     { kind: 'client', content: createContent('hi'), destination: undefined },
     { kind: EventKind.EVENT_KIND_CLIENT, text: 'hi' },

@@ -7,7 +7,12 @@ import { createCallContext } from '../../src/api/call-context.js';
 import { createMemberReaders } from '../../src/api/methods/members.js';
 import { ServiceContext } from '../../src/api/service-context.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
-import { MemberChangeReason, MemberState, type WatchMembersResponse } from '../../src/gen/peerster/v1/node.js';
+import {
+  MemberChangeReason,
+  MemberState,
+  WatchMembersRequest,
+  type WatchMembersResponse,
+} from '../../src/gen/peerster/v1/node.js';
 import { updateTags } from '../../src/node/control/membership.js';
 import { MetricRegistry } from '../../src/node/metrics/metric-registry.js';
 import { addNodeMetrics } from '../../src/node/metrics/node-metrics.js';
@@ -100,7 +105,10 @@ describe('membership RPCs', () => {
   }, async () => {
     const node = await startMember('ann');
     const { watchMembers } = createMemberReaders(new ServiceContext(node, '', node.closing));
-    const stream = watchMembers({}, createCallContext({ headers: [], signal: new AbortController().signal }));
+    const stream = watchMembers(
+      WatchMembersRequest.create(),
+      createCallContext({ headers: [], signal: new AbortController().signal }),
+    );
     const watch = stepReader(stream as AsyncIterable<WatchMembersResponse>);
     let counter = 0;
     const change = (times: number): void => {

@@ -32,8 +32,10 @@ export async function shareAndDisconnect(
   };
   const call = session.request(headers);
   call.on('error', () => {}).resume();
-  for await (const request of uploadRequests(name, bytes))
-    await new Promise((resolve) => call.write(toGrpcFrame(ShareFileRequest.encode(request).finish()), resolve));
+  for await (const request of uploadRequests(name, bytes)) {
+    const frame = toGrpcFrame(ShareFileRequest.encode(ShareFileRequest.create(request)).finish());
+    await new Promise((resolve) => call.write(frame, resolve));
+  }
   session.destroy();
   await once(call, 'close');
 }

@@ -34,6 +34,10 @@ describe('coding conventions', () => {
     expect(findMatches(TESTS, /\b(test|it|describe)\.(only|skip|todo)\b/g)).toEqual([]);
   });
 
+  test('tests use DeepPartial for requests, so that a new field of a nested message breaks no literal', () => {
+    expect(findMatches(TESTS, /\bPartial<[\w.]*Request>/g)).toEqual([]);
+  });
+
   test('conditional tests use requires(), which reports the reason for a skip', () => {
     expect(findMatches(TESTS, /\.(runIf|skipIf)\(/g)).toEqual([]);
   });

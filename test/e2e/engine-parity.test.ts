@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { PeersterError } from '../../clients/typescript/src/errors.js';
 import { Random } from '../../src/core/protocol/random.js';
-import { type CreateNetworkRequest, NetworkEngine } from '../../src/gen/peerster/v1alpha/network.js';
+import { type CreateNetworkRequest, type DeepPartial, NetworkEngine } from '../../src/gen/peerster/v1alpha/network.js';
 import { connectToRegistry } from '../../src/testbed/server/in-process-connection.js';
 import { NetworkRegistry } from '../../src/testbed/server/network-registry.js';
 import { seeds } from '../support/seeds.js';
@@ -46,7 +46,7 @@ interface Step {
 }
 
 async function withNetwork<T>(
-  request: Partial<CreateNetworkRequest>,
+  request: DeepPartial<CreateNetworkRequest>,
   engine: NetworkEngine,
   use: (network: NetworkUnderTest) => Promise<T>,
 ): Promise<T> {
@@ -116,7 +116,7 @@ async function settle(network: NetworkUnderTest, expected: Snapshot): Promise<Sn
 test.concurrent.each(seeds(2))('API sequence %i has the same outcomes on every engine', async (seed) => {
   const random = new Random(seed);
   const strategy = random.chance(0.5) ? 'tree' : 'mongering';
-  const request: Partial<CreateNetworkRequest> = {
+  const request: DeepPartial<CreateNetworkRequest> = {
     seed: BigInt(seed),
     shape: { $case: 'topology', value: { name: 'line', nodes: 3 + random.below(2) } },
     strategy,

@@ -156,7 +156,7 @@ describe('external nodes through NetworkService and NodeService', () => {
     const { networks } = await startTestServer();
     const { node, client = '' } = EXTERNAL;
     const refused = await callError(
-      networks.createNetwork(networkRequest('line', 2, { engine, program: { node, client } } as never)),
+      networks.createNetwork(networkRequest('line', 2, { engine, program: { node, client } })),
     );
     expect(refused).toMatchObject({
       reason: 'UNSUPPORTED',
@@ -379,7 +379,7 @@ describe('external program lifecycle and failures', () => {
     const { networks } = await startTestServer({ programs: { allowsPrograms: true } });
     const { node } = shellProgram('echo ready; test $2 = n1 && sleep 0.5 && exit 3; exec sleep 1000');
     const program = { node, readyPattern: 'ready' };
-    await networks.createNetwork(networkRequest('line', 2, { engine, program } as never));
+    await networks.createNetwork(networkRequest('line', 2, { engine, program }));
     await networks.crashNodes({ nodes: { names: ['n2'] } });
     const reasons = async () => (await networks.getReport({})).result?.reasons;
     await expect.poll(reasons).toContainEqual(expect.stringMatching(/^n1 exited: exit status 3/));
@@ -470,7 +470,7 @@ describe('external program lifecycle and failures', () => {
       const { node, client = '' } = shellProgram('pwd; exec sleep 1000');
       const program = { node, client, directory, readyPattern: '/', build: [], inPlace: false };
       await createClient(NetworkServiceDefinition, channel).createNetwork(
-        networkRequest('line', 3, { engine, program } as never),
+        networkRequest('line', 3, { engine, program }),
       );
       const started = descendantsOf(server.child.pid as number);
       const { lines } = await createClient(NetworkServiceDefinition, channel).listOutputLines({ node: 'n3' });

@@ -4,7 +4,7 @@
 import { toDuration } from '../../clients/typescript/src/durations.js';
 import { PeersterError } from '../../clients/typescript/src/errors.js';
 import { Random } from '../../src/core/protocol/random.js';
-import type { CreateNetworkRequest } from '../../src/gen/peerster/v1alpha/network.js';
+import type { CreateNetworkRequest, DeepPartial } from '../../src/gen/peerster/v1alpha/network.js';
 import { connectInProcess } from '../../src/testbed/server/in-process-connection.js';
 import type { ModeName } from '../support/simulator.js';
 
@@ -51,7 +51,7 @@ export async function restartAfterConvergence(seed: number, mode: ModeName): Pro
   return [...new Set(failures)];
 }
 
-function drawNetwork(random: Random, mode: ModeName): Partial<CreateNetworkRequest> {
+function drawNetwork(random: Random, mode: ModeName): DeepPartial<CreateNetworkRequest> {
   const value = { min: toDuration(1), max: toDuration(1 + random.below(100)) };
   const name = TOPOLOGIES[random.below(TOPOLOGIES.length)] as string;
   return {

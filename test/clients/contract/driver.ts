@@ -16,6 +16,7 @@ import { connectToServer, type ServerConnection } from '../../../clients/typescr
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import type { NodeServiceClient } from '../../../src/gen/peerster/v1/node.js';
 import {
+  type DeepPartial,
   NetworkEngine,
   NodeMemory,
   NodeSelection,
@@ -544,8 +545,8 @@ function isSubsequence(wanted: readonly string[], items: readonly string[]): boo
   return items.reduce((count, item) => count + Number(item === wanted[count]), 0) === wanted.length;
 }
 
-function toTimeline({ after, recovery, text }: StepOf<'schedule'>): TimelineEntry[] {
-  const actions: TimelineEntry['action'][] = [];
+function toTimeline({ after, recovery, text }: StepOf<'schedule'>): DeepPartial<TimelineEntry>[] {
+  const actions: DeepPartial<TimelineEntry['action']>[] = [];
   if (recovery === 'resume') actions.push({ $case: 'resume', value: N1 });
   if (recovery === 'restart')
     actions.push({ $case: 'restart', value: { nodes: N1, memory: NodeMemory.NODE_MEMORY_LOST } });

@@ -8,12 +8,17 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Connection, connect } from '../../../clients/typescript/src/connect.js';
-import type { NodeMessage, SendMessageRequest, SendMessageResponse } from '../../../src/gen/peerster/v1/node.js';
+import type {
+  DeepPartial,
+  NodeMessage,
+  SendMessageRequest,
+  SendMessageResponse,
+} from '../../../src/gen/peerster/v1/node.js';
 
 /** Pause between the requests of a node's publisher. */
 const PUBLISH_INTERVAL_MS = 5;
 
-type Request = Partial<SendMessageRequest>;
+type Request = DeepPartial<SendMessageRequest>;
 
 interface Run {
   readonly child: ChildProcess;

@@ -1,6 +1,7 @@
 // Tests that a run either records all of its messages or names the memory limit that prevents it.
 
 import { afterEach, expect, test } from 'vitest';
+import { GetReportRequest } from '../../../src/gen/peerster/v1alpha/network.js';
 import { setMaxHeapBytes } from '../../../src/testbed/recording/record-limit.js';
 import { NO_NODE, Recorder } from '../../../src/testbed/recording/recorder.js';
 import { HostedNetwork } from '../../../src/testbed/server/hosted-network.js';
@@ -46,7 +47,7 @@ test.each([
   network.startSchedule();
   for (let count = 0; count < messages; count++) await network.engine.publish(0, 'message');
   await network.engine.time.until(() => false, 5_000);
-  const { json } = await getReport(hosted, { network: '', failures: [] }, {} as never);
+  const { json } = await getReport(hosted, GetReportRequest.create(), {} as never);
   expect(JSON.parse(json).result).toMatchObject(result);
 });
 

@@ -7,7 +7,13 @@
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { Random } from '../../../src/core/protocol/random.js';
-import { NewNode, NodeSelection, RestartNodesRequest } from '../../../src/gen/peerster/v1alpha/network.js';
+import {
+  GetReportRequest,
+  NetworkLink,
+  NewNode,
+  NodeSelection,
+  RestartNodesRequest,
+} from '../../../src/gen/peerster/v1alpha/network.js';
 import type { Result } from '../../../src/testbed/checker/result.js';
 import type { ProgramAction, ProgramProcess } from '../../../src/testbed/engines/external/stdio-protocol.js';
 import { runTrial, UNSHRINKABLE_REASONS } from '../../../src/testbed/runner/shrink/trial.js';
@@ -99,7 +105,7 @@ async function runHarness(text: string, bug: Bug, act: (hosted: HostedNetwork) =
     if (bug !== 'exits') throw error;
   }
   await network.engine.time.until(() => false, 6_000);
-  return JSON.parse((await getReport(hosted, { network: '', failures: [] }, {} as never)).json).result;
+  return JSON.parse((await getReport(hosted, GetReportRequest.create(), {} as never)).json).result;
 }
 
 /** Something that happens after a bug has shown itself. `$node` stands for the node that holds the evidence. */
@@ -141,8 +147,14 @@ const SEQUELS: Record<TimelineAction['do'] | keyof typeof CHURN_KINDS | EndCondi
     call: (hosted) => commands.addNodes(hosted, [NewNode.create({ neighbors: ['n3'] })], hosted.programs),
     startsNode: true,
   },
-  link: { actions: ['link: [n1, n3]'], call: (hosted) => commands.addLinks(hosted, [{ a: 'n1', b: 'n3' }]) },
-  unlink: { actions: ['unlink: [n1, n2]'], call: (hosted) => commands.removeLinks(hosted, [{ a: 'n1', b: 'n2' }]) },
+  link: {
+    actions: ['link: [n1, n3]'],
+    call: (hosted) => commands.addLinks(hosted, [NetworkLink.create({ a: 'n1', b: 'n3' })]),
+  },
+  unlink: {
+    actions: ['unlink: [n1, n2]'],
+    call: (hosted) => commands.removeLinks(hosted, [NetworkLink.create({ a: 'n1', b: 'n2' })]),
+  },
   fault: { actions: ['loss: 10%, for: 2 s'], call: ({ faults }) => faults.add([LOSS]) },
   heal: { actions: ['loss: 10%, id: loss', 'heal: loss'], call: ({ faults }) => faults.heal(faults.add([LOSS])) },
   publish: { actions: ['publish: { from: n1, text: more }'] },
@@ -267,8 +279,8 @@ describe('a call during the warm-up', () => {
   const CALLS: Readonly<Record<string, (hosted: HostedNetwork) => unknown>> = {
     'no call': () => {},
     publish: ({ engine }) => engine.publish(2, 'early'),
-    link: (hosted) => commands.addLinks(hosted, [{ a: 'n2', b: 'n4' }]),
-    report: (hosted) => getReport(hosted, { network: '', failures: [] }, {} as never),
+    link: (hosted) => commands.addLinks(hosted, [NetworkLink.create({ a: 'n2', b: 'n4' })]),
+    report: (hosted) => getReport(hosted, GetReportRequest.create(), {} as never),
   };
   // The message is published at 2 s, into a partition that ends at 2.5 s.
   const FILE = `nodes: 4\ntopology: ring\nlinks: { delay: 5 ms }\ntimeline:
@@ -282,7 +294,7 @@ describe('a call during the warm-up', () => {
     network.startSchedule(3_000);
     await call(hosted);
     await network.engine.time.until(() => false, durationMs);
-    return JSON.parse((await getReport(hosted, { network: '', failures: [] }, {} as never)).json).result as Result;
+    return JSON.parse((await getReport(hosted, GetReportRequest.create(), {} as never)).json).result as Result;
   }
 
   test.each(Object.entries(CALLS))('deadlines count from the end of the warm-up after %s', async (_, call) => {

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import {
   type CreateNetworkRequest,
+  type DeepPartial,
   type Fault,
   NetworkEngine,
   TimelineEntry,
@@ -15,7 +16,7 @@ import { networkRequest, startTestNetwork, startTestServer } from './test-server
 const LOCAL = { engine: NetworkEngine.NETWORK_ENGINE_LOCAL };
 const PROCESSES = { engine: NetworkEngine.NETWORK_ENGINE_PROCESSES };
 
-test.each<[string, Partial<CreateNetworkRequest>, string]>([
+test.each<[string, DeepPartial<CreateNetworkRequest>, string]>([
   ['an unknown topology', networkRequest('rnig', 5), 'unknown topology "rnig"; valid topologies: line, ring, '],
   ['an impossible topology', networkRequest('regular:3', 5), 'the node count or the degree must be even'],
   ['a ring of two nodes', networkRequest('ring', 2), 'the ring topology requires at least 3 nodes, got 2'],
@@ -63,7 +64,7 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
     'a network file with a node that is not attached',
     {
       shape: { $case: 'networkFile', value: 'nodes: 2\ntopology: line\n' },
-      attached: [{ name: 'n1', apiAddress: 'n1:1', gossipAddress: 'n1:2', tls: '', tokenFile: '' }],
+      attached: [{ name: 'n1', apiAddress: 'n1:1', gossipAddress: 'n1:2' }],
     },
     'the list of attached nodes (1 in total) does not include n2',
   ],
@@ -86,7 +87,7 @@ test("a network file uses the server's attached nodes unless it specifies an eng
   expect((await create('engine: emulated')).network?.engine).toBe(NetworkEngine.NETWORK_ENGINE_EMULATED);
 });
 
-test.each<[string, Partial<Fault>, string, string]>([
+test.each<[string, DeepPartial<Fault>, string, string]>([
   [
     'a fault without a kind',
     {},
@@ -130,25 +131,20 @@ test.each<[string, Partial<Fault>, string, string]>([
   ],
   [
     'an unknown node',
-    lossAt({ senders: { names: ['n7'], all: false, count: 0 } }),
+    lossAt({ senders: { names: ['n7'] } }),
     'UNKNOWN_NODE',
     'unknown node "n7"; available nodes: n1, ',
   ],
-  [
-    'a reversed node range',
-    lossAt({ senders: { names: ['n3..n1'], all: false, count: 0 } }),
-    'INVALID_REQUEST',
-    'use n1..n3',
-  ],
+  ['a reversed node range', lossAt({ senders: { names: ['n3..n1'] } }), 'INVALID_REQUEST', 'use n1..n3'],
   [
     'a count above the number of nodes',
-    lossAt({ senders: { names: [], all: true, count: 9 } }),
+    lossAt({ senders: { all: true, count: 9 } }),
     'INVALID_REQUEST',
     'the selection has only 5 nodes',
   ],
   [
     'a partition with only one group',
-    lossAt({ groups: [{ names: ['n1'], all: false, count: 0 }] }),
+    lossAt({ groups: [{ names: ['n1'] }] }),
     'INVALID_REQUEST',
     'requires at least two groups',
   ],
@@ -241,9 +237,8 @@ test('network commands reject empty selections, unknown names and invalid values
   expect((await networks.listNodes({})).nodes).toHaveLength(5);
 });
 
-function lossAt(selection: Partial<Fault['selection']>): Partial<Fault> {
-  const none = { senders: undefined, receivers: undefined, oneWay: false, groups: [] };
-  return { kind: { $case: 'loss', value: 0.5 }, selection: { ...none, ...selection } };
+function lossAt(selection: DeepPartial<Fault['selection']>): DeepPartial<Fault> {
+  return { kind: { $case: 'loss', value: 0.5 }, selection };
 }
 
 test.each(['two\nlines', '\u001b[31mred', 'n'.repeat(256)])(

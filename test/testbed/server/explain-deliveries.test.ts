@@ -5,6 +5,7 @@ import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { MessageKind } from '../../../src/gen/peerster/v1/node.js';
 import {
   type CreateNetworkRequest,
+  type DeepPartial,
   DeliveryStatus,
   type Fault,
   NetworkEngine,
@@ -14,7 +15,7 @@ import { replayHint, seeds } from '../../support/seeds.js';
 import { startTestNetwork } from './test-server.js';
 
 /** Starts a line of four nodes in which every node has a route to both ends. */
-async function startLine(overrides: Partial<CreateNetworkRequest> = {}) {
+async function startLine(overrides: DeepPartial<CreateNetworkRequest> = {}) {
   const { networks, node } = await startTestNetwork('line', 4, overrides);
   for (const name of ['n1', 'n4']) await node(name).sendMessage({ text: 'hello' });
   await networks.awaitConverged({});
@@ -165,7 +166,7 @@ test('the error of a download reports where the replies were lost', async () => 
 
 describe('Explain with overlapping retransmissions', { tags: ['slow'] }, () => {
   const ROUND_TRIP = ['n1', 'n2', 'n3', 'n4', 'n3', 'n2', 'n1'];
-  const delay = (min: number, max: number): Fault['kind'] => ({
+  const delay = (min: number, max: number): DeepPartial<Fault['kind']> => ({
     $case: 'delay',
     value: { distribution: { $case: 'uniform', value: { min: toDuration(min), max: toDuration(max) } } },
   });

@@ -79,7 +79,7 @@ test('the proxy forwards deadlines, so a remote node reports missing rumors befo
       '/peerster.v1.NodeService/AwaitRumors',
       (request: AwaitRumorsRequest) => Buffer.from(AwaitRumorsRequest.encode(request).finish()),
       (bytes: Buffer) => bytes,
-      { versionVector: [{ origin: 'bob', lastId: 1 }], timeout: undefined },
+      AwaitRumorsRequest.create({ versionVector: [{ origin: 'bob', lastId: 1 }] }),
       metadata,
       { deadline: Date.now() + 2_000 },
       resolve,

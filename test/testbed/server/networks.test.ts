@@ -201,7 +201,7 @@ test('RunUntil stops at a delivery, an event, convergence or the timeout', async
     conditionMet: false,
     time: toDuration(1_140),
   });
-  expect(await networks.runUntil({ condition: { $case: 'converged', value: true } })).toEqual({
+  expect(await networks.runUntil({ condition: { $case: 'converged', value: {} } })).toEqual({
     conditionMet: true,
     time: toDuration(1_140),
   });
@@ -413,7 +413,7 @@ test('an uploaded strategy disseminates messages, and its files are deleted with
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsStrategies: true } });
   expect((await networks.createNetwork(request)).network?.strategy).toBe('../strategies/flood.ts');
   await node('n1').sendMessage({ text: 'hi' });
-  await networks.runUntil({ condition: { $case: 'converged', value: true } });
+  await networks.runUntil({ condition: { $case: 'converged', value: {} } });
   expect((await node('n4').listMessages({})).messages.map(({ text }) => text)).toEqual(['hi']);
   expect(await callError(networks.createNetwork({ ...request, name: 'second', files: {} }))).toMatchObject({
     reason: 'INVALID_REQUEST',

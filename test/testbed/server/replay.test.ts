@@ -6,6 +6,7 @@ import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import {
   type CreateNetworkRequest,
+  type DeepPartial,
   type Fault,
   NetworkEngine,
   NodeMemory,
@@ -40,7 +41,7 @@ function command({ networks, node }: TestServer, random: Random, isCourseMode: b
   const [a, b] = [pick('n1', 'n2', 'n3', 'late'), pick('n4', 'n5', 'n6')];
   const nodes = pick({ names: [a] }, { names: ['n1..n4'] }, { names: ['l*'] }, { all: true, count: 2 });
   const time = () => toDuration(pick(0, 100, 100, 200));
-  const kind = pick<Fault['kind']>({ $case: 'linkFailure', value: {} }, { $case: 'loss', value: 0.5 });
+  const kind = pick<DeepPartial<Fault['kind']>>({ $case: 'linkFailure', value: {} }, { $case: 'loss', value: 0.5 });
   const fault = {
     id: pick('', '', 'named'),
     selection: { senders: nodes },
@@ -261,7 +262,7 @@ const FINE = {
   delay: { distribution: { $case: 'uniform' as const, value: { min: toDuration(0.3), max: toDuration(1.7) } } },
 };
 
-test.each<[string, number, Partial<CreateNetworkRequest>]>([
+test.each<[string, number, DeepPartial<CreateNetworkRequest>]>([
   ['at time 0', 0, networkRequest('regular:4', 20, { links: INSTANT })],
   ['at a later time', 100, networkRequest('regular:4', 20, { links: INSTANT })],
   ['with sub-millisecond delays', 0, networkRequest('regular:4', 20, { links: FINE })],
@@ -297,7 +298,7 @@ test('a replay runs a command after a message that was scheduled for the same mi
   await expectReplayMatches(networks);
 });
 
-test.each<[string, Partial<CreateNetworkRequest>]>([
+test.each<[string, DeepPartial<CreateNetworkRequest>]>([
   ['nodes with storage', networkRequest('regular:4', 8, { storage: true })],
   ['external programs', externalLineRequest(STDIO_NODE)],
 ])(

@@ -6,6 +6,7 @@ import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { fromGrpcError } from '../../../clients/typescript/src/errors.js';
 import {
   type CreateNetworkRequest,
+  type DeepPartial,
   FailureReportFormat,
   NetworkEngine,
 } from '../../../src/gen/peerster/v1alpha/network.js';
@@ -21,7 +22,7 @@ const [SHORT, LONG] = [toDuration(100), toDuration(30_000)];
 const FIRST = [{ origin: 'n1', lastId: 1 }];
 
 /** Starts a line of three nodes that all have the message "old" from n1. Then isolates n1 and restarts it. */
-async function restartIsolated(options: Partial<CreateNetworkRequest>) {
+async function restartIsolated(options: DeepPartial<CreateNetworkRequest>) {
   const { networks, node } = await startTestNetwork('line', 3, options);
   const old = await node('n1').sendMessage({ text: 'old' });
   await networks.awaitConverged({ timeout: LONG });

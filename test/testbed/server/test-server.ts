@@ -52,7 +52,7 @@ export async function startTestServer(options?: ServerOptions): Promise<TestServ
 export async function startTestNetwork(
   name: string,
   nodes: number,
-  overrides: Partial<CreateNetworkRequest> = {},
+  overrides: DeepPartial<CreateNetworkRequest> = {},
 ): Promise<TestServer> {
   const server = await startTestServer();
   await server.networks.createNetwork(networkRequest(name, nodes, overrides));
@@ -86,8 +86,8 @@ export async function openTestServer(options: ServerOptions = {}): Promise<TestS
 export function networkRequest(
   name: string,
   nodes: number,
-  overrides: Partial<CreateNetworkRequest> = {},
-): Partial<CreateNetworkRequest> {
+  overrides: DeepPartial<CreateNetworkRequest> = {},
+): DeepPartial<CreateNetworkRequest> {
   return { engine: ENGINE, seed: 7n, shape: { $case: 'topology', value: { name, nodes } }, ...overrides };
 }
 
@@ -101,8 +101,8 @@ export const STDIO_NODE = {
 /** Returns a request for a line of two external nodes. The server chooses the engine that suits the program. */
 export function externalLineRequest(
   program: DeepPartial<ExternalProgram>,
-  overrides: Partial<CreateNetworkRequest> = {},
-): Partial<CreateNetworkRequest> {
+  overrides: DeepPartial<CreateNetworkRequest> = {},
+): DeepPartial<CreateNetworkRequest> {
   const engine = NetworkEngine.NETWORK_ENGINE_UNSPECIFIED;
   return networkRequest('line', 2, { engine, program: ExternalProgram.fromPartial(program), ...overrides });
 }

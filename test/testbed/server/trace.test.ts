@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { faults } from '../../../clients/typescript/src/index.js';
 import { type NetworkOptions, toCreateRequest } from '../../../clients/typescript/src/network-options.js';
-import { SendMessageRequest } from '../../../src/gen/peerster/v1/node.js';
+import { type DeepPartial, SendMessageRequest } from '../../../src/gen/peerster/v1/node.js';
 import * as api from '../../../src/gen/peerster/v1alpha/network.js';
 import { createPreview, escapeControls, formatPreview } from '../../../src/testbed/server/failure-report/preview.js';
 import { callError } from '../../api/test-server.js';
@@ -33,7 +33,7 @@ const log = (text: string, taskId = 1): Output => ({
 });
 const loss = (probability: number) => ({ kind: { $case: 'loss', value: probability } }) as const;
 const duplication = (probability: number) => ({ kind: { $case: 'duplication', value: probability } }) as const;
-const sendCall = (message: Partial<SendMessageRequest>): Request => {
+const sendCall = (message: DeepPartial<SendMessageRequest>): Request => {
   const request = SendMessageRequest.encode(SendMessageRequest.fromPartial(message)).finish();
   const value = {
     taskId: 1,
