@@ -8,6 +8,7 @@ import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
+from inspect import signature
 from queue import Empty, SimpleQueue
 from typing import TypeVar, cast
 
@@ -372,3 +373,8 @@ def test_watch_waits_for_each_best_effort_message(create_network: StartNetwork) 
             assert (message.data, message.best_effort, message.offset) == (b"\x00", True, 0)
         with pytest.raises(PeersterError, match="nothing was received"):
             next(watch)
+
+
+@pytest.mark.parametrize("method", [aio.Node.messages, aio.Node.watch, aio.Network.watch])
+def test_reader_has_an_argument_for_each_field_of_the_filter(method: Callable[..., object]) -> None:
+    assert set(pb.MessageFilter.DESCRIPTOR.fields_by_name) <= set(signature(method).parameters)
