@@ -49,23 +49,21 @@ format: dev-packages ## Format the source code and the .proto files
 	@$(call for-each-language,format)
 
 .PHONY: generate
-generate: dev-packages ## Regenerate src/gen and the client code from proto/
+# Formatting comes first, because it changes the generators' inputs.
+generate: format ## Format the sources, and regenerate src/gen, the clients' generated code and the reference pages
 	@$(call for-each-language,generate)
+	@node scripts/docs/main.mjs
 
 .PHONY: venv
 venv: $(VENV_STAMP) ## Install the Python client and its test tools into .cache/python
 
 .PHONY: docs
-docs: references ## Regenerate all reference pages and build the documentation site into .cache/site
-	@node scripts/docs/site.mjs
+docs: dev-build docs-packages ## Build the documentation site into .cache/site
+	@node docs/node_modules/vitepress/bin/vitepress.js build docs
 
 .PHONY: docs-serve
 docs-serve: docs ## Build the documentation site and serve it at http://localhost:4173
 	@node docs/node_modules/vitepress/bin/vitepress.js preview docs
-
-.PHONY: references
-references: dev-build ## Regenerate the reference pages, except those of the clients
-	@node scripts/docs/main.mjs
 
 .PHONY: figures
 figures: need-node ## List the generated figures and studies (FIGURE=name regenerates one)
@@ -126,9 +124,13 @@ format-go:
 	@gofmt -w bench clients examples studies test
 
 .PHONY: generate-typescript generate-python generate-go
+generate-typescript: docs-packages
 generate-python: venv
 generate-typescript generate-python generate-go: generate-%:
 	@sh scripts/generate/$*.sh
+# The checksum of the TypeScript client covers the type declarations that the build writes.
+	@$(if $(filter typescript,$*),$(MAKE) build)
+	@node scripts/docs/clients/main.mjs $*
 	@node scripts/generate/checksums.mjs --record=$*
 
 # uv is ten times faster than pip, but it fails if a mirror is configured only for pip.
@@ -145,11 +147,13 @@ $(VENV_STAMP): clients/python/pyproject.toml
 dev-build: dev-packages build
 
 # These targets always run. The script compares package-lock.json with node_modules and installs only if they differ.
-.PHONY: run-packages dev-packages need-node
+.PHONY: run-packages dev-packages docs-packages need-node
 run-packages: need-node
 	@node scripts/build/install.mjs run
 dev-packages: need-node
 	@node scripts/build/install.mjs dev
+docs-packages: need-node
+	@node scripts/build/install.mjs run docs
 
 need-node:
 	@command -v node >/dev/null 2>&1 || { echo "Peerster needs Node.js 20.19 or later, but 'node' is not on the PATH." >&2; exit 1; }

@@ -6,7 +6,7 @@ OTHER_NODE_MAJORS := $(shell node scripts/lib/node-versions.mjs 2>/dev/null)
 NODE_STEPS := $(OTHER_NODE_MAJORS:%=test-node-%)
 
 TEST_STEPS := dev-build check-format check-types check-proto check-generated test-core test-smoke test-python-smoke
-ALL_STEPS := $(TEST_STEPS) check-tsc check-references check-spelling check-unused check-python-style \
+ALL_STEPS := $(TEST_STEPS) check-tsc check-spelling check-unused check-python-style \
 	check-python-types check-go-style check-go-platforms test-in-process test-slow test-python test-python-slow \
 	test-python-figures test-go test-go-gossipnode test-go-grader test-go-counter test-go-rapid test-e2e \
 	test-tutorials test-web $(NODE_STEPS) check-site
@@ -46,10 +46,8 @@ check-proto: dev-packages
 	npm run --silent lint:proto
 	node scripts/check/breaking-changes.mjs
 
-check-generated: need-node
+check-generated: dev-build
 	node scripts/generate/checksums.mjs
-
-check-references: dev-packages
 	node scripts/docs/main.mjs --check
 
 check-spelling: dev-packages
@@ -75,11 +73,11 @@ check-go-style:
 check-go-platforms:
 	sh scripts/check/cross-compile.sh $(if $(EXTENDED),./...)
 
-check-site: dev-build
-	node scripts/docs/site.mjs --check
+check-site: docs
+	node scripts/docs/clients/main.mjs --check typescript python go
 
 check-regenerated: generate
-	git diff --exit-code --stat -- scripts/generate/checksums.json src/gen clients
+	git diff --exit-code --stat -- scripts/generate/checksums.json src/gen clients docs/reference
 
 check-npm-package: dev-build
 	node scripts/release/check-package.mjs

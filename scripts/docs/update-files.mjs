@@ -16,9 +16,10 @@ export async function updateFiles(generators) {
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, text);
   }
-  if (!checkOnly) console.log(stale.length > 0 ? `updated ${stale.join(', ')}` : 'generated files are up to date');
-  else if (stale.length > 0) {
-    console.error(`generated files are out of date: ${stale.join(', ')}; run "make docs" and commit the result`);
+  if (stale.length === 0) return;
+  if (!checkOnly) console.log(`updated ${stale.join(', ')}`);
+  else {
+    console.error(`generated files are out of date: ${stale.join(', ')}; run "make generate" and commit the result`);
     process.exit(1);
   }
 }

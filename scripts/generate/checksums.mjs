@@ -1,76 +1,80 @@
-// Checks that the generated code is up to date without running the generators, which require three language toolchains
-// and a minute of CPU time.
+// Checks that the generated code and the clients' reference pages are up to date without running their generators,
+// which require three language toolchains and minutes of CPU time. `make verify CHECK=extended` runs the generators.
 //
-// For each language, `make generate` records a single hash of the generator's inputs and outputs. The check fails if an
-// input has changed since then or if generated code was edited by hand. For a full regeneration, run
-// `make verify CHECK=extended`.
+// For each language, `make generate` records a single hash of the generators' inputs and outputs. The hash covers only
+// the declarations and doc comments of the handwritten clients, so that changing a function's body needs no regeneration.
 //
-//   node scripts/generate/checksums.mjs                     fails if any generated code is out of date
-//   node scripts/generate/checksums.mjs --record=LANGUAGE   records the hash of code that has just been generated
+//   node scripts/generate/checksums.mjs                     fails if any generated file is out of date; requires dist/
+//   node scripts/generate/checksums.mjs --record=LANGUAGE   records the hash of files that have just been generated
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
 const CHECKSUMS_PATH = 'scripts/generate/checksums.json';
-const PATHS_BY_LANGUAGE = {
-  typescript: [
-    ...['proto/peerster', 'proto/grpc', 'scripts/generate/descriptors.mjs', 'scripts/generate/gossip-schema.mjs'],
-    ...['scripts/generate/typescript.sh', 'scripts/generate/program.yaml', 'scripts/generate/web.yaml'],
-    ...['scripts/generate/flatten-payload.mjs', 'scripts/generate/time-json.mjs', 'src/gen'],
+const read = (path) => readFileSync(path, 'utf8');
+const filesIn = (directory, pattern) =>
+  readdirSync(directory)
+    .filter((name) => pattern.test(name))
+    .sort()
+    .map((name) => join(directory, name));
+const readAll = (path) =>
+  statSync(path).isDirectory() ? filesIn(path, /^(?!__pycache__)/).flatMap(readAll) : [path, read(path)];
+
+/** Returns the texts that each language's hash covers, in addition to the .proto files and the reference page. */
+const TEXTS_BY_LANGUAGE = {
+  typescript: () => [
+    ...filesIn('scripts/generate', /^(descriptors|gossip-schema|flatten-payload|time-json|program|web)\./).map(read),
+    ...['proto/grpc', 'src/gen', 'docs/typedoc.json', 'dist/types/clients/typescript'].flatMap(readAll),
   ],
-  python: [
-    'proto/peerster',
-    'scripts/generate/python.sh',
-    'scripts/generate/unasync.py',
-    ...['aio', 'sync', 'v1', 'v1alpha'].map((name) => `clients/python/src/peerster/${name}`),
+  python: () => [
+    ...['scripts/generate/unasync.py', 'scripts/docs/clients/python.py'].map(read),
+    ...['aio', 'sync', 'v1', 'v1alpha'].flatMap((name) => readAll(`clients/python/src/peerster/${name}`)),
+    ...['peerster', 'pytest_peerster']
+      .flatMap((name) => filesIn(`clients/python/src/${name}`, /\.py$/))
+      .map(readPythonApi),
   ],
-  go: [
-    'proto/peerster',
-    'scripts/generate/go.sh',
-    'scripts/generate/go.yaml',
-    'clients/go/peersterv1',
-    'clients/go/peersterv1alpha',
+  go: () => [
+    ...['scripts/generate/go.yaml', 'clients/go/example_test.go'].map(read),
+    ...['clients/go/peersterv1', 'clients/go/peersterv1alpha'].flatMap(readAll),
+    ...['clients/go', 'clients/go/peerstertest'].flatMap((path) => filesIn(path, /(?<!_test)\.go$/)).map(readGoApi),
   ],
 };
 
-/** Records the current checksum for a language whose code has just been generated. */
-function recordChecksum(language) {
-  writeFileSync(
-    CHECKSUMS_PATH,
-    `${JSON.stringify({ ...readChecksums(), [language]: hashOf(PATHS_BY_LANGUAGE[language]) }, undefined, 2)}\n`,
+/** Returns a formatted Python file with each function's body reduced to the docstrings of the function and its attributes. */
+function readPythonApi(path) {
+  return read(path).replace(
+    /^(( *)(?:async )?def [\s\S]*?:\n)((?:\2 .*\n|\n)*)/gm,
+    (_, signature, _indent, body) => signature + (body.match(/(self\..*\n *)?"""[\s\S]*?"""/g) ?? []).join(),
   );
 }
 
-/** Returns the languages whose inputs or generated code have changed since the last `make generate`. */
-function findStaleLanguages() {
-  const checksums = readChecksums();
-  return Object.keys(PATHS_BY_LANGUAGE).filter(
-    (language) => checksums[language] !== hashOf(PATHS_BY_LANGUAGE[language]),
-  );
+/** Returns a formatted Go file without its imports and the bodies of its functions. */
+function readGoApi(path) {
+  return read(path).replace(/^(import \(|func .*\{)\n[\s\S]*?^[)}]$/gm, '$1');
 }
 
-const readChecksums = () => (existsSync(CHECKSUMS_PATH) ? JSON.parse(readFileSync(CHECKSUMS_PATH, 'utf8')) : {});
-
-function hashOf(paths) {
-  const hash = createHash('sha256');
-  for (const path of paths.flatMap(filesIn)) hash.update(`${path}\n`).update(readFileSync(path));
-  return hash.digest('hex');
+function hashOf(language) {
+  const generators = [
+    `scripts/generate/${language}.sh`,
+    `scripts/docs/clients/${language}.mjs`,
+    'scripts/docs/clients/markdown.mjs',
+  ];
+  const common = ['proto/peerster', `docs/reference/${language}-client.md`, ...generators].flatMap(readAll);
+  return createHash('sha256')
+    .update([...common, ...TEXTS_BY_LANGUAGE[language]()].join('\n'))
+    .digest('hex');
 }
 
-function filesIn(path) {
-  if (!statSync(path).isDirectory()) return [path];
-  const names = readdirSync(path).filter((name) => name !== '__pycache__');
-  return names.sort().flatMap((name) => filesIn(join(path, name)));
-}
-
+const checksums = JSON.parse(read(CHECKSUMS_PATH));
 const { record } = parseArgs({ options: { record: { type: 'string' } } }).values;
-if (record !== undefined) recordChecksum(record);
+if (record !== undefined)
+  writeFileSync(CHECKSUMS_PATH, `${JSON.stringify({ ...checksums, [record]: hashOf(record) }, undefined, 2)}\n`);
 else {
-  const stale = findStaleLanguages();
+  const stale = Object.keys(TEXTS_BY_LANGUAGE).filter((language) => checksums[language] !== hashOf(language));
   if (stale.length > 0) {
     console.error(
-      `generated code is out of date (${stale.join(', ')}); run "make generate" with Python and Go installed, and commit the result`,
+      `generated files are out of date (${stale.join(', ')}); run "make generate" with Python and Go installed, and commit the result`,
     );
     process.exitCode = 1;
   }

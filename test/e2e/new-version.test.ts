@@ -21,6 +21,7 @@ beforeEach(() => {
   for (const path of ['package.json', 'scripts', PYTHON_VERSION_FILE, GO_VERSION_FILE])
     cpSync(join(ROOT, path), join(directory, path), { recursive: true });
   writeFileSync(join(directory, 'CHANGELOG.md'), CHANGELOG);
+  writeFileSync(join(directory, 'Makefile'), 'generate:\n\techo "# Regenerated" >>Makefile\n');
   git('init', '--quiet');
   git('config', 'user.name', 'test');
   git('config', 'user.email', 'test@localhost');
@@ -36,6 +37,7 @@ test('npm version updates the changelog and the client versions, tags the releas
   expect(readFileSync(join(directory, PYTHON_VERSION_FILE), 'utf8')).toContain('\n__version__ = "7.8.9"');
   expect(readFileSync(join(directory, GO_VERSION_FILE), 'utf8')).toContain('\nconst Version = "7.8.9"');
   expect(git('tag', '--points-at', 'HEAD')).toBe('v7.8.9\n');
+  expect(git('show', 'HEAD:Makefile')).toMatch(/^# Regenerated$/m);
   expect(git('status', '--short')).toBe('');
 
   expect(() => run('npm', 'version', '7.9.0'), 'a release without an Unreleased section').toThrow(

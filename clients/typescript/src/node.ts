@@ -288,7 +288,7 @@ export class Node implements AsyncDisposable {
    * Yields the messages in the node's log, oldest first, fetching pages as needed. If retention has deleted older
    * messages, the first entry has the kind `MESSAGE_KIND_TRUNCATED`.
    *
-   * @param filter - Restricts the messages by origin, kind, conversation or topic. Default: all messages.
+   * @param filter - Selects the messages. See MessageFilter in docs/reference/api.md. Default: all messages.
    */
   async *messages(filter?: Partial<MessageFilter>, options: CallOptions = {}): AsyncGenerator<NodeMessage, void> {
     const pages = pagesOf((page) => this.rpc.listMessages({ pageSize: MAX_PAGE_SIZE, ...page, filter }, options));

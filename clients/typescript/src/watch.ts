@@ -31,7 +31,7 @@ export interface WatchOptions extends CommonWatchOptions {
   readonly from?: 'now' | 'beginning' | undefined;
   /** Starts after the message with this token, which comes from a message, `send` or `info`. Overrides `from`. */
   readonly resumeToken?: string | undefined;
-  /** Restricts the messages by origin, kind or conversation. Default: all messages. */
+  /** Selects the messages. See MessageFilter in docs/reference/api.md. Default: all messages. */
   readonly filter?: Partial<MessageFilter> | undefined;
 }
 
