@@ -213,7 +213,7 @@ verify-grading-variants:
 
 ## Builds the documentation site, and checks that no page or table is too wide for a desktop or a phone.
 ## Duration: minutes
-## Requires: Chromium, Go, Python
+## Requires: Chromium
 verify-docs-overflow:
 	$(call reject-args)
 	@node scripts/verify/docs-overflow.mjs
