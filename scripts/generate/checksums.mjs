@@ -1,8 +1,9 @@
 // Checks that the generated code and the clients' reference pages are up to date without running their generators,
 // which require three language toolchains and minutes of CPU time. `make verify CHECK=extended` runs the generators.
 //
-// For each language, `make generate` records a single hash of the generators' inputs and outputs. The hash covers only
-// the declarations and doc comments of the handwritten clients, so that changing a function's body needs no regeneration.
+// For each language, `make generate` records a single hash of the generators' inputs and outputs. A reference page
+// shows only a client's declarations and doc comments, so the hash omits the bodies of handwritten functions, and changing
+// a body needs no regeneration. The exception is the Python package `aio`, from which the package `sync` is generated.
 //
 //   node scripts/generate/checksums.mjs                     fails if any generated file is out of date; requires dist/
 //   node scripts/generate/checksums.mjs --record=LANGUAGE   records the hash of files that have just been generated
@@ -21,7 +22,7 @@ const filesIn = (directory, pattern) =>
 const readAll = (path) =>
   statSync(path).isDirectory() ? filesIn(path, /^(?!__pycache__)/).flatMap(readAll) : [path, read(path)];
 
-/** Returns the texts that each language's hash covers, in addition to the .proto files and the reference page. */
+/** For each language, a function that returns the texts that the hash covers in addition to those listed in `hashOf`. */
 const TEXTS_BY_LANGUAGE = {
   typescript: () => [
     ...filesIn('scripts/generate', /^(descriptors|gossip-schema|flatten-payload|time-json|program|web)\./).map(read),
