@@ -258,7 +258,8 @@ export function tryDecode<T>(type: { decode(bytes: Uint8Array): T }, bytes: Uint
 
 /** Returns a predicate for the private messages that a reader of `node` with `filter` would receive. */
 function toPrivateMessagePredicate(node: string | undefined, filter: MessageFilter | undefined) {
-  // The filter is converted only when the node has accepted it, so that the node reports an invalid filter.
+  // `toEntryFilter` throws for an invalid filter, which the node must report itself. The conversion is therefore inside
+  // the predicate, which runs only after the node has accepted the request.
   return ({ origin, destination, text }: TracedMessage): boolean =>
     (node === undefined || destination === node) &&
     matchesFilter({ kind: 'private', origin, destination, content: createContent(text) }, toEntryFilter(filter, true));
