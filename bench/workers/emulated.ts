@@ -5,6 +5,7 @@ import { parse, stringify } from 'yaml';
 import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { handleRequests } from '../harness/handle-requests.js';
+import type { Metrics } from '../harness/measurement.js';
 
 const NETWORK_PATH = 'bench/large-network.yaml';
 
@@ -18,23 +19,22 @@ handleRequests({
     const scenario = parseNetworkFile(file, NETWORK_PATH);
     const heapBefore = measureLiveHeap();
     const cpuBefore = process.cpuUsage();
-    const total = { cpu: 0, heap: 0, datagrams: 0, deliveries: 0 };
+    let metrics: Metrics = {};
     await runScenarioRepeatedly(scenario, {
       engine: 'emulated',
       seed: 1,
       runs: 1,
       onRunEnd(_network, { report }) {
         if (report.residue > 0) throw new Error('some rumors did not reach every node');
-        total.deliveries += report.nodes * report.rumors;
-        for (const { packets } of report.traffic) total.datagrams += packets;
+        const deliveries = report.nodes * report.rumors;
+        const datagrams = report.traffic.reduce((sum, { packets }) => sum + packets, 0);
         // Read the CPU time first, so that it excludes the forced garbage collection.
         const { user, system } = process.cpuUsage(cpuBefore);
-        total.cpu = user + system;
-        total.heap = measureLiveHeap() - heapBefore;
+        const heap = measureLiveHeap() - heapBefore;
+        metrics = { cpu: (user + system) / deliveries, heap: heap / deliveries, datagrams: datagrams / deliveries };
       },
     });
-    const { cpu, heap, datagrams, deliveries } = total;
-    return { cpu: cpu / deliveries, heap: heap / deliveries, datagrams: datagrams / deliveries };
+    return metrics;
   },
 });
 
