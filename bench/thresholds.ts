@@ -1,16 +1,18 @@
 // The regression guards that `make bench-check` enforces.
 //
-// The duet guards CPU time. The other guards cover what it cannot see: memory, datagrams, idleness, pauses and waits. To
-// recalibrate those, run `make bench` on an idle machine, and allow a factor of about 2 for times and 1.25 for memory and
-// datagram counts. Then run `make bench ARGS=--saved` to update the page.
+// The duet (bench/duet/duet.ts) compares the CPU time with that of a pinned commit. The other guards cover what the duet
+// cannot see: memory, datagrams, idleness, pauses and waits. To recalibrate those guards, run `make bench` on an idle
+// machine, and allow a factor of about 2 for times and 1.25 for memory and datagram counts. Then run
+// `make bench ARGS=--saved` to update the page.
 
 import { WORKLOADS } from './duet/workloads.js';
 
-/** A first result above `doubtfulAbove` is repeated although it meets its limit. */
+/** The limit on a row's median. If the first round exceeds `doubtfulAbove`, more rounds run although the limit is met. */
 export type Threshold = { readonly atLeast: number } | { readonly atMost: number; readonly doubtfulAbove?: number };
 
 /** Thresholds by row ID. A row without a threshold is informational. */
 export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
+  // The increase in CPU time of each workload, in percent.
   ...Object.fromEntries(Object.keys(WORKLOADS).map((name) => [`duet.${name}`, { atMost: 3, doubtfulAbove: 1.5 }])),
 
   // A node takes more than a second to detect a failed neighbor. Deliveries and calls must not wait for that.

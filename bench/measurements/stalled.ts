@@ -1,4 +1,5 @@
 // Checks backpressure: a watcher that stops reading must neither increase the node's memory use nor miss messages.
+// The run without a watcher also measures the memory per stored message.
 
 import { type Job, type Measurement, type Metrics, type Round, readMetric } from '../harness/measurement.js';
 import { type Worker, withWorkers } from '../harness/process.js';

@@ -13,7 +13,7 @@ import { handleRequests } from '../harness/handle-requests.js';
 const readPeakRss = (): number => 1_024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))?.[1]);
 
 let node: UdpNode;
-/** Resident set size before the first download, in bytes. */
+/** Resident set size before the download, in bytes. */
 let before = 0;
 
 handleRequests({
