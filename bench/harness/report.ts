@@ -57,7 +57,8 @@ if a workload needs over 3% more CPU time.** To accept a slowdown, or to keep a 
 reason. The comparison needs Linux, \`taskset\` and a clone that has the pinned commit.
 
 The duet cannot see memory or waiting, so the check then enforces the following guards from \`bench/thresholds.ts\`. They
-leave room for noise, and are not performance targets. The comparisons with other systems never fail the check. If a result
+leave room for noise, and are not performance targets. No guard compares Peerster with another system, but the guards on
+server failures use the same Go program as the comparisons, and therefore need Go. Each benchmark runs one round. If a result
 misses its limit, or if the CPU time has risen by more than 1.5%, the check runs four more rounds and uses the median.
 
 ${formatTable(guards, 'description')}
@@ -67,7 +68,7 @@ ${formatTable(guards, 'description')}
 | Command | Effect |
 | --- | --- |
 | \`make bench-check\` | Runs the duet and the benchmarks that have guards, and fails after a regression. Changes no tracked files. |
-| \`make bench-check ARGS="--only=duet --base=HEAD"\` | Compares only the CPU time, with another commit than the pinned one. |
+| \`make bench-check ARGS="--only=duet --base=HEAD"\` | Compares only the CPU time, and with \`HEAD\` instead of the pinned commit. |
 | \`make bench\` | Runs the benchmarks, saves all results in \`bench/results.json\` and regenerates this page, its charts and the README's table. |
 | \`make bench ARGS=--saved\` | Regenerates this page from the saved results. |
 
