@@ -99,7 +99,7 @@ function withRows(measurement: Measurement, isKept: (row: Row) => boolean): Meas
 
 /** Runs a measurement and adds it to `results`. Saves immediately, so that an interrupted run keeps its results. */
 async function measure(measurement: Measurement): Promise<void> {
-  const unmetPrerequisite = measurement.checkPrerequisites?.();
+  const unmetPrerequisite = measurement.checkPrerequisites?.(measurement.jobs);
   if (unmetPrerequisite !== undefined) throw new Error(unmetPrerequisite);
   const startedAt = performance.now();
   const repetitions = Number(values.reps ?? (values.check ? 1 : measurement.repetitions));

@@ -40,8 +40,8 @@ export interface Measurement {
   readonly nodeVersion?: string;
   /** Set if the measurement is slow and runs only when `--only` names it. */
   readonly isOptIn?: true;
-  /** Returns the reason why the measurement cannot run on this machine, or undefined if it can run. */
-  readonly checkPrerequisites?: () => string | undefined;
+  /** Returns the reason why the selected jobs cannot run on this machine, or undefined if they can run. */
+  readonly checkPrerequisites?: (jobs: readonly Job[]) => string | undefined;
   readonly jobs: readonly Job[];
   readonly rows: readonly Row[];
   /** Returns the lines of the measurement's chart, by name. They are saved with the results. */

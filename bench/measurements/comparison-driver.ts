@@ -7,7 +7,7 @@ import { delimiter, dirname, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { buildSync } from 'esbuild';
 import { IMAGE_NODE_MAJOR, installNode, NODE_RELEASES } from '../../scripts/lib/node-versions.mjs';
-import type { Metrics } from '../harness/measurement.js';
+import type { Job, Metrics } from '../harness/measurement.js';
 import { withDirectory } from '../harness/process.js';
 import { PROGRAM_PATH } from '../harness/program.js';
 
@@ -57,7 +57,7 @@ export interface Driver {
 }
 
 /** Builds the Go program and the floor, and installs the other programs. Throws or returns the reason if a step fails. */
-export function buildPrograms(): string | undefined {
+export function buildPrograms(jobs: readonly Job[]): string | undefined {
   for (const major of [IMAGE_NODE_MAJOR, OLD_NODE_MAJOR]) installNode(major);
   // Like Peerster, the floor starts from a bundle that includes its packages.
   buildSync({ entryPoints: ['bench/workers/floor.ts'], outfile: FLOOR_PATH, bundle: true, platform: 'node' });
@@ -65,6 +65,8 @@ export function buildPrograms(): string | undefined {
     spawnSync('go', args, { cwd: 'bench/comparison', stdio: 'inherit', env: { ...process.env, ...env } }).status === 0;
   if (!go(['build', '-o', DRIVER_PATH, '.']) || !go(['test', '-c', '-o', WHOLE_TEST_PATH, '.']))
     return 'cannot build bench/comparison, which needs Linux and Go 1.26 or later';
+  // A missing NATS or Serf must not fail `make bench-check`, which runs only Peerster's jobs.
+  if (jobs.every(({ name }) => name.endsWith('peerster'))) return undefined;
   const servers = [
     [NATS_PATH, `github.com/nats-io/nats-server/v2@${NATS_VERSION}`],
     [SERF_PATH, `github.com/hashicorp/serf/cmd/serf@${SERF_VERSION}`],

@@ -31,7 +31,7 @@ export const latency: Measurement = {
   description:
     'Time from publication to the last delivery among ten nodes in one process, for 400 messages of 100 bytes sent one at a time',
   repetitions: 3,
-  checkPrerequisites: installGossipsub,
+  checkPrerequisites: (jobs) => (jobs.some(({ name }) => name === 'gossipsub') ? installGossipsub() : undefined),
   jobs: Object.entries(PROGRAMS).map(jobOf),
   rows: [
     ...['tree', 'mongering'].flatMap((name) => [
