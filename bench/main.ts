@@ -36,6 +36,7 @@ const { values } = parseArgs({
   },
 });
 if (values.base !== undefined && !values.check) exitWithUsageError('--base applies only to `make bench-check`');
+if (values.saved && values.check) exitWithUsageError('--saved applies only to `make bench`');
 const duet = createDuet(values.base);
 const available = values.check
   ? [duet, ...MEASUREMENTS].flatMap((measurement) => withRows(measurement, ({ id }) => id in THRESHOLDS))
@@ -55,10 +56,16 @@ if (unusedGuard !== undefined)
   exitWithUsageError(`bench/thresholds.ts: no measurement has the row "${unusedGuard}"; rename or remove its guard`);
 
 const selected = available.flatMap(select);
+const selectedNames = selected.flatMap(({ name, jobs }) => [name, ...jobs.map((job) => `${name}.${job.name}`)]);
+const unusedJob = names?.find((name) => !selectedNames.includes(name));
+if (unusedJob !== undefined)
+  exitWithUsageError(
+    `invalid --only value "${unusedJob}": add the job that it is compared with, or omit the job's name`,
+  );
 const runsInFull = (measurement: Measurement): boolean =>
   MEASUREMENTS.includes(measurement) && Number(values.reps ?? measurement.repetitions) >= measurement.repetitions;
 const shouldSave = !values.check && selected.every(runsInFull);
-const results: Results = values.check && !values.saved ? {} : loadResults();
+const results: Results = values.check ? {} : loadResults();
 /** Names of the measurements that could not run. */
 const incomplete: string[] = [];
 for (const measurement of selected) {
