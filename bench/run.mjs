@@ -2,9 +2,8 @@
 //
 //   node bench/run.mjs [--check [--base=COMMIT]] [--only=NAME[.JOB],…] [--reps=N] [--saved]
 //   node bench/run.mjs fuzz [DATAGRAMS] [SEED]
-import { spawnSync } from 'node:child_process';
 import { readdirSync, rmSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 import { requirePositiveInteger } from '../scripts/lib/arguments.mjs';
 
@@ -30,9 +29,11 @@ await build({
   define: { PEERSTER_VERSION: '"bench"' },
   logLevel: 'warning',
 });
-const run = spawnSync(process.execPath, [`${outdir}/${program}.js`, ...args], {
-  cwd: root,
-  stdio: 'inherit',
-  env: { ...process.env, NODE_ENV: 'production' },
-});
-process.exit(run.status ?? 1);
+// The user's settings, such as PEERSTER_DATA, must not reach the measured programs.
+for (const name of Object.keys(process.env))
+  if (/^PEERSTER_(?!BROWSER|DEFAULT_SEED)/.test(name)) delete process.env[name];
+process.env.NODE_ENV = 'production';
+process.chdir(root);
+const bundle = `${outdir}/${program}.js`;
+process.argv = [process.execPath, bundle, ...args];
+await import(pathToFileURL(bundle).href);
