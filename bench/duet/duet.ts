@@ -23,8 +23,6 @@ export function createDuet(revision: string | undefined): Measurement {
       if (!existsSync('/proc/self/schedstat') || spawnSync('taskset', ['--version']).status !== 0)
         return 'this comparison needs Linux and `taskset`, which is in the package util-linux';
       base = buildCommit(revision);
-      // A build's first start writes its code cache.
-      for (const program of [base, PROGRAM_PATH]) spawnSync(process.execPath, [program, '--help']);
       return undefined;
     },
     jobs: Object.entries(WORKLOADS).map(([name, workload]) => ({

@@ -17,6 +17,17 @@ export type Workload = (programs: readonly string[], directory: string) => Promi
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
+/** Time after which a process counts as hung and is killed. */
+const TIMEOUT_S = 600;
+
+/**
+ * Returns the environment of the measured programs. run.mjs empties the cache directory, because a build that already
+ * has a code cache would start faster than the other build.
+ */
+function environment(): NodeJS.ProcessEnv {
+  return { ...process.env, XDG_CACHE_HOME: `${process.cwd()}/.cache/bench`, PEERSTER_EXIT_ON_STDIN_CLOSE: '1' };
+}
+
 /** Returns the arguments of `taskset` that run a program on the last core that this process may use. */
 function pinToCore(program: string, ...args: string[]): string[] {
   const [, core = '0'] = /^Cpus_allowed_list:.*?(\d+)$/m.exec(readFileSync('/proc/self/status', 'utf8')) ?? [];
@@ -25,8 +36,10 @@ function pinToCore(program: string, ...args: string[]): string[] {
 
 /** Runs a command to its end, and returns its CPU time in seconds, including that of its threads and children. */
 async function timeCommand(program: string, ...args: string[]): Promise<number> {
-  const script = 'taskset "$@" > /dev/null && times';
-  const { stdout } = await promisify(execFile)('bash', ['-c', script, 'bash', ...pinToCore(program, ...args)]);
+  const script = `timeout --foreground --verbose --signal=KILL ${TIMEOUT_S} taskset "$@" > /dev/null && times`;
+  const { stdout } = await promisify(execFile)('bash', ['-c', script, 'bash', ...pinToCore(program, ...args)], {
+    env: environment(),
+  });
   return sum(
     Array.from(stdout.matchAll(/(\d+)m(\d+)\D(\d+)s/g), ([, min, s, ms]) => 60 * Number(min) + Number(`${s}.${ms}`)),
   );
@@ -70,7 +83,12 @@ class Side {
   async startNode(name: string, ...flags: string[]): Promise<StartedNode> {
     const common = ['--ui-port=0', '--gossip-addr=127.0.0.1:0', '--ready', '--ignore-env', '--log-level=error'];
     const args = pinToCore(this.program, 'node', `--name=${name}`, ...common, ...flags);
-    const child = spawn('taskset', args, { stdio: ['ignore', 'pipe', 'inherit'] });
+    const child = spawn('taskset', args, {
+      stdio: ['pipe', 'pipe', 'inherit'],
+      env: environment(),
+      timeout: TIMEOUT_S * 1_000,
+      killSignal: 'SIGKILL',
+    });
     this.children.push(child);
     const ready = JSON.parse(await firstLine(child, child.stdout)) as Omit<StartedNode, 'rpc'> & { tls?: string };
     const { channel: credentials, options } = toGrpcCredentials({ tls: ready.tls ?? '' });
