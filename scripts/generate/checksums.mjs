@@ -20,23 +20,25 @@ const filesIn = (directory, pattern) =>
     .sort()
     .map((name) => join(directory, name));
 const readAll = (path) =>
-  statSync(path).isDirectory() ? filesIn(path, /^(?!__pycache__)/).flatMap(readAll) : [path, read(path)];
+  statSync(path).isDirectory() ? filesIn(path, /^(?!__pycache__|\.)/).flatMap(readAll) : [path, read(path)];
 
 /** For each language, a function that returns the texts that the hash covers in addition to those listed in `hashOf`. */
 const TEXTS_BY_LANGUAGE = {
   typescript: () => [
     ...filesIn('scripts/generate', /^(descriptors|gossip-schema|flatten-payload|time-json|program|web)\./).map(read),
-    ...['proto/grpc', 'src/gen', 'docs/typedoc.json', 'dist/types/clients/typescript'].flatMap(readAll),
+    (read('package.json') + read('docs/package.json')).match(/"(ts-proto|.*protoc-gen-es|typedoc.*)": ".*"/g),
+    ...['proto/google', 'proto/grpc', 'src/gen', 'docs/typedoc.json', 'dist/types/clients/typescript'].flatMap(readAll),
   ],
   python: () => [
     ...['scripts/generate/unasync.py', 'scripts/docs/clients/python.py'].map(read),
+    read('scripts/docs/clients/requirements.txt'),
     ...['aio', 'sync', 'v1', 'v1alpha'].flatMap((name) => readAll(`clients/python/src/peerster/${name}`)),
     ...['peerster', 'pytest_peerster']
       .flatMap((name) => filesIn(`clients/python/src/${name}`, /\.py$/))
       .map(readPythonApi),
   ],
   go: () => [
-    ...['scripts/generate/go.yaml', 'clients/go/example_test.go'].map(read),
+    ...['scripts/generate/go.yaml', 'scripts/docs/clients/gomarkdoc/go.mod', 'clients/go/example_test.go'].map(read),
     ...['clients/go/peersterv1', 'clients/go/peersterv1alpha'].flatMap(readAll),
     ...['clients/go', 'clients/go/peerstertest'].flatMap((path) => filesIn(path, /(?<!_test)\.go$/)).map(readGoApi),
   ],
