@@ -3,6 +3,7 @@
 // On a shared machine, the CPU time of identical runs varies by half. Here, both builds run at the same time on one core,
 // so the noise affects both equally and cancels out in their ratio. See Bulej et al. 2020, "Duet benchmarking: improving
 // measurement accuracy in the cloud". The method cannot see time that a program spends waiting.
+// cspell:ignore Bulej
 
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
