@@ -51,40 +51,43 @@ ${sections.join('\n\n')}
 ## Regression guards
 
 \`make bench-check\` first compares the CPU time of the working tree with that of the commit in \`bench/duet/pinned-commit\`.
-Both builds run each workload at the same time on one core, so that the machine's noise affects both equally (duet
-benchmarking). The workloads cover the emulator, single sends, batches, watches, downloads, TLS and startup. **The check fails
-if a workload needs over 3% more CPU time.** To accept a slowdown, or to keep a gain, move the pin in a commit that gives the
-reason. The comparison needs Linux, \`taskset\` and a clone that has the pinned commit.
+Both builds run each workload at the same time on one core, so that the machine's noise affects both equally. This
+comparison is called the duet. Its workloads cover the emulator, single sends, batches, watches, downloads, TLS and startup.
+**The check fails if a workload needs over 3% more CPU time.** To accept a slowdown, or to protect a speedup, write a newer
+commit's hash to that file, and give the reason in the commit message.
 
-The duet cannot see memory or waiting, so the check then enforces the following guards from \`bench/thresholds.ts\`. They
-leave room for noise, and are not performance targets. No guard compares Peerster with another system, but the guards on
-server failures use the same Go program as the comparisons, and therefore need Go. Each benchmark runs one round. If a result
-misses its limit, or if the CPU time has risen by more than 1.5%, the check runs four more rounds and uses the median.
+The duet measures neither memory nor time spent waiting, so the check then enforces the following guards from
+\`bench/thresholds.ts\`. They leave room for noise, and are not performance targets. The results of NATS, Serf and gossipsub
+have no guards. Each benchmark runs one round. If a result misses its limit, or if the CPU time has risen by more than 1.5%, the check runs four more rounds
+and uses the median of all rounds.
 
 ${formatTable(guards, 'description')}
 
 ## Run the benchmarks
 
+The benchmarks need Linux, Python, and Go 1.26 or later. They install nats-server, Serf and other Node.js versions into
+\`.cache\`. The duet also needs \`taskset\` and a clone that has the pinned commit. If a benchmark cannot run, the command runs
+the other benchmarks and then fails. Use an idle machine for everything except the duet.
+
 | Command | Effect |
 | --- | --- |
 | \`make bench-check\` | Runs the duet and the benchmarks that have guards, and fails after a regression. Changes no tracked files. |
-| \`make bench-check ARGS="--only=duet --base=HEAD"\` | Compares only the CPU time, and with \`HEAD\` instead of the pinned commit. |
-| \`make bench\` | Runs the benchmarks, saves all results in \`bench/results.json\` and regenerates this page, its charts and the README's table. |
-| \`make bench ARGS=--saved\` | Regenerates this page from the saved results. |
+| \`make bench-check ARGS="--only=duet --base=HEAD"\` | Runs only the duet, and compares the working tree with \`HEAD\` instead of the pinned commit. |
+| \`make bench\` | Runs the benchmarks without the duet, saves the results in \`bench/results.json\`, and regenerates this page, its charts and the README's table. |
+| \`make bench ARGS=--only=whole-test,new-cluster,jetstream,failures\` | Repeats only the comparisons with NATS and Serf, which take up to about 15 minutes each. |
+| \`make bench ARGS=--saved\` | Regenerates this page, its charts and the README's table from the saved results. |
 
-\`ARGS="--only=latency,idle --reps=5"\` selects benchmarks and sets the number of rounds. The slow benchmarks of the link
-proxy (\`links\`) and the web UI (\`page\`, \`page-memory\`) run only if \`--only\` names them. Except for the duet, use an idle machine. A result
-is \`invalid\` if the kernel dropped datagrams in every attempt because a receive buffer overflowed.
+Both targets accept these options in \`ARGS\`:
 
-\`ARGS=--only=whole-test,new-cluster,jetstream,failures\` repeats the comparisons with other systems. These benchmarks need Linux and Go 1.26
-or later, install nats-server, Serf and two Node.js versions into \`.cache\`, and take up to about 15 minutes each.
-\`jetstream\` and \`failures\` keep runs with dropped datagrams, because recovery is part of their result.
+- \`--only=latency,idle\` selects benchmarks. A name such as \`jetstream.disk\` selects one job of a benchmark. An unknown name
+  prints the valid names. The slow benchmarks of the link proxy (\`links\`) and the web UI (\`page\`, \`page-memory\`) run only if
+  \`--only\` names them, so a plain \`make bench-check\` does not enforce the web UI's guards.
+- \`--reps=5\` sets the number of rounds.
 
-The following options help to evaluate a change. With either of them, the results are printed but not saved.
+If you select single jobs, or fewer rounds than a benchmark's default, \`make bench\` prints the results but does not save them.
 
-- \`--reps\` also accepts fewer rounds than a benchmark's default.
-- \`--only\` also accepts single jobs. For example, \`jetstream.base,jetstream.disk,jetstream.large\` selects the batches
-  in memory, on disk and with 4 kB messages.
+A guard's status is \`invalid\`, which fails the check, if the kernel dropped datagrams in every attempt because a receive buffer
+overflowed. Some benchmarks accept such drops, for example \`jetstream\` and \`failures\`, whose results include the recovery.
 `;
   writeFileSync(PAGE_PATH, page);
   return PAGE_PATH;
