@@ -22,8 +22,9 @@ export function buildCommit(revision = readFileSync(PIN_PATH, 'utf8').trim()): s
     const unfinished = `${directory}.tmp`;
     rmSync(unfinished, { recursive: true, force: true });
     mkdirSync(unfinished, { recursive: true });
-    const script = 'git archive "$1" | tar -x -C "$2" && make -C "$2" build PROGRAM_ONLY=1';
-    execFileSync('sh', ['-c', script, 'sh', commit, unfinished], { stdio: ['ignore', 'ignore', 'inherit'] });
+    const script = 'git archive "$1" | tar -x -C "$2" && make -C "$2" build';
+    // The error of a failed build includes its output.
+    execFileSync('sh', ['-c', script, 'sh', commit, unfinished], { stdio: ['ignore', 'ignore', 'pipe'] });
     renameSync(unfinished, directory);
   }
   return `${directory}/${PROGRAM_PATH}`;
