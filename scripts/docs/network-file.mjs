@@ -178,7 +178,7 @@ export function networkFileReference() {
 ## Top-level keys
 
 ${table(Object.entries(properties).filter(([name]) => name !== 'settings'))}
-| \`settings\` | map | Settings for all nodes. See [Settings](settings.md) for the defaults. Settings in milliseconds also accept durations. |
+| \`settings\` | map | Settings for all nodes. See [Settings](settings.md) for the defaults. A duration needs a [unit](units.md) unless it is 0. |
 
 ## Topology
 
