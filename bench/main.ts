@@ -65,7 +65,10 @@ if (unusedJob !== undefined)
 const runsInFull = (measurement: Measurement): boolean =>
   MEASUREMENTS.includes(measurement) && Number(values.reps ?? measurement.repetitions) >= measurement.repetitions;
 const shouldSave = !values.check && selected.every(runsInFull);
-const results: Results = values.check ? {} : loadResults();
+// Drop the saved results of a deleted measurement, whose hardware and date the page would otherwise still list.
+const results: Results = Object.fromEntries(
+  Object.entries(values.check ? {} : loadResults()).filter(([name]) => MEASUREMENTS.some((each) => each.name === name)),
+);
 /** Names of the measurements that could not run. */
 const incomplete: string[] = [];
 for (const measurement of selected) {

@@ -43,7 +43,7 @@ export function formatReadmeResults(results: Results): string {
     `${median(`total.${setup}.nats-ratio`, 2)}×`,
     `${median(`memory.${setup}`, 2)} MB`,
   ]);
-  return `With the default fixture, a Go test that starts five nodes, delivers 100 messages and restarts a node takes about ${median('total.warm-emulated', 1)} ms. The fixture emulates all nodes in one process, which its first test starts ([all benchmarks](docs/studies/benchmarks.md)).
+  return `With the default fixture, a Go test that starts five nodes, delivers 100 messages and restarts a node takes about ${median('total.warm-emulated', 1)} ms. The fixture emulates the nodes and the crash in one process ([all benchmarks](docs/studies/benchmarks.md)).
 
 ${formatMarkdownTable([`Median of ${repetitions} rounds`, 'Time ÷ five core NATS processes', 'Memory'], rows)}`;
 }

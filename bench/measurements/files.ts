@@ -1,4 +1,4 @@
-// Measures the throughput and the memory growth of a download.
+// Measures the memory growth of a download.
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -19,10 +19,10 @@ function download(directory: string): Promise<Metrics> {
     await downloader.call('waitForRoute', { name: 'n0' });
     const { metahash } = await source.call<{ metahash: string }>('share', { path: 'film' });
     const request = { metahash, name: 'film', from: 'n0' };
-    const { seconds, rssGrowth } = await downloader.call<{ seconds: number; rssGrowth: number }>('fetch', request);
+    const { rssGrowth } = await downloader.call<{ rssGrowth: number }>('fetch', request);
     if (!readFileSync(join(directory, 'n1', 'film')).equals(bytes))
       throw new Error('the downloaded file differs from the original');
-    return { rate: FILE_BYTES / 1e6 / seconds, rssGrowth: rssGrowth / 1e6 };
+    return { rssGrowth: rssGrowth / 1e6 };
   });
 }
 
@@ -31,8 +31,5 @@ export const files: Measurement = {
   description: 'A 64 MiB download over loopback, with one new process per node',
   repetitions: 3,
   jobs: [{ name: 'nodes', run: () => withDirectory(download) }],
-  rows: [
-    metricRow('files.rate', 'Download: throughput', 'MB/s', ['nodes', 'rate']),
-    metricRow('files.memory', 'Download: RSS growth for a 64 MiB file', 'MB', ['nodes', 'rssGrowth']),
-  ],
+  rows: [metricRow('files.memory', 'Download: RSS growth for a 64 MiB file', 'MB', ['nodes', 'rssGrowth'])],
 };

@@ -41,11 +41,9 @@ handleRequests({
   },
 
   async fetch({ metahash, name, from }: { metahash: string; name: string; from: string }) {
-    const start = performance.now();
     const download = node.command(({ files }) => files.download(metahash, name, [from]));
     await new Promise<void>((resolve) => node.onEvent(new Set(['reconstructed', 'download-failed']), () => resolve()));
-    const seconds = (performance.now() - start) / 1_000;
     if (download.error !== undefined) throw download.error;
-    return { seconds, rssGrowth: readPeakRss() - before };
+    return { rssGrowth: readPeakRss() - before };
   },
 });
