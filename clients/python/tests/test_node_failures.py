@@ -145,9 +145,23 @@ def test_nothing(network): pass
     pytester.runpytest_inprocess().assert_outcomes(passed=1, errors=1)
 
 
-def test_failed_handover_of_a_process_counts_as_a_requested_exit(pytester: pytest.Pytester) -> None:
+def test_shutdown_of_a_process_excuses_a_failed_handover_but_not_a_crash(pytester: pytest.Pytester) -> None:
     source = """
+import re
 from datetime import timedelta
+from peerster.v1.node_pb2 import ShutdownRequest
+
+def await_down(network):
+    while network.node_statuses()[1].state.name == "UP":
+        time.sleep(0.01)
+
+def abandon_shutdown(peerster_network, seconds):
+    network = peerster_network(nodes=2, engine="processes", settings={"drainTimeout": timedelta(seconds=seconds)})
+    network.partition("n2")
+    (node := network["n2"]).send("lost")
+    with contextlib.suppress(PeersterError):
+        node._call(node.rpc.Shutdown, ShutdownRequest(), 0.5)
+    return network
 
 def test_passes(peerster_network):
     network = peerster_network(nodes=2, engine="processes", settings={"drainTimeout": timedelta(milliseconds=100)})
@@ -155,8 +169,14 @@ def test_passes(peerster_network):
     network["n2"].send("lost")
     with pytest.raises(PeersterError, match="HANDOVER_FAILED"):
         network["n2"].shutdown()
-    while network.node_statuses()[1].state.name == "UP":
-        time.sleep(0.01)
+    await_down(network)
+
+def test_passes_after_a_deadline(peerster_network):
+    await_down(abandon_shutdown(peerster_network, seconds=2))
+
+def test_fails_after_a_crash_during_the_handover(peerster_network):
+    network = abandon_shutdown(peerster_network, seconds=60)
+    os.kill(int(re.search(r'"pid":([0-9]+)', str(network.output("n2")))[1]), signal.SIGKILL)
 """
     run_suite(pytester, source)
 
@@ -191,8 +211,11 @@ def kill(peerster_network):
 def test_fails_at_its_end(peerster_network): kill(peerster_network)
 def test_fails_after_a_restart(peerster_network): kill(peerster_network).restart("n1")
 def test_fails_after_a_removal(peerster_network): kill(peerster_network).remove("n1")
+def test_fails_after_a_shutdown(peerster_network):
+    with contextlib.suppress(PeersterError):
+        kill(peerster_network)["n1"].shutdown()
 """
-    assert run_suite(pytester, source).count("\nIf the test expects an exit") >= 3
+    assert run_suite(pytester, source).count("\nIf the test expects an exit") >= 4
 
 
 def test_skip_does_not_hide_an_exit(pytester: pytest.Pytester) -> None:

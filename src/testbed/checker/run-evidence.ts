@@ -40,7 +40,7 @@ interface UnexpectedExit {
 
 /** Records the exits, failed actions, unsent messages and uptimes of one run. */
 export class RunEvidence implements NetworkObserver {
-  /** Indexes of the nodes that have received a Shutdown call and have not stopped yet. Their exit is expected. */
+  /** Indexes of the nodes that have received a Shutdown call and have not stopped yet. */
   readonly stoppingNodes = new Set<number>();
   readonly started: StartedActions;
   /** The error of the first scheduled action that failed. */
@@ -74,7 +74,7 @@ export class RunEvidence implements NetworkObserver {
   onNodeChange(at: number, node: number, change: NodeStateChange): void {
     if (change === 'added') this.addNode(node);
     this.currentFailures.delete(node);
-    if (change === 'crashed' && !this.stoppingNodes.has(node)) this.recordExit(node);
+    if (change === 'crashed' && !this.hasFailedHandover(node)) this.recordExit(node);
     if (change !== 'paused' && change !== 'resumed') this.stoppingNodes.delete(node);
     if (change === 'crashed' || change === 'paused' || change === 'removed') return this.recordStop(at, node);
     const uptimes = this.uptimes.get(node) ?? [];
@@ -178,6 +178,11 @@ export class RunEvidence implements NetworkObserver {
 
   private addNode(node: number): void {
     if (this.engine.externalNode?.(node) !== undefined) this.externalNodes.add(node);
+  }
+
+  /** Whether a node has exited with status 1 after a Shutdown call, which is how it reports a failed handover. */
+  private hasFailedHandover(node: number): boolean {
+    return this.stoppingNodes.has(node) && this.engine.exitStatusOf?.(node) === 1;
   }
 
   private recordExit(node: number): void {

@@ -184,6 +184,8 @@ export interface Engine {
   reportCutPackets?(): void;
   /** Returns the reason why a node exited unexpectedly, if known. */
   failureOf?(node: number): string | undefined;
+  /** Returns the exit status of a built-in node's process, or undefined if it is running or a signal has ended it. */
+  exitStatusOf?(node: number): number | undefined;
   /** Resolves when the observers have been notified of the processes that have already begun to exit. */
   awaitPendingExits?(): Promise<void>;
   /** Stops all nodes within 2 s and removes all temporary resources. Attached nodes are detached instead of stopped. */

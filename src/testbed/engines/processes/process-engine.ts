@@ -169,6 +169,7 @@ interface ReadyMessage {
  */
 class ProcessInstance extends RemoteInstance {
   failure: string | undefined;
+  exitStatus: number | undefined;
 
   constructor(
     private readonly process: ProcessHandle,
@@ -180,6 +181,7 @@ class ProcessInstance extends RemoteInstance {
     void process.exited.then((exit) => {
       // The status is 0 only after a requested stop, for example a Shutdown call on the node's own UIPort.
       if (exit.isExpected !== true && exit.status !== 0) this.failure = nodeExitedError(init.name, exit).message;
+      this.exitStatus = exit.status;
       this.disconnect();
       init.onEnd();
     });

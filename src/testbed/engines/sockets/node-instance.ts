@@ -83,6 +83,8 @@ export interface NodeInstance {
   readonly control: NodeControl | undefined;
   /** Reason for an unexpected exit. Undefined if the node has not exited or the reason is unknown. */
   readonly failure?: string | undefined;
+  /** See `Engine.exitStatusOf`. */
+  readonly exitStatus?: number | undefined;
   /** This instance as an `ExternalNode`, if it runs an external program. */
   readonly external?: ExternalNode;
   vector(): readonly Want[];

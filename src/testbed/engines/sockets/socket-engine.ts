@@ -443,6 +443,10 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     return this.slotOf(node).instance?.failure;
   }
 
+  exitStatusOf(node: number): number | undefined {
+    return this.slotOf(node).instance?.exitStatus;
+  }
+
   gossipAddress(node: number): string | undefined {
     return this.slotOf(node).instance?.gossipAddress;
   }

@@ -6,6 +6,7 @@
 
 import { type CallContext, Metadata, ServerError } from 'nice-grpc-common';
 import { WATCH_READY_TRAILER_KEY } from '../../../../clients/typescript/src/watch-metadata.js';
+import { DEADLINE_METADATA_KEY } from '../../../api/call-context.js';
 import { stringToEnum } from '../../../api/messages/enums.js';
 import { toEntryFilter } from '../../../api/messages/log-messages.js';
 import type { NodeRoute } from '../../../api/node-route.js';
@@ -222,7 +223,8 @@ interface RoutedCall {
   readonly hosted: HostedNetwork;
   readonly node: string | undefined;
   readonly call: CallContext;
-  readonly forward: () => AsyncIterable<Uint8Array>;
+  /** Forwards the call to the node. `context` defaults to `call`. */
+  readonly forward: (context?: CallContext) => AsyncIterable<Uint8Array>;
 }
 
 /**
@@ -236,7 +238,7 @@ export function withExplanations(
 ): Pick<NodeRoute, 'call'> {
   return {
     call(path, bytes, call) {
-      const routed: RoutedCall = { hosted, node, call, forward: () => route.call(path, bytes, call) };
+      const routed: RoutedCall = { hosted, node, call, forward: (context = call) => route.call(path, bytes, context) };
       if (!(bytes instanceof Uint8Array)) return routed.forward();
       if (path.endsWith('/ListMessages')) return explainEmptyWait(routed, tryDecode(ListMessagesRequest, bytes));
       if (path.endsWith('/WatchRumors')) return explainStalledWatch(routed, tryDecode(WatchRumorsRequest, bytes));
@@ -314,19 +316,32 @@ async function* recordMessage({ hosted, node, call, forward }: RoutedCall, reque
   }
 }
 
-/** Records that a node is stopping, because Shutdown returns before the node has left its cluster and exited. */
+/** Records that a node is stopping. In real time, Shutdown returns before the node has left its cluster and exited. */
 async function* recordShutdown({ hosted, node, call, forward }: RoutedCall) {
   const index = node === undefined ? undefined : hosted.engine.find(resolveName(hosted, node));
   if (index === undefined) return yield* forward();
+  if (hosted.engine.awaitPendingExits !== undefined) {
+    // The exit of a node that has just died must not count as requested. `to` throws if the node is down.
+    await hosted.engine.awaitPendingExits();
+    hosted.nodeRoutes.to(index);
+  }
   hosted.stoppingNodes.add(index);
   try {
-    yield* forward();
+    // A node stops even if the client cancels the call, and only the response shows whether a process is stopping.
+    yield* forward(hosted.engine.kind === 'processes' ? withoutCancellation(call) : call);
   } catch (error) {
     const isDraining = hosted.engine.control(index)?.query((each) => each.isDraining) === true;
     // A node in another process has no control. It exits with status 1 after a failed handover.
     if (!isDraining && !hasReason(error, 'HANDOVER_FAILED', call)) hosted.stoppingNodes.delete(index);
     throw error;
   }
+}
+
+/** Returns a copy of a call's context that has no deadline and is never canceled. */
+function withoutCancellation(call: CallContext): CallContext {
+  const metadata = Metadata(call.metadata);
+  metadata.delete(DEADLINE_METADATA_KEY);
+  return { ...call, metadata, signal: new AbortController().signal };
 }
 
 async function* recordDownload({ hosted, node, call, forward }: RoutedCall, request: DownloadFileRequest | undefined) {
