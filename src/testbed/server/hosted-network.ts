@@ -37,6 +37,7 @@ import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults
 import { checkFault, describeLinkFault, type LinkFault } from '../scenario/faults/fault.js';
 import { modeOf } from '../scenario/scenario.js';
 import { strategyOf } from '../scenario/strategy.js';
+import { summarizeFailure } from '../supervisor/process-handle.js';
 import { createAllNodesMethods } from './all-nodes.js';
 import { Trace } from './failure-report/trace.js';
 import { LatestOrigins } from './latest-origins.js';
@@ -157,7 +158,7 @@ export class HostedNetwork {
         if (change === 'crashed') this.crashTimes.set(node, at);
       },
     });
-    this.nodeRoutes = new NodeRoutes(engine, this.commands, network.scenario.mode);
+    this.nodeRoutes = new NodeRoutes(engine, this.commands, network.scenario.mode, network.evidence.failedNodes);
     this.lines = new OutputLineStore(engine, request?.maxOutputLines ?? 0);
     this.tracer = new UnicastTracer(engine, faults);
     engine.observe(this.tracer);
@@ -224,6 +225,8 @@ class NodeRoutes {
     private readonly engine: Engine,
     private readonly commands: CommandHistory,
     private readonly mode: NodeMode,
+    /** See `RunEvidence.failedNodes`. */
+    private readonly failedNodes: ReadonlyMap<number, string>,
   ) {
     // End a node's calls when the node stops, as would happen if it were a separate process.
     this.stopObserving = engine.observe({
@@ -240,8 +243,11 @@ class NodeRoutes {
     if (state === 'paused')
       throw apiError('CLOSED', (term) => `${name} is paused; use ${term('ResumeNodes')} to resume it`);
     const external = engine.externalNode?.(node);
-    if (state !== 'up')
-      throw apiError('CLOSED', (term) => `${name} is down; use ${term('RestartNodes')} to restart it`);
+    if (state !== 'up') {
+      const failure = this.failedNodes.get(node);
+      const cause = failure === undefined ? '' : ` (${summarizeFailure(failure)})`;
+      throw apiError('CLOSED', (term) => `${name} is down${cause}; use ${term('RestartNodes')} to restart it`);
+    }
     const location = external ?? engine.control(node) ?? engine.uiAddress(node);
     if (location === undefined) throw new PeersterError('CLOSED', `${name} is not reachable yet; try again`);
     const existing = this.byNode.get(node);
