@@ -26,6 +26,15 @@ for await (const line of createInterface({ input: process.stdin })) {
 
 write('spy.mjs', SPY);
 
+/** A stdio node that prints its process ID. The node n2 exits after its first step. */
+const QUITTER = `
+while read -r event; do
+  printf '{"print":"%s"}\\n{"done":true}\\n' $$
+  case $event in *'"name":"n2"'*) echo the bug >&2; exit 3; esac
+done`;
+
+write('quit.sh', QUITTER);
+
 const startServer = () => startTestServer({ programs: { allowsPrograms: true } });
 
 test('a network of stdio nodes defaults to the emulated engine and delivers messages to a node that is added later', async () => {
@@ -64,6 +73,24 @@ test('ListNodeFailures keeps every exit of a program after a restart or a remova
     ]),
   );
 });
+
+test.for(['listNodeFailures', 'getReport', 'restartNodes', 'shutdown'] as const)(
+  '%s notices that a stdio node has exited after its last step',
+  async (method) => {
+    const { networks, node } = await startServer();
+    await networks.createNetwork(externalLineRequest({ ...STDIO_NODE, directory, node: 'sh quit.sh' }));
+    const [line] = (await networks.listOutputLines({ node: 'n2' })).lines;
+    await vi.waitFor(() => expect(() => process.kill(Number(line), 0)).toThrow('ESRCH'), 10_000);
+    if (method === 'getReport') expect((await networks.getReport({})).json).toContain('n2 exited: exit status 3');
+    if (method === 'restartNodes') await networks.restartNodes({ nodes: { names: ['n2'] } });
+    if (method === 'shutdown')
+      expect((await callError(node('n2').shutdown({}))).message).toBe(
+        'n2 is down (Exited with status 3 after printing "the bug"); use RestartNodes to restart it',
+      );
+    const { failures } = await networks.listNodeFailures({});
+    expect(failures[0]?.description).toBe('at 0.000 s, n2 exited: exit status 3; last output:\n  the bug');
+  },
+);
 
 test('AddNodes rejects a stdio node unless the network was created with an external program', async () => {
   const { networks, node } = await startServer();

@@ -54,13 +54,17 @@ export class ProcessHandle {
     return this.pid !== undefined;
   }
 
-  /** Waits for `exited` if the process has begun to exit. The supervisor reports an exit only after the last output. */
-  async awaitPendingExit(): Promise<void> {
-    if (this.pid === undefined || !isExiting(this.pid)) return;
+  /**
+   * Waits for `exited` if the process has begun to exit. The supervisor reports an exit only after the last output.
+   * Returns undefined if the process is still running.
+   */
+  async awaitPendingExit(): Promise<ProcessExit | undefined> {
+    if (this.pid === undefined || !isExiting(this.pid)) return this.exit;
     await new Promise<void>((resolve) => {
       const cancelTimer = SYSTEM_CLOCK.after(EXIT_REPORT_TIMEOUT_MS, resolve);
       void this.exited.then(cancelTimer).then(() => resolve());
     });
+    return this.exit;
   }
 
   /** Waits for the process to exit, and kills the process if it is still running after `timeout` milliseconds. */

@@ -79,6 +79,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   readonly time: VirtualTime;
   readonly membership = this.options.membership;
   readonly addresses = new NodeAddresses();
+  /** Present only if the network has stdio nodes. */
+  readonly awaitPendingExits?: () => Promise<void>;
   private readonly seeds: Random;
   private readonly stdioNodes: StdioNodeLifecycle | undefined;
   /** Maintains the links if the cluster is self-organizing. */
@@ -113,7 +115,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     this.time = new VirtualTime(this, loop, () => this.nodes.endControls());
     this.seeds = new Random(seed).fork('nodes');
     const packetObservers = this.observeTraffic();
-    this.stdioNodes = createStdioNodes?.(this, packetObservers);
+    const stdioNodes = (this.stdioNodes = createStdioNodes?.(this, packetObservers));
+    if (stdioNodes !== undefined) this.awaitPendingExits = () => stdioNodes.awaitPendingExits();
   }
 
   find(name: string): number | undefined {

@@ -16,8 +16,8 @@ export interface StdioDriverHost {
   /** Called after each step with the program's response lines. May throw PROGRAM_FAILED to stop the node. */
   onResponse?(event: ProgramEvent, lines: readonly string[]): void;
   onPrinted(text: string): void;
-  /** Called if the program fails while handling an event. The program receives no further events. */
-  onFailure(error: Error, event: ProgramEvent): void;
+  /** Called if the program fails while handling `event`, or between steps. The program receives no further events. */
+  onFailure(error: Error, event?: ProgramEvent): void;
 }
 
 /**
@@ -117,6 +117,12 @@ export class StdioNodeDriver implements SimulatedCore {
     // A neighbor that added this node with AddPeer is not in the list, but the program may have discovered it.
     if (this.neighbors.includes(peer)) this.neighbors.splice(this.neighbors.indexOf(peer), 1);
     this.runStep({ event: 'peer', now: this.now, remove: this.host.addresses.format(peer.port) });
+  }
+
+  /** Reports a failure if the program has exited since its last step. Otherwise, only the next step would notice. */
+  async reportPendingExit(): Promise<void> {
+    const error = this.isStopped ? undefined : await this.program.findExit?.();
+    if (error !== undefined && !this.isStopped) this.host.onFailure(error);
   }
 
   /** Stops the instance. The program receives no further events. */

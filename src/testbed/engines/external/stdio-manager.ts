@@ -30,7 +30,7 @@ export interface StdioNodeSupport {
 /** The methods through which the emulated engine manages its stdio nodes. */
 export type StdioNodeLifecycle = Pick<
   StdioNodeManager,
-  'create' | 'at' | 'nodeOf' | 'finishStart' | 'onDown' | 'close'
+  'create' | 'at' | 'nodeOf' | 'finishStart' | 'onDown' | 'awaitPendingExits' | 'close'
 >;
 
 /** A no-op implementation for a network without stdio nodes. */
@@ -40,6 +40,7 @@ export const NO_STDIO_NODES: StdioNodeLifecycle = {
   nodeOf: () => undefined,
   finishStart: () => {},
   onDown: () => {},
+  awaitPendingExits: async () => {},
   close: () => {},
 };
 
@@ -152,6 +153,11 @@ export class StdioNodeManager {
     this.instances.get(node)?.end();
   }
 
+  /** Shuts down the nodes whose programs have exited between steps. Does not wait for a program that is running. */
+  async awaitPendingExits(): Promise<void> {
+    for (const { driver } of this.instances.values()) await driver.reportPendingExit();
+  }
+
   close(): void {
     for (const instance of this.instances.values()) instance.end();
   }
@@ -186,11 +192,11 @@ export class StdioNodeManager {
     this.instances.get(node)?.addLines([text]);
   }
 
-  private onFailure(node: number, error: Error, event: ProgramEvent): void {
-    this.stepObserver?.fail?.(this.network.names[node] as string, event, error);
+  private onFailure(node: number, error: Error, event: ProgramEvent | undefined): void {
+    if (event !== undefined) this.stepObserver?.fail?.(this.network.names[node] as string, event, error);
     const instance = this.instances.get(node);
     if (instance !== undefined) instance.failure = error.message;
-    if (event.event === 'start') this.startFailure = { node, error };
+    if (event?.event === 'start') this.startFailure = { node, error };
     else this.network.shutDown(node);
   }
 }
@@ -204,7 +210,7 @@ export class StdioNodeInstance extends ExternalNode {
   readonly printed: PrintedLine[] = [];
 
   constructor(
-    private readonly driver: StdioNodeDriver,
+    readonly driver: StdioNodeDriver,
     index: number,
     protected override readonly network: StdioNodeHost,
     init: ExternalNodeInit,

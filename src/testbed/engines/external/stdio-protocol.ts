@@ -38,6 +38,8 @@ export interface ProgramProcess {
    * in docs/reference/stdio-protocol.md. The process is unusable afterward.
    */
   respond(event: ProgramEvent): ProgramResponse;
+  /** Returns the PROGRAM_FAILED error of a process that has exited, or has begun to exit, since its last step. */
+  findExit?(): Promise<Error | undefined>;
   /** Releases the process when its node stops. */
   end(): void;
 }

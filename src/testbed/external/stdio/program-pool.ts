@@ -100,11 +100,12 @@ export class ProgramPool implements ProgramStarter {
       ...launchOptions,
       pipes: { ...paths, reportsEnd: true, pidFile },
     });
-    const process = new StdioProcess(pipes, watchdog, number, limits, (isReusable) => {
+    const onEnd = (isReusable: boolean): void => {
       if (isReusable) return void this.idle.get(program)?.push(process);
       if (open.delete(pipes)) pipes.close();
       void handle.kill();
-    });
+    };
+    const process = new StdioProcess(pipes, watchdog, number, limits, onEnd, handle);
     return process;
   }
 

@@ -16,7 +16,7 @@ import type {
   StartEvent,
 } from '../../engines/external/stdio-protocol.js';
 import type { ProgramLimits } from '../../scenario/external/external-program.js';
-import { describeExited, programFailedError } from '../../supervisor/process-handle.js';
+import { describeExited, type ProcessHandle, programFailedError } from '../../supervisor/process-handle.js';
 import type { ProcessPipePaths } from '../../supervisor/protocol.js';
 import type { StepWatchdog } from './step-watchdog.js';
 
@@ -44,6 +44,7 @@ export class StdioProcess implements ProgramProcess {
     private readonly number: number,
     private readonly limits: ProgramLimits,
     private readonly onEnd: (isReusable: boolean) => void,
+    private readonly handle: Pick<ProcessHandle, 'awaitPendingExit'>,
   ) {}
 
   begin(event: StartEvent): boolean {
@@ -69,6 +70,13 @@ export class StdioProcess implements ProgramProcess {
       this.hasFailed = true;
       throw error instanceof PeersterError ? error : this.describe(error as Error, event.now, line);
     }
+  }
+
+  async findExit(): Promise<Error | undefined> {
+    const exit = await this.handle.awaitPendingExit();
+    if (exit === undefined) return undefined;
+    this.hasFailed = true;
+    return programFailedError(describeExited(this.name, exit), exit);
   }
 
   end(): void {

@@ -187,7 +187,8 @@ export const listNodeFailures: NetworkHandler<'listNodeFailures'> = async ({ net
 };
 
 /** Evaluates a network, and returns the report both as a protobuf message and as JSON. */
-export const getReport: NetworkHandler<'getReport'> = async ({ network, digest }, { failures }) => {
+export const getReport: NetworkHandler<'getReport'> = async ({ network, engine, digest }, { failures }) => {
+  await engine.awaitPendingExits?.();
   const { report, result } = await network.evaluate(failures);
   return {
     report: toReportMessage(report),

@@ -29,7 +29,9 @@ function programThatWrites(lines: readonly string[], lateAfter = Number.POSITIVE
     begin: () => {},
     watch: <T>(_process: number, _limit: number, step: () => T) => step(),
   };
-  return new StdioProcess(pipes, watchdog, 0, DEFAULT_PROGRAM_LIMITS, () => {});
+  return new StdioProcess(pipes, watchdog, 0, DEFAULT_PROGRAM_LIMITS, () => {}, {
+    awaitPendingExit: async () => undefined,
+  });
 }
 
 test('StdioProcess skips any number of empty output lines', () => {
