@@ -45,22 +45,30 @@ const ALWAYS_READ_OPTIONS = new Set(['--output', '--log-level']);
 
 /**
  * The conflicts that commands check themselves, in addition to those that `Option.conflicts` declares. Each entry has
- * a command, an option, and the options that the option conflicts with. test/cli/arguments.test.ts finds missing entries.
+ * a command, an option, and the options that the option conflicts with. `<name>` stands for a positional argument,
+ * and `--no-name` for `--name=false`. test/cli/arguments.test.ts finds missing pairs of options.
  */
 const CHECKED_CONFLICTS: readonly (readonly [command: string, option: string, others: readonly string[]])[] = [
+  ['decode', '--pcap', ['<hex>']],
   ['download', '--cancel', ['--as', '--from', '--output']],
   ['grade', '--grading', ['--profile', '--homework']],
   ['network create', '--attach', ['--engine']],
+  ['network create', '<file>', ['--topology', '--nodes', '--join', '--membership', '--storage']],
   ['network fault', '--into', ['--out-of']],
   ['network fault', '--on', ['--into', '--out-of']],
   ['network render', '--port', ['--tls']],
   ['network run', '--attach', ['--engine', '--node', '--custom-metrics']],
   ['network run', '--compare', ['--strategy']],
+  ['network run', '--node', ['--strategy', '--compare']],
   ['network run', '--repeat', ['--runs']],
   ['network run', '--sandbox', ['--in-place']],
+  ['network shrink', '--node', ['--strategy']],
   ['network up', '--attach', ['--engine', '--node', '--ui-port']],
-  ['node', '--course', ['--join', '--membership', '--cluster', '--cluster-key']],
-  ['node', '--simple', ['--join', '--membership', '--cluster', '--cluster-key', '--strategy']],
+  ['node', '--course', ['--join', '--membership', '--cluster', '--cluster-key', '--tag']],
+  ['node', '--no-course', ['--simple']],
+  ['node', '--no-membership', ['--join', '--tag']],
+  ['node', '--simple', ['--join', '--membership', '--cluster', '--cluster-key', '--tag', '--strategy']],
+  ['send', '--file', ['<text>']],
 ];
 
 /** The options with which servers set the address of their API. Commands that call a server take --address instead. */
@@ -96,11 +104,24 @@ export function commanderCommand(build: (io: Io) => Parser): Command {
       await parser.parseAsync([...argv], { from: 'user' });
       return 0;
     } catch (error) {
+      if (error instanceof UsageError) error.message += formatVariableSources(parser, error.message);
       if (!(error instanceof CommanderError)) throw error;
       return error.exitCode === 0 ? 0 : 2;
     }
   };
   return Object.assign(run, { parser: build });
+}
+
+/** Returns a suffix for an error message that names the variable of each mentioned option that was set by a variable. */
+function formatVariableSources(parser: Parser, message: string): string {
+  const mentioned: readonly string[] = message.match(/--[\w-]+/g) ?? [];
+  const sources = listCommandTree(parser).flatMap((command) =>
+    command.options
+      .filter((option) => command.getOptionValueSource(option.attributeName()) === 'env')
+      .filter((option) => mentioned.includes(documentedName(option)))
+      .map((option) => `${optionVariable(option, command)} sets ${option.long}`),
+  );
+  return sources.length === 0 ? '' : ` (${sources.join(', ')})`;
 }
 
 /** Creates the command that prints the full help of `command`, or of the subcommand that its arguments name. */
@@ -374,41 +395,64 @@ function hasVariable(option: Option, command: Parser): boolean {
  * command. Otherwise, `send --lines` would publish a message for PEERSTER_SEND_TO to all nodes, and `--in-place` would run
  * an untrusted program outside its sandbox. Neither can be undone.
  */
-export const PROTECTIVE_VARIABLE = /_(SEND_TO|SANDBOX|CLUSTER_KEY)$/;
+export const PROTECTIVE_VARIABLE = /_(SEND_TO|SANDBOX|CLUSTER_KEY|ENCRYPTED)$/;
 
 /**
- * Sets options from their variables, unless the command line has the option or a conflicting option. A conflict is
+ * Sets options from their variables, unless the command line has the option or a conflicting argument. A conflict is
  * reported, because the user may rely on the variable.
  */
 function readEnvironment(command: Parser, io: Io): void {
   const isOnCommandLine = (option: Option) => command.getOptionValueSource(option.attributeName()) === 'cli';
-  // An option that is turned off conflicts with nothing, and --engine=attached is the engine that --attach implies.
-  const chosen = command.options.filter((option) => {
-    const value: unknown = command.getOptionValue(option.attributeName());
-    return isOnCommandLine(option) && Boolean(value) && !(option.long === '--engine' && value === 'attached');
-  });
+  const chosen = [
+    ...command.options
+      .filter(isOnCommandLine)
+      .flatMap((option) => listChoices(option, command.getOptionValue(option.attributeName()))),
+    ...command.registeredArguments
+      .slice(0, command.args.length)
+      .map((argument): Choice => ({ name: `<${argument.name()}>`, label: `the <${argument.name()}> argument` })),
+  ];
   const isRead = ({ long = '' }: Option) => !command.getOptionValue('ignoreEnv') || ALWAYS_READ_OPTIONS.has(long);
   for (const option of command.options.filter((each) => hasVariable(each, command) && isRead(each))) {
     const variable = optionVariable(option, command);
     const text = readEnvVar(io.env, variable);
     if (text === undefined || isOnCommandLine(option)) continue;
-    const isOff = !option.required && parseBoolean(text) === false;
-    const other = isOff
-      ? undefined
-      : chosen.find((each) => excludes(command, each, option) || excludes(command, option, each));
+    const choices = listChoices(option, option.required ? text : parseBoolean(text) !== false);
+    const other = chosen.find((a) => choices.some((b) => excludes(command, a, b) || excludes(command, b, a)));
     if (other === undefined || PROTECTIVE_VARIABLE.test(variable))
       command.setOptionValueWithSource(option.attributeName(), parseValue(option, variable, text), 'env');
-    else io.err(`${fullName(command)}: ignoring ${variable}, because it conflicts with ${other.long}\n`);
+    else io.err(`${fullName(command)}: ignoring ${variable}, because it conflicts with ${other.label}\n`);
   }
 }
 
-/** Reports whether `option` is declared to conflict with `other`. Only one option of a pair declares the conflict. */
-function excludes(command: Parser, option: Option, other: Option): boolean {
+/** A choice that an argument or a variable makes, independent of its spelling. */
+interface Choice {
+  /** Name in the notation of `CHECKED_CONFLICTS`. */
+  readonly name: string;
+  readonly value?: unknown;
+  /** The user's spelling, for messages. */
+  readonly label: string;
+}
+
+/** Returns the choices that an option makes. For example, `--set seed=7` makes the same choice as `--seed 7`. */
+function listChoices(option: Option, value: unknown): Choice[] {
+  const name = documentedName(option);
+  if (!value) return option.required ? [] : [{ name: `--no-${option.name()}`, label: `${name}=false` }];
+  if (!/<name=values?>/.test(option.flags)) return [{ name, value, label: name }];
+  return [value as string | string[]]
+    .flat()
+    .map((text) => ({ name: `--${text.split(/[.=]/)[0]}`, value: text.split('=')[1], label: `${name} ${text}` }));
+}
+
+/** Reports whether two choices set the same value, or `choice` is declared to conflict with `other`. */
+function excludes(command: Parser, choice: Choice, other: Choice): boolean {
+  if (choice.name === other.name) return true;
+  if (choice.name === '--attach' && other.value === 'attached') return false; // --attach implies --engine=attached.
+  const option = findOption(command, choice.name) as (Option & { conflictsWith: string[] }) | undefined;
   return (
-    (option as Option & { conflictsWith: string[] }).conflictsWith.includes(other.attributeName()) ||
+    option?.conflictsWith.includes(findOption(command, other.name)?.attributeName() ?? '') === true ||
     CHECKED_CONFLICTS.some(
       ([name, first, others]) =>
-        fullName(command) === `peerster ${name}` && first === option.long && others.includes(other.long ?? ''),
+        fullName(command) === `peerster ${name}` && first === choice.name && others.includes(other.name),
     )
   );
 }

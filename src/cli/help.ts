@@ -99,9 +99,11 @@ Environment variables:
 Every option can also be set with an environment variable, for example
 PEERSTER_NETWORK_UP_NODES. The variables of node and client omit the command, as
 in PEERSTER_UI_PORT. A command's full help lists the variables commonly used
-in deployments. An option overrides its own variable, and the variable of an
-option that it can never be used with, unless that variable asks for a private
-message, a sandbox or a cluster key. Empty variables are ignored.
+in deployments. The command line overrides a variable that sets the same value,
+even through --set, or that can never be used with one of its arguments. The
+command is refused instead if that variable asks for a private message, a
+sandbox or encryption, or if the conflict depends on values or files.
+Empty variables are ignored.
 For a list option such as --public-url, separate the values with commas. For a
 repeatable option such as --set, the variable holds a single value, except
 that the variable of --tag holds a comma-separated list. With --ignore-env, a
