@@ -50,6 +50,9 @@ func configureWatch(options []WatchOption) (watchOptions, error) {
 		option.applyToWatch(&o)
 	}
 	for _, topic := range o.topics {
+		if topic == "" {
+			continue
+		}
 		o.request.Filter = cmp.Or(o.request.Filter, &pb.MessageFilter{})
 		if other := o.request.Filter.Topic; other != "" && other != topic {
 			return o, invalidRequest("cannot watch both topic %q and topic %q: open one watch per topic", other, topic)

@@ -110,7 +110,7 @@ func TestWatchCombinesTopicWithFilter(t *testing.T) {
 	node, topic := network.Node("n1"), peerster.WithTopic("t")
 	filter := peerster.WithFilter(&pb.MessageFilter{Origin: "n2"})
 	watches := []*peerster.Watch{must(node.Watch(ctx, topic, filter))(t), must(network.Watch(ctx, filter, topic))(t)}
-	topicOnly := must(node.Watch(ctx, topic))(t)
+	topicOnly := must(node.Watch(ctx, topic, peerster.WithTopic("")))(t)
 	must(node.Send(ctx, "no topic"))(t)
 	must(node.Send(ctx, "other origin", topic))(t)
 	must(network.Node("n2").Send(ctx, "other topic", peerster.WithTopic("u")))(t)
