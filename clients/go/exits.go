@@ -113,6 +113,13 @@ func (m *exitMonitor) findCrash() error {
 // expectRestart makes reads wait although the current process exits.
 func (m *exitMonitor) expectRestart() { m.stopped.Store(m.process.Load()) }
 
+// expectRestartIfRunning is like expectRestart, but reads keep failing if the process has already crashed.
+func (m *exitMonitor) expectRestartIfRunning() {
+	if m.describe() == "" {
+		m.expectRestart()
+	}
+}
+
 // monitor returns the monitor of the process that serves the node's API, or nil.
 func (n *Node) monitor() *exitMonitor {
 	if n.network != nil {

@@ -50,9 +50,7 @@ func (n *Node) Kill(ctx context.Context) error {
 		return n.network.Kill(ctx, n.Name())
 	case n.process != nil:
 		return n.process.inTurn(ctx, func() error {
-			if n.exits.describe() == "" {
-				n.exits.expectRestart()
-			}
+			n.exits.expectRestartIfRunning()
 			if !n.process.current.Load().Kill() {
 				return invalidState("cannot kill %s: its process has already exited; call Restart first", n.Name())
 			}
