@@ -71,3 +71,19 @@ func TestErrorsReportExitOfNetworkServer(t *testing.T) {
 		expectExit(t, err, codes.Unavailable, "the network server has exited with signal: killed")
 	}
 }
+
+func TestReadTimeoutNamesKilledNodeOfNetwork(t *testing.T) {
+	t.Parallel()
+	for _, engine := range []peerster.Engine{peerster.EngineEmulated, peerster.EngineLocal} {
+		ctx, network := testContext(t), createNetwork(t, peerster.WithEngine(engine), peerster.WithNodes(2), peerster.WithMembership())
+		node, timeout := network.Node("n2"), peerster.WithTimeout(300*time.Millisecond)
+		messages, members := must(node.Watch(ctx, timeout))(t), must(node.WatchMembers(ctx, timeout))(t)
+		check(t, node.Kill(ctx))
+		expectTimeout(t, errorOf(messages.Next()), ": n2 ")
+		var err error
+		for err == nil {
+			_, err = members.Next()
+		}
+		expectTimeout(t, err, ": n2 ")
+	}
+}

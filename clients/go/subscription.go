@@ -12,6 +12,7 @@
 package peerster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"io"
@@ -91,6 +92,14 @@ type watchState[T any] struct {
 	// A read signals one of these channels to ask for the next stream. Each failure has its own channels, so a request
 	// from an outdated snapshot has no effect.
 	retryNow, retryAfterBackoff chan struct{}
+}
+
+// refusal returns the server's message, such as "n2 is down", if the status is refused. Otherwise, it returns "".
+func (state *watchState[T]) refusal() string {
+	if state.status != refused {
+		return ""
+	}
+	return state.failure.Message
 }
 
 // subscription is the receiver of a watch together with its reads.
@@ -289,7 +298,7 @@ func (s *subscription[T]) read(isForeground bool) (none T, _ error) {
 			signal(state.retryNow)
 			hasRetried = true
 		default:
-			if err := s.advance(state.streamPosition); err == nil {
+			if err := s.advance(&state); err == nil {
 				signal(state.retryNow) // If the node was unavailable, it is back.
 			} else if err.IsTransient() {
 				limit = pollRetryInterval
@@ -303,13 +312,14 @@ func (s *subscription[T]) read(isForeground bool) (none T, _ error) {
 	}
 }
 
-// advance runs the network until the stream has a response after the position, or until an unavailable node is back. It
-// has no limit in real time, because simulating the timeout can take arbitrarily long.
-func (s *subscription[T]) advance(after streamPosition) *Error {
-	isReady, explanation, err := s.source.poll(s.ctx, after, s.virtualTimeout)
+// advance runs the network until the stream has a response after the state's position, or until an unavailable node is
+// back. It has no limit in real time, because simulating the timeout can take arbitrarily long.
+func (s *subscription[T]) advance(state *watchState[T]) *Error {
+	isReady, explanation, err := s.source.poll(s.ctx, state.streamPosition, s.virtualTimeout)
 	if err != nil {
 		return toError(err)
 	} else if !isReady {
+		explanation = cmp.Or(explanation, state.refusal())
 		return timedOut("no %s received within %v of virtual time%s\n%s", s.item, s.virtualTimeout, afterColon(explanation), backgroundHint)
 	}
 	return nil
@@ -340,7 +350,8 @@ func (s *subscription[T]) explainTimeout(state *watchState[T], timeout time.Dura
 	var detail string
 	switch {
 	case state.failure != nil:
-		err := timedOut("no %s received within %v, and the watch is disconnected%s", s.item, timeout, afterColon(s.exits.describe()))
+		detail = afterColon(cmp.Or(s.exits.describe(), state.refusal()))
+		err := timedOut("no %s received within %v, and the watch is disconnected%s", s.item, timeout, detail)
 		err.cause = state.failure
 		return err
 	case state.isVirtual:

@@ -94,9 +94,16 @@ test('a member watch that is reconnecting advances virtual time in next() until 
     network: network.name,
     entries: [{ at: toDuration(300), action: { $case: 'restart', value } }],
   });
-  await expect(watch.next()).rejects.toThrow(/within 200 ms of virtual time/);
+  await expect(watch.next()).rejects.toThrow(/within 200 ms of virtual time: n2 is down/);
   expect((await watch.next()).value).toMatchObject({ kind: 'snapshot' });
   expect((await network.advance(0)) - start).toBeCloseTo(300, -1);
+});
+
+test('a read that times out in real time names a killed node', { tags: ['slow'] }, async () => {
+  const network = await openCluster();
+  const watch = await open(network.node('n2').watch({ timeout: 300 }));
+  await network.kill('n2');
+  await expect(readInLoop(watch)).rejects.toThrow(/within 300 ms: n2 (is down|has stopped)/);
 });
 
 test('a loop advances the clock if advanceTime is true', async () => {

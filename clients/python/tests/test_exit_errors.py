@@ -72,3 +72,14 @@ def test_asyncio_wait_and_read_report_the_status_of_a_node_that_exits_by_itself(
                     pass
 
     asyncio.run(run())
+
+
+@pytest.mark.parametrize("engine", ["emulated", "local"])
+def test_timeout_of_a_read_names_a_killed_node_of_a_network(engine: str) -> None:
+    with Network.start(nodes=2, engine=engine, membership=True) as network:
+        messages, members = network["n2"].watch(timeout=0.3), network["n2"].watch_members(timeout=0.3)
+        network.kill("n2")
+        for watch in (messages, members):
+            with pytest.raises(PeersterError, match=r"^TIMED_OUT: .*: n2 (is down|has stopped)"):
+                while True:
+                    next(watch)

@@ -49,6 +49,8 @@ type StreamStatus = 'subscribed' | 'refused' | 'disconnected' | 'unreachable';
 
 export class Receiver<Item> {
   status: StreamStatus = 'disconnected';
+  /** The server's message, such as "n2 is down", while the status is `refused`. */
+  refusal: string | undefined;
   hasSubscribed = false;
   /** Identifies the latest stream in a poll. */
   streamId = '';
@@ -207,6 +209,7 @@ export class Receiver<Item> {
       this.callbacks.onSubscribed?.(this.hasSubscribed);
     } else if (items.length > 0) this.healthyAt = 0;
     this.status = 'subscribed';
+    this.refusal = undefined;
     this.hasSubscribed = true;
     this.eventCount++;
     this.notify();
@@ -217,6 +220,7 @@ export class Receiver<Item> {
     const isRefused = error?.code === Status.UNAVAILABLE && error.reason !== '';
     this.lossCount = isRefused ? 0 : this.lossCount + 1;
     this.status = isRefused ? 'refused' : this.lossCount > 1 ? 'unreachable' : 'disconnected';
+    this.refusal = isRefused ? error.message : undefined;
     this.request = undefined;
     this.eventCount++;
     this.notify();

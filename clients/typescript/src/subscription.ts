@@ -178,17 +178,21 @@ export class Subscription<Item> implements Watch<Item> {
     const poll = await this.source.poll(this.receiver.streamId, timeout, this.signal).catch((error: unknown) => {
       if (!this.signal.aborted && asTransientError(error) === undefined) throw error;
     });
-    if (poll?.isReady === false)
-      throw this.timeoutError(`${timeout} ms of virtual time`, poll.explanation, `\n${BACKGROUND_HINT}`);
+    if (poll?.isReady === false) {
+      const explanation = poll.explanation || this.receiver.refusal;
+      throw this.timeoutError(`${timeout} ms of virtual time`, explanation, `\n${BACKGROUND_HINT}`);
+    }
     return poll !== undefined;
   }
 
   private async realTimeoutError(timeout: number, isForeground: boolean): Promise<PeersterError> {
     const { receiver, source } = this;
-    if (source.isVirtual)
+    if (source.isVirtual && receiver.refusal === undefined)
       return this.timeoutError(`${timeout} ms`, isForeground ? 'the network server is unreachable' : FOREGROUND_HINT);
-    if (receiver.status !== 'subscribed')
-      return this.timeoutError(`${timeout} ms`, this.connection.monitor?.().describe() ?? 'the watch is reconnecting');
+    if (receiver.status !== 'subscribed') {
+      const cause = this.connection.monitor?.().describe() ?? receiver.refusal ?? 'the watch is reconnecting';
+      return this.timeoutError(`${timeout} ms`, cause);
+    }
     return this.timeoutError(`${timeout} ms`, timeout > 0 ? await source.explain?.() : '');
   }
 

@@ -66,6 +66,7 @@ class Subscription(StreamReader[Update]):
 
     def __init__(self, client: Client, request: WatchRumorsRequest | WatchMembersRequest, owner: object) -> None:
         self.is_subscribed = self.is_virtual = self._has_subscribed = False
+        self.refusal = ""  # The server's message, such as "n2 is down", while the status is REFUSED.
         self._client, self._request = client, request
         self._replaced_id = self._urgent_id = ""
         self._skips_backoff = False
@@ -106,6 +107,7 @@ class Subscription(StreamReader[Update]):
                 if not self._has_subscribed or not (error.is_transient or error.reason == "TIMED_OUT"):
                     raise
                 is_refused = error.code is grpc.StatusCode.UNAVAILABLE and bool(error.reason)
+                self.refusal = error.message if is_refused else ""
             self.is_subscribed = False
             if self._trial.remaining() == 0:
                 backoff, loss_count = Backoff(), 0
@@ -135,6 +137,7 @@ class Subscription(StreamReader[Update]):
                 if not self.is_subscribed:
                     self.is_virtual = getattr(response, "subscribed", response).virtual_time
                     self.is_subscribed = self._has_subscribed = True
+                    self.refusal = ""
                     self._trial = Deadline(MAX_BACKOFF_SECONDS)  # A flapping server may confirm every subscription.
                 elif response.WhichOneof("event") in ("batch", "change"):
                     self._trial = Deadline(0)

@@ -158,6 +158,7 @@ class _BaseWatch(Iterator[_Item]):
                 return False
             raise
         if not is_due and not self._subscription.is_closed:
+            explanation = explanation or self._subscription.refusal
             raise timeout_error(
                 f"nothing was received within {seconds:g} s of virtual time{explanation and f': {explanation}'}\n"
                 f"To read in the background without advancing virtual time, {BACKGROUND_HINT}"
@@ -167,7 +168,8 @@ class _BaseWatch(Iterator[_Item]):
     def _explain(self, deadline: Deadline, foreground: bool) -> str:
         """Returns the probable cause of a timeout in real time, or an empty string."""
         if not self._subscription.is_subscribed:
-            return ((monitor := self._client.monitor) and monitor.describe()) or "the watch is reconnecting"
+            process_exit = (monitor := self._client.monitor) and monitor.describe()
+            return process_exit or self._subscription.refusal or "the watch is reconnecting"
         if self._subscription.is_virtual:
             hint = f"a background reader does not advance virtual time; to advance it, {FOREGROUND_HINT}"
             return "" if foreground else hint
