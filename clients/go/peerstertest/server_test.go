@@ -80,18 +80,47 @@ func TestStopServerKeepsOpenNetworksAndLeavesNoGoroutines(t *testing.T) {
 	peerstertest.Eventually(t, 20*time.Second, func() bool { return runtime.NumGoroutine() <= goroutines })
 }
 
+// recordPID returns a function that returns the process ID of the program that the test has started last.
+func recordPID(t *testing.T) func() int {
+	script := filepath.Join(t.TempDir(), "record.cjs")
+	check(t, os.WriteFile(script, []byte("require('fs').writeFileSync(__filename + '.pid', String(process.pid))"), 0o600))
+	t.Setenv("NODE_OPTIONS", "--require="+script)
+	return func() int {
+		text, err := os.ReadFile(script + ".pid")
+		check(t, err)
+		pid, err := strconv.Atoi(string(text))
+		check(t, err)
+		return pid
+	}
+}
+
+func TestExitOfServerFailsTest(t *testing.T) {
+	readPID, test := recordPID(t), &passingTest{failedTest: failedTest{TB: t}}
+	peerstertest.StartNetwork(test, peerster.WithEngine(peerster.EngineEmulated))
+	check(t, syscall.Kill(readPID(), syscall.SIGKILL))
+	if test.end(); !strings.Contains(test.message, "cannot get the node failures") {
+		t.Errorf("got the failure %q, want a report of the lost server", test.message)
+	}
+}
+
+func TestShutdownDoesNotExcuseSignal(t *testing.T) {
+	readPID, test := recordPID(t), &passingTest{failedTest: failedTest{TB: t}}
+	node, pid := peerstertest.StartNode(test, "alice"), readPID()
+	check(t, syscall.Kill(pid, syscall.SIGSTOP))
+	time.AfterFunc(100*time.Millisecond, func() { _ = syscall.Kill(pid, syscall.SIGKILL) })
+	_ = node.Shutdown(context.Background())
+	if test.end(); !strings.Contains(test.message, "has exited with signal: killed") {
+		t.Errorf("got the failure %q, want a report of the signal", test.message)
+	}
+}
+
 func TestFailedServerIsReplaced(t *testing.T) {
 	skipIfShort(t)
 	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
 		t.Run(signal.String(), func(t *testing.T) {
-			script := filepath.Join(t.TempDir(), "record.cjs")
-			check(t, os.WriteFile(script, []byte("require('fs').writeFileSync(__filename + '.pid', String(process.pid))"), 0o600))
-			t.Setenv("NODE_OPTIONS", "--require="+script)
+			readPID := recordPID(t)
 			check(t, peerstertest.StartNetwork(t, peerster.WithEngine(peerster.EngineEmulated)).Close())
-			text, err := os.ReadFile(script + ".pid")
-			check(t, err)
-			pid, err := strconv.Atoi(string(text))
-			check(t, err)
+			pid := readPID()
 			check(t, syscall.Kill(pid, signal))
 			check(t, peerstertest.StartNetwork(t).AwaitConverged(context.Background()))
 			if syscall.Kill(pid, 0) == nil {

@@ -12,7 +12,7 @@ pytestmark = pytest.mark.slow
 PROGRAM = Path(__file__).parents[3] / "test/fixtures/stdio-node/node.mjs"
 
 HEADER = f"""
-import asyncio, contextlib, os, signal, time
+import asyncio, contextlib, os, signal, threading, time
 import pytest
 from peerster import ExternalProgram, PeersterError
 
@@ -68,6 +68,12 @@ def test_fails_after_a_restart(peerster_node):
     await_exit(node)
     node.restart()
 
+def test_fails_after_a_shutdown(peerster_node):
+    os.kill((node := peerster_node()).process.pid, signal.SIGSTOP)
+    threading.Timer(0.1, os.kill, (node.process.pid, signal.SIGKILL)).start()
+    with contextlib.suppress(PeersterError):
+        node.shutdown()
+
 def test_passes_if_the_node_may_exit(peerster_node):
     os.kill((node := peerster_node()).process.pid, signal.SIGKILL)
     node.expect_exit()
@@ -97,6 +103,9 @@ def shared(peerster_network):
 def test_passes_before_the_exit(shared): pass
 def test_fails_during_the_exit(shared): crash(shared["n2"])
 def test_passes_after_the_exit(shared): pass
+def test_fails_during_an_identical_exit(shared):
+    shared.restart("n2")
+    crash(shared["n2"])
 
 async def crash_with_asyncio(start):
     async with await start(**with_fault("crash-on-publish")) as network:
@@ -214,8 +223,12 @@ def test_fails_after_a_removal(peerster_network): kill(peerster_network).remove(
 def test_fails_after_a_shutdown(peerster_network):
     with contextlib.suppress(PeersterError):
         kill(peerster_network)["n1"].shutdown()
+
+def test_fails_after_the_restart_of_a_standalone_node(peerster_node):
+    os.kill((node := peerster_node()).process.pid, signal.SIGALRM)
+    node.restart()
 """
-    assert run_suite(pytester, source).count("\nIf the test expects an exit") >= 4
+    assert run_suite(pytester, source).count("\nIf the test expects an exit") >= 5
 
 
 def test_skip_does_not_hide_an_exit(pytester: pytest.Pytester) -> None:

@@ -51,11 +51,12 @@ test.for(['npx vitest run fake-timers --pool=threads', 'FAKE_BEFORE_IMPORT=1 npx
 test('a test fails if and only if a node exits unasked or violates the protocol', async () => {
   const program = join(ROOT, 'test/fixtures/stdio-node/node.mjs');
   const output = await createProject().run(`PROGRAM='${program}' npx vitest run node-failures`);
-  expect(output).toContain('Tests  8 failed | 6 passed (14)');
+  expect(output).toContain('Tests  13 failed | 6 passed (19)');
   expect(output).not.toMatch(/× .* > passes|✓ .* > fails/);
   expect(output).toMatch(/Error: at 0.000 s, n2 crashed: .*the planted bug.*call expectExit\(\).*to replay this run/s);
   expect(output).toContain('node "alice" has exited with signal SIGKILL');
   expect(output).toMatch(/protocol violation \w+: n1 /);
+  expect(output).toContain('the network server has exited with signal SIGKILL');
 });
 
 test('each run gets a new seed, and the printed command replays only the failed run', async () => {

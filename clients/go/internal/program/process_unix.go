@@ -16,3 +16,9 @@ func newProcessGroup() *syscall.SysProcAttr {
 func killProcessGroup(leader *os.Process) {
 	_ = syscall.Kill(-leader.Pid, syscall.SIGKILL)
 }
+
+// wasKilled reports whether killProcessGroup can have caused the exit.
+func wasKilled(exit *os.ProcessState) bool {
+	status, ok := exit.Sys().(syscall.WaitStatus)
+	return ok && status.Signal() == syscall.SIGKILL
+}

@@ -22,3 +22,6 @@ func killProcessGroup(leader *os.Process) {
 		_ = leader.Kill() // Descendants exit when their standard input closes.
 	}
 }
+
+// wasKilled reports whether killProcessGroup can have caused the exit. Both taskkill and Process.Kill set the status to 1.
+func wasKilled(exit *os.ProcessState) bool { return exit.ExitCode() == 1 }

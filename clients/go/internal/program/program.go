@@ -40,7 +40,8 @@ type Process struct {
 	lines     []string
 	lineCount int // includes the lines that are no longer retained
 
-	isExitAllowed    atomic.Bool
+	isStatus1Allowed atomic.Bool
+	isKillRequested  atomic.Bool
 	hasExitedUnasked bool // valid once exited is closed
 }
 
@@ -163,8 +164,7 @@ func (p *Process) run() error {
 	}()
 	go func() {
 		_ = p.command.Wait()
-		// The program exits with status 0 only on request, for example after SIGTERM or when its standard input closes.
-		p.hasExitedUnasked = !p.command.ProcessState.Success() && !p.isExitAllowed.Load()
+		p.hasExitedUnasked = !p.isRequested(p.command.ProcessState)
 		_ = writer.Close()
 		<-read // Ensures that Output includes the final lines of a failed program.
 		close(p.exited)
@@ -233,10 +233,17 @@ func (p *Process) FutureOutput() func() string {
 	}
 }
 
-// AllowExit declares that the client is about to end the program. An exit that has already happened stays unexpected.
-func (p *Process) AllowExit() { p.isExitAllowed.Store(true) }
+// AllowStatus1 declares that the client is about to make a request after which the program may exit with status 1. An
+// earlier exit stays unexpected.
+func (p *Process) AllowStatus1() { p.isStatus1Allowed.Store(true) }
 
-// HasExitedUnasked reports whether the program has failed without an earlier call of AllowExit or Kill.
+// isRequested reports whether a request explains the way in which the program has exited. The program exits with status 0
+// only on request, for example after SIGTERM or when its standard input closes.
+func (p *Process) isRequested(exit *os.ProcessState) bool {
+	return exit.Success() || p.isStatus1Allowed.Load() && exit.ExitCode() == 1 || p.isKillRequested.Load() && wasKilled(exit)
+}
+
+// HasExitedUnasked reports whether the program has failed in a way that no earlier call of AllowStatus1 or Kill explains.
 func (p *Process) HasExitedUnasked() bool {
 	select {
 	case <-p.exited:
@@ -264,7 +271,7 @@ func (p *Process) Kill() bool {
 	case <-p.exited: // The process ID may have been reused.
 		return false
 	default:
-		p.AllowExit()
+		p.isKillRequested.Store(true)
 		killProcessGroup(p.command.Process)
 		<-p.exited
 		return true

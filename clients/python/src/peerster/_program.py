@@ -38,6 +38,7 @@ _DRAIN_TIMEOUT_SECONDS = 2.0
 """Maximum wait for the output pipe to close. A descendant of the program can keep the pipe open."""
 _EXIT_POLL_INTERVAL_SECONDS = 0.005
 _START_TIMEOUT_SECONDS = 20.0
+_KILLED_STATUS = 1 if sys.platform == "win32" else -signal.SIGKILL
 _READY_PREFIX = '{"ready":true'
 
 # Windows ignores start_new_session. A new process group has the same effect on Ctrl-C.
@@ -226,9 +227,10 @@ class Process:
     def kill(self) -> None:
         """Kills the program and waits for it to exit."""
         with self._child_lock:
-            self._allow_exit()
+            self._allow_exit(_KILLED_STATUS)
             self._kill_child()
             self._reap()
+            self._record_exit()
 
     def _current_monitor(self) -> ExitMonitor:
         return self._replaced_monitor or self._monitor
@@ -243,11 +245,11 @@ class Process:
             self._replaced_monitor = None
             self._monitor.may_restart |= not self._is_ready
 
-    def _allow_exit(self) -> None:
-        """Declares that the client is about to end the child. An exit that has already happened stays unexpected."""
+    def _allow_exit(self, status: int) -> None:
+        """Declares that the client is about to end the child with this status. An earlier exit stays unexpected."""
         with self._child_lock:
-            self._record_exit()
-            self._must_keep_running = False
+            if self.is_running:
+                self._allowed_statuses.add(status)
 
     def _take_unexpected_exits(self) -> list[str]:
         """Returns the cause and the last output of each unexpected exit since the previous call."""
@@ -257,9 +259,9 @@ class Process:
             return exits
 
     def _record_exit(self) -> None:
-        # The program exits with status 0 only on request, for example after SIGTERM or when its standard input closes.
-        if self._is_ready and self._must_keep_running and self._child.poll():
-            self._must_keep_running = False
+        status = self._child.poll()
+        if self._is_ready and status is not None and status not in self._allowed_statuses:
+            self._allowed_statuses.add(status)  # Each exit is recorded once.
             self._reader.join(_DRAIN_TIMEOUT_SECONDS)
             self._unexpected_exits.append(self._monitor.describe())
 
@@ -284,7 +286,8 @@ class Process:
         )
         self._pipe = cast(BufferedReader, self._child.stdout)
         self._is_ready = False
-        self._must_keep_running = True
+        # The program exits with status 0 only on request, for example after SIGTERM or when its standard input closes.
+        self._allowed_statuses = {0}
         self._startup_output: deque[str] = deque(maxlen=_MAX_OUTPUT_LINES)  # Without the lines of earlier children.
         self._ready_or_exited = threading.Event()
         self._monitor = ExitMonitor(self._child, self.ready_message.get("name", ""))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable
 from typing import NamedTuple
 
@@ -27,7 +28,7 @@ class FailureCheck:
     def __init__(self, resource: Node | Network) -> None:
         self._resource: Node | Network | None = resource
         self._expected_exits = (resource if isinstance(resource, Node) else resource._node_template)._expected_exits
-        self._seen: set[NodeFailure] = set()
+        self._seen: Counter[NodeFailure] = Counter()
         self._pending: list[NodeFailure] = []
 
     def before_close(self) -> None:
@@ -47,9 +48,10 @@ class FailureCheck:
         if isinstance(resource, Node) and resource.process is not None:
             self._pending += [NodeFailure(resource.name, text) for text in resource.process._take_unexpected_exits()]
         elif isinstance(resource, Network):
-            failures = [each for each in _list_failures(resource) if each not in self._seen]
-            self._seen.update(failures)
-            self._pending += failures
+            # Two crashes at the same virtual time can have the same description, so the occurrences are counted.
+            listed = Counter(_list_failures(resource))
+            self._pending += (listed - self._seen).elements()
+            self._seen |= listed
 
 
 def _list_failures(network: Network) -> list[NodeFailure]:

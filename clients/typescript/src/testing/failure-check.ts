@@ -20,7 +20,8 @@ interface NodeFailure {
 
 /** Reports each failure of a node or network once, so that a shared network fails only one test. */
 export class FailureCheck {
-  private readonly seen = new Set<string>();
+  /** Number of collected failures by description. Two crashes at the same virtual time can have the same description. */
+  private readonly seen = new Map<string, number>();
   private readonly pending: NodeFailure[] = [];
   private lastCollection: Promise<void> | undefined;
 
@@ -45,9 +46,13 @@ export class FailureCheck {
   private async collect(): Promise<void> {
     const { client } = this;
     if (client instanceof Network) {
+      const listed = new Map<string, number>();
       for (const failure of await listFailures(client)) {
-        if (!this.seen.has(failure.description)) this.pending.push(failure);
-        this.seen.add(failure.description);
+        const count = (listed.get(failure.description) ?? 0) + 1;
+        listed.set(failure.description, count);
+        if (count <= (this.seen.get(failure.description) ?? 0)) continue;
+        this.pending.push(failure);
+        this.seen.set(failure.description, count);
       }
     } else if (client !== undefined) {
       for (const description of client.program.unexpectedExits.splice(0))

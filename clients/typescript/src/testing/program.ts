@@ -50,8 +50,9 @@ interface Run {
   readonly firstLine: number;
   /** The reason why the process could not be created, if any. */
   spawnError?: Error;
-  /** True from the ready line until the client asks the process to exit. */
-  mustKeepRunning?: boolean;
+  wasReady?: boolean;
+  /** The exit statuses and signals that do not count as an unexpected exit. */
+  readonly allowedExits: Set<number | NodeJS.Signals | null>;
 }
 
 /**
@@ -114,7 +115,7 @@ export class Program implements AsyncDisposable {
     const { run } = this;
     const line = await Promise.race([run.readyLine, run.exited, delay(READY_TIMEOUT_MS)]);
     if (line !== undefined) {
-      run.mustKeepRunning = true;
+      run.wasReady = true;
       this.setReferenced(false);
       const ready = JSON.parse(line) as ReadyLine;
       run.monitor.nodeName = ready['name'];
@@ -145,9 +146,9 @@ export class Program implements AsyncDisposable {
     await Promise.race([this.run.exited, delay(STOP_TIMEOUT_MS)]);
   }
 
-  /** @internal Declares that the client is about to end the process. An exit that has already happened stays unexpected. */
-  allowExit(): void {
-    if (this.pid !== undefined) this.run.mustKeepRunning = false;
+  /** @internal Declares that the client is about to end the process in this way. An earlier exit stays unexpected. */
+  allowExit(cause: number | NodeJS.Signals): void {
+    if (this.pid !== undefined) this.run.allowedExits.add(cause);
   }
 
   /** Sends SIGKILL and waits for the process to exit. Keeps the directory for {@link Program.restart}. */
@@ -179,7 +180,10 @@ export class Program implements AsyncDisposable {
 
   private async killProcess(): Promise<void> {
     this.setReferenced(true);
-    this.allowExit();
+    // Node.js notices an exit only when it polls for I/O, which it does between two nested immediates. Otherwise, this
+    // kill would excuse a SIGKILL that another process has sent during the test's synchronous work.
+    await new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
+    this.allowExit('SIGKILL');
     this.run.child.kill('SIGKILL');
     requireRealNextTick();
     await this.run.exited;
@@ -209,11 +213,12 @@ export class Program implements AsyncDisposable {
       };
       for (const stream of [child.stdout, child.stderr]) if (stream) createInterface(stream).on('line', onLine);
     });
-    const run: Run = { child, readyLine, exited, monitor, firstLine: this.lineCount };
+    // The program exits with status 0 only on request, for example after SIGTERM or when its standard input closes.
+    const run: Run = { child, readyLine, exited, monitor, firstLine: this.lineCount, allowedExits: new Set([0]) };
     child.once('error', (error) => this.recordLine((run.spawnError = error).message)); // A `close` event follows.
-    child.once('close', (status) => {
-      // The program exits with status 0 only on request, for example after SIGTERM or when its standard input closes.
-      if (run.mustKeepRunning === true && status !== 0) this.unexpectedExits.push(monitor.describe() as string);
+    child.once('close', (status, signal) => {
+      if (run.wasReady === true && !run.allowedExits.has(signal ?? status))
+        this.unexpectedExits.push(monitor.describe() as string);
     });
     return run;
   }

@@ -229,7 +229,7 @@ class ProcessLifecycle implements NodeLifecycle {
   async shutdown(options: CallOptions): Promise<void> {
     const { pid } = this.program;
     if (pid !== undefined) this.monitor.mayRestart = true;
-    this.program.allowExit(); // After a failed handover, the node exits with status 1.
+    this.program.allowExit(1); // After a failed handover, the node exits with status 1.
     await this.rpc.shutdown({}, options);
     if (this.program.pid === pid) await this.program.awaitExit();
   }
