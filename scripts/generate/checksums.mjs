@@ -4,6 +4,7 @@
 // For each language, `make generate` records a single hash of the generators' inputs and outputs. A reference page
 // shows only a client's declarations and doc comments, so the hash omits the bodies of handwritten functions, and changing
 // a body needs no regeneration. The exception is the Python package `aio`, from which the package `sync` is generated.
+// The hash includes private declarations. It cannot see TypeScript's default values, so typedoc.json hides them.
 //
 //   node scripts/generate/checksums.mjs                     fails if any generated file is out of date; requires dist/
 //   node scripts/generate/checksums.mjs --record=LANGUAGE   records the hash of files that have just been generated
@@ -38,23 +39,25 @@ const TEXTS_BY_LANGUAGE = {
       .map(readPythonApi),
   ],
   go: () => [
-    ...['scripts/generate/go.yaml', 'scripts/docs/clients/gomarkdoc/go.mod', 'clients/go/example_test.go'].map(read),
+    ...['scripts/generate/go.yaml', 'scripts/docs/clients/gomarkdoc/go.mod'].map(read),
     ...['clients/go/peersterv1', 'clients/go/peersterv1alpha'].flatMap(readAll),
-    ...['clients/go', 'clients/go/peerstertest'].flatMap((path) => filesIn(path, /(?<!_test)\.go$/)).map(readGoApi),
+    ...['clients/go', 'clients/go/peerstertest'].flatMap((path) => filesIn(path, /\.go$/)).flatMap(readGoApi),
   ],
 };
 
 /** Returns a formatted Python file with each function's body reduced to the docstrings of the function and its attributes. */
 function readPythonApi(path) {
   return read(path).replace(
-    /^(( *)(?:async )?def [\s\S]*?:\n)((?:\2 .*\n|\n)*)/gm,
+    /^(( *)(?:async )?def (?:(?!: \.\.\.\n)[\s\S])*?:(?:  #.*)?\n)((?:\2 .*\n|\n)*)/gm,
     (_, signature, _indent, body) => signature + (body.match(/(self\..*\n *)?"""[\s\S]*?"""/g) ?? []).join(),
   );
 }
 
-/** Returns a formatted Go file without its imports and the bodies of its functions. */
+/** Returns a formatted Go file without its imports and the bodies of its functions. A test counts only if it has examples. */
 function readGoApi(path) {
-  return read(path).replace(/^(import \(|func .*\{)\n[\s\S]*?^[)}]$/gm, '$1');
+  const text = read(path);
+  if (path.endsWith('_test.go')) return /^func Example/m.test(text) ? text : [];
+  return text.replace(/^(import \(|func .*\{)\n[\s\S]*?^[)}]$/gm, '$1').replace(/^(func .*?) +\{ .* \}$/gm, '$1');
 }
 
 function hashOf(language) {
