@@ -10042,7 +10042,8 @@ func (x *ListNodeFailuresRequest) GetPageToken() string {
 // Response message for NetworkService.ListNodeFailures.
 type ListNodeFailuresResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The exits in chronological order, and then the violations in chronological order.
+	// The exits of nodes in chronological order, then the error of the node "*" if there is one, and then the violations
+	// in chronological order.
 	Failures []*NodeFailure `protobuf:"bytes,1,rep,name=failures,proto3" json:"failures,omitempty"`
 	// The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`

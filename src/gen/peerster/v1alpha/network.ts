@@ -2787,7 +2787,10 @@ export interface ListNodeFailuresRequest {
 
 /** Response message for NetworkService.ListNodeFailures. */
 export interface ListNodeFailuresResponse {
-  /** The exits in chronological order, and then the violations in chronological order. */
+  /**
+   * The exits of nodes in chronological order, then the error of the node "*" if there is one, and then the violations
+   * in chronological order.
+   */
   failures: NodeFailure[];
   /** The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. */
   nextPageToken: string;

@@ -21,7 +21,8 @@ class FileContents(ItemStream[bytes]):
 class Download(ItemStream[DownloadProgress]):
     """An iterator over the progress of a download, returned by ``Node.download``.
 
-    Updates arrive about four times per second. The download continues on the node even if the iterator is not read.
+    Updates arrive about four times per second. In virtual time without a speed, unchanged progress is not repeated.
+    The download continues on the node even if the iterator is not read.
     """
 
     file: File | None = None

@@ -4721,7 +4721,9 @@ class ListNodeFailuresResponse(google.protobuf.message.Message):
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages."""
     @property
     def failures(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeFailure]:
-        """The exits in chronological order, and then the violations in chronological order."""
+        """The exits of nodes in chronological order, then the error of the node "*" if there is one, and then the violations
+        in chronological order.
+        """
 
     def __init__(
         self,

@@ -5124,7 +5124,8 @@ export const ListNodeFailuresRequestSchema: GenMessage<ListNodeFailuresRequest> 
  */
 export type ListNodeFailuresResponse = Message<"peerster.v1alpha.ListNodeFailuresResponse"> & {
   /**
-   * The exits in chronological order, and then the violations in chronological order.
+   * The exits of nodes in chronological order, then the error of the node "*" if there is one, and then the violations
+   * in chronological order.
    *
    * @generated from field: repeated peerster.v1alpha.NodeFailure failures = 1;
    */
