@@ -609,7 +609,9 @@ class Model {
 
   /** Removes what a watch observes. The watch delivers what it has received, and then fails. */
   private loseSource(): void {
-    const watch = this.open();
+    // A watch that began before a flood would fill its buffer, and flow control would keep `sync` from ending.
+    const settings = this.pickSettings();
+    const watch = this.open(this.log.length < FLOOD_COUNT ? settings : { ...settings, fromBeginning: false });
     if (watch.kind === 'members') this.changeTag();
     else this.publish(2);
     const removesNode = watch.kind !== 'network' && this.random.chance(0.5);
