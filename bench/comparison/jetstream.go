@@ -58,7 +58,7 @@ func startJetStream() cluster {
 }
 
 // checkStreamReachable returns an error unless the client's server has a route to the stream. Without one, the client
-// would retry its first messages out of order. The stream rejects the probe, so it stores nothing.
+// would retry its first messages out of order. The stream rejects the test message, so it stores nothing.
 func checkStreamReachable(client jetstream.JetStream) error {
 	_, err := client.Publish(context.Background(), subject, nil, jetstream.WithExpectStream("another"))
 	if _, isRejected := errors.AsType[*jetstream.APIError](err); isRejected {

@@ -83,18 +83,18 @@ func startCoreNATS() cluster {
 // watch returns when the subscription has reached the publisher's server, because NATS would discard earlier messages.
 func (c *coreNATSCluster) watch(server int, receive func([]byte)) {
 	connection := connectNATS(c.addresses[server])
-	// One subscription receives both the probes and the messages. Only a probe has a reply subject.
-	probe := nats.NewInbox()
+	// One subscription receives both the pings and the messages. Only a ping has a reply subject.
+	ping := nats.NewInbox()
 	_, err := connection.Subscribe(subject, func(message *nats.Msg) {
 		if message.Reply == "" {
 			receive(message.Data)
-		} else if string(message.Data) == probe {
+		} else if string(message.Data) == ping {
 			check(message.Respond(nil))
 		}
 	})
 	check(err)
 	retry("subscribing", func() error {
-		_, err := c.publisher.Request(subject, []byte(probe), retryInterval())
+		_, err := c.publisher.Request(subject, []byte(ping), retryInterval())
 		return err
 	})
 }

@@ -12,7 +12,7 @@ import {
   measureOpening,
   measureSeekLatency,
   percentile,
-} from '../../test/e2e/web/page-probe.js';
+} from '../../test/e2e/web/page-measurements.js';
 import { type Load, serveSteadyNetwork } from '../../test/e2e/web/steady-network.js';
 import { handleRequests } from '../harness/handle-requests.js';
 import type { Metrics } from '../harness/measurement.js';

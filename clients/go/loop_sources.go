@@ -115,7 +115,7 @@ func (s *nodeSource) exchange(ctx context.Context, request *loopRequest) (respon
 	case request.GetStart() != nil:
 		err = s.connect(ctx, request.GetStart().Nodes.Names, resubscribeTimeout)
 	case !request.GetNext().GetWait():
-		s.probe(ctx)
+		s.checkConnection(ctx)
 	case s.batchTime > end:
 		response.Outcome = &npb.RunEventLoopResponse_DeadlineReached{DeadlineReached: true}
 	default:
@@ -131,9 +131,9 @@ func (s *nodeSource) exchange(ctx context.Context, request *loopRequest) (respon
 	return response, err
 }
 
-// probe detects a lost connection immediately. The watches report it only after their buffered messages. A slow
-// node keeps its application.
-func (s *nodeSource) probe(ctx context.Context) {
+// checkConnection detects a lost connection immediately. The watches report it only after their buffered messages. A
+// slow node keeps its application.
+func (s *nodeSource) checkConnection(ctx context.Context) {
 	if s.events == nil {
 		return
 	}

@@ -135,7 +135,7 @@ func (s *server) createNetwork(ctx context.Context, c *config.Network) (*Network
 type sharedServer struct {
 	*server
 	fingerprint []string
-	// control is the client for probes and deletions. Its connection is independent of any test's calls.
+	// control is the client for liveness checks and deletions. Its connection is independent of any test's calls.
 	control      npb.NetworkServiceClient
 	closeControl func() error
 	networkCount int

@@ -46,7 +46,8 @@ const (
 	networkWaitTimeout = 60 * time.Second
 	nodeWaitTimeout    = 10 * time.Second
 
-	// sharedServerTimeout limits a probe of the server that tests share, and the deletion of a network on that server.
+	// sharedServerTimeout limits a liveness check of the server that tests share, and the deletion of a network on that
+	// server.
 	sharedServerTimeout = 5 * time.Second
 )
 

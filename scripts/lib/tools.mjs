@@ -6,31 +6,31 @@ const GO_CLIENT = fileURLToPath(new URL('../../clients/go', import.meta.url));
 const UNSHARE = ['unshare', '--map-root-user', '--net', '--pid', '--fork', '--mount-proc', 'true'];
 
 /**
- * The external tools that tests may need. `probe` is a command that succeeds if the tool is installed, and `packages`
- * lists the Debian or Ubuntu packages that provide it.
+ * The external tools that tests may need. `testCommand` is a command that succeeds if the tool is installed, and
+ * `packages` lists the Debian or Ubuntu packages that provide it.
  */
 const TOOLS = {
-  cargo: { name: 'Cargo', probe: ['cargo', '--version'], packages: 'cargo' },
-  curl: { name: 'curl', probe: ['curl', '--version'], packages: 'curl' },
-  firefox: { name: 'Firefox', probe: ['firefox', '--version'], packages: 'firefox-esr' },
-  git: { name: 'Git', probe: ['git', '--version'], packages: 'git' },
-  go: { name: 'Go 1.26 or newer', probe: ['go', 'list', '-C', GO_CLIENT, '-m'], packages: 'golang-go' },
-  ip: { name: 'iproute2', probe: ['ip', '-V'], packages: 'iproute2' },
-  javac: { name: 'The JDK', probe: ['javac', '-version'], packages: 'default-jdk-headless' },
-  make: { name: 'Make', probe: ['make', '--version'], packages: 'make' },
-  perl: { name: 'Perl', probe: ['perl', '-e', '1'], packages: 'perl' },
+  cargo: { name: 'Cargo', testCommand: ['cargo', '--version'], packages: 'cargo' },
+  curl: { name: 'curl', testCommand: ['curl', '--version'], packages: 'curl' },
+  firefox: { name: 'Firefox', testCommand: ['firefox', '--version'], packages: 'firefox-esr' },
+  git: { name: 'Git', testCommand: ['git', '--version'], packages: 'git' },
+  go: { name: 'Go 1.26 or newer', testCommand: ['go', 'list', '-C', GO_CLIENT, '-m'], packages: 'golang-go' },
+  ip: { name: 'iproute2', testCommand: ['ip', '-V'], packages: 'iproute2' },
+  javac: { name: 'The JDK', testCommand: ['javac', '-version'], packages: 'default-jdk-headless' },
+  make: { name: 'Make', testCommand: ['make', '--version'], packages: 'make' },
+  perl: { name: 'Perl', testCommand: ['perl', '-e', '1'], packages: 'perl' },
   python: {
     name: 'Python 3.10 or newer with venv',
-    probe: ['python3', '-c', 'import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 10))'],
+    testCommand: ['python3', '-c', 'import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 10))'],
     packages: 'python3 python3-venv',
   },
-  serf: { name: 'Serf', probe: ['serf', 'version'], packages: 'serf' },
+  serf: { name: 'Serf', testCommand: ['serf', 'version'], packages: 'serf' },
   unshare: {
     name: 'unshare with permission to create user namespaces',
-    probe: UNSHARE,
+    testCommand: UNSHARE,
     packages: 'util-linux',
   },
-  wine: { name: 'Wine', probe: ['wine', '--version'], packages: 'wine wine64' },
+  wine: { name: 'Wine', testCommand: ['wine', '--version'], packages: 'wine wine64' },
 };
 
 /** @typedef {keyof typeof TOOLS} Tool */
@@ -42,8 +42,8 @@ const TOOLS = {
  * @returns {string | undefined}
  */
 export function checkTool(tool) {
-  const { name, probe, packages } = TOOLS[tool];
-  const [program = '', ...args] = probe;
+  const { name, testCommand, packages } = TOOLS[tool];
+  const [program = '', ...args] = testCommand;
   return spawnSync(program, args).status === 0 ? undefined : describeMissingTool(name, packages);
 }
 

@@ -13,7 +13,7 @@ import type { LimitMonitor } from '../node/limit-monitor.js';
 export const ACCOUNT_METADATA_KEY = 'peerster-account';
 
 /** The fraction of the budget up to which each class of call is admitted. A failed probe would restart the server. */
-const FRACTIONS = { bulk: 3 / 4, publish: 7 / 8, poll: 1, brief: 1, probe: Number.POSITIVE_INFINITY };
+const FRACTIONS = { bulk: 3 / 4, publish: 7 / 8, poll: 1, brief: 1, healthProbe: Number.POSITIVE_INFINITY };
 
 /** `bulk` is a stream or a large call. A `poll` may wait for a long time, and is safe to end because it changes nothing. */
 export type CallClass = keyof typeof FRACTIONS;

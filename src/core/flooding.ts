@@ -14,7 +14,8 @@
 // every node. A node queries the neighbors that it is still waiting for, which repairs lost requests and lost responses.
 //
 // A request that arrives over a one-way link gives a node an upstream neighbor that it cannot answer. A request with
-// `probesLinks` is therefore sent only to neighbors that have answered a query, at the cost of a round trip per hop.
+// `requiresTwoWayLinks` is therefore sent only to neighbors that have answered a query, at the cost of a round trip per
+// hop.
 //
 // Invariants:
 // 1. A path has no loops, because a node sets its downstream neighbor once, after that neighbor has set its own.
@@ -210,7 +211,7 @@ export class Flooding implements Timer {
   private onCopy(flood: Flood, { hopLimit }: FloodRequest, from: Peer): void {
     if (!this.isConfirmed) return;
     // If two copies cross on a link, each one serves as the response to the other.
-    const hasCrossed = flood.waits?.has(from) === true && !flood.request.probesLinks;
+    const hasCrossed = flood.waits?.has(from) === true && !flood.request.requiresTwoWayLinks;
     if (!hasCrossed) this.respond(flood, hopLimit, from);
     this.endWait(flood, from);
   }
@@ -394,7 +395,7 @@ export class Flooding implements Timer {
   /** Offers a request to all neighbors except the upstream neighbor, and starts to wait for them. */
   private forward(flood: Flood): void {
     const { context, peers, settings } = this.parts;
-    const { hopLimit, probesLinks } = flood.request;
+    const { hopLimit, requiresTwoWayLinks } = flood.request;
     peers.departures?.onMissed();
     const waits = new Map<Peer, Wait>();
     let count = 0;
@@ -402,7 +403,8 @@ export class Flooding implements Timer {
       if (hopLimit === 0 || ++count > LIMITS.routeFloodRate) break;
       if (!peers.hasCapability(peer, Capability.routes)) this.queryCapabilities(peer);
       else if (peer !== flood.upstream) {
-        const isSent = this.isConfirmed && probesLinks ? this.sendQuery(flood, peer) : this.sendRequest(flood, peer);
+        const isSent =
+          this.isConfirmed && requiresTwoWayLinks ? this.sendQuery(flood, peer) : this.sendRequest(flood, peer);
         // A later query makes up for a packet that exceeded the rate limit, except to an address that may be spoofed.
         if (isSent || !peers.isUnvalidated(peer))
           waits.set(peer, {

@@ -108,7 +108,7 @@ describe('a peer that has stopped answering', () => {
     expect(countRequests('second')).toBe(0);
   });
 
-  test('shares one probe per period with all others, and is never forgotten', { tags: ['slow'] }, () => {
+  test('shares one Status ping per period with all others, and is never forgotten', { tags: ['slow'] }, () => {
     const node = new NodeHarness({ settings: EVERY_SECOND }).meet(...peers(100)).wait(25_000);
     const recipients = recipientsOf(node.clear().wait(110_000));
     expect([recipients.length, new Set(recipients).size]).toEqual([110, 100]);
@@ -120,7 +120,7 @@ describe('a peer that has stopped answering', () => {
     expect([isListed(node.wait(10_000), a), isListed(node.wait(10_000), a)]).toEqual([true, false]);
   });
 
-  test('gets one probe per message if anti-entropy is disabled, and none from an idle node', () => {
+  test('gets one Status ping per message if anti-entropy is disabled, and none from an idle node', () => {
     const node = new NodeHarness().meet(a, b).publish('first').wait(MINUTE_MS);
     expect(recipientsOf(node.clear().wait(HOUR_MS))).toEqual([]);
     expect(recipientsOf(node.publish('second').wait(HOUR_MS))).toEqual([1, 2]);
@@ -217,7 +217,7 @@ describe('a hub with discovered peers', () => {
     expect(reaches([network.spawn({ name: 'leaf100', index: 101, start: 1 })], 'hello', 8_000)).toBe(true);
   });
 
-  test('sends one hello per probe in an encrypted cluster, and finds a peer that restarts', () => {
+  test('sends one hello per Status ping in an encrypted cluster, and finds a peer that restarts', () => {
     const network = new MemoryNetwork(1, {}, clusterMode('red'));
     const spawn = (index: number, configured: readonly number[], start = 0): MemoryNode => {
       const encryption = emulateEncryption(new Random(start, index));

@@ -62,8 +62,8 @@ describe('the echo of a flood', () => {
     expect(node.wait(501).takeSent().at(-1)).toEqual({ packet: floodStatus(1, done), to: a });
   });
 
-  test('a request that probes the links goes only to the neighbors that answer a query', () => {
-    const node = new NodeHarness({ peers: [a, b, c] }).receive(a, { ...flooded(1), probesLinks: true });
+  test('a request that requires two-way links goes only to the neighbors that answer a query', () => {
+    const node = new NodeHarness({ peers: [a, b, c] }).receive(a, { ...flooded(1), requiresTwoWayLinks: true });
     const requests = node.receive(b, floodStatus(1, missing)).wait(60_000).takePackets('searchRequest');
     expect(requests.map(({ to }) => to)).toEqual([b]);
   });

@@ -152,8 +152,8 @@ describe('the link handshake', () => {
   });
 });
 
-describe('an address probe', () => {
-  const { probe, unreachable } = HandshakeFlag;
+describe('an address check', () => {
+  const { addressCheck, unreachable } = HandshakeFlag;
 
   /** Returns a node whose neighbor at `a` publishes `address`, and a function that advances the time by seconds. */
   function withNeighborAt(address: string): [NodeHarness, (seconds: number) => NodeHarness] {
@@ -174,7 +174,7 @@ describe('an address probe', () => {
 
   test('identifies the listener and opens no link', () => {
     const node = member();
-    expect(dial(node, a, { flags: probe })).toMatchObject({ type: HandshakeType.redirect, epoch: OWN_EPOCH });
+    expect(dial(node, a, { flags: addressCheck })).toMatchObject({ type: HandshakeType.redirect, epoch: OWN_EPOCH });
     expect(node.node.neighbors).toEqual([]);
   });
 
@@ -185,16 +185,16 @@ describe('an address probe', () => {
 
   test('causes no report if the neighbor answers at its published address', () => {
     const [node, wait] = withNeighborAt('2');
-    answer(wait(4), b, HandshakeType.redirect, { ...identityOf(a), flags: probe });
+    answer(wait(4), b, HandshakeType.redirect, { ...identityOf(a), flags: addressCheck });
     node.clear();
     expect(dialedPorts(wait(40))).toEqual([]);
   });
 
   test('reports the observed address if another member answers at the published address', () => {
     const [node, wait] = withNeighborAt('2');
-    answer(wait(4), b, HandshakeType.redirect, { flags: probe });
+    answer(wait(4), b, HandshakeType.redirect, { flags: addressCheck });
     node.receive(a, handshake(HandshakeType.challenge, MIN_STAMP, lastHandshake(node.wait(0)).stamp)).wait(0);
-    expect(lastHandshake(node)).toMatchObject({ flags: probe | unreachable, recipientAddress: '1' });
+    expect(lastHandshake(node)).toMatchObject({ flags: addressCheck | unreachable, recipientAddress: '1' });
   });
 
   test('is followed by a report if the published address is silent', () => {
@@ -204,8 +204,9 @@ describe('an address probe', () => {
 
   test('counts as a report only if it comes from a neighbor, and only until the address changes', () => {
     const node = linked();
-    for (const from of [a, b]) dial(node, from, { flags: probe | unreachable, recipientAddress: `via ${from.port}` });
-    const listObserved = () => node.node.membership?.overlay.probes.listReports().observed;
+    for (const from of [a, b])
+      dial(node, from, { flags: addressCheck | unreachable, recipientAddress: `via ${from.port}` });
+    const listObserved = () => node.node.membership?.overlay.addressChecks.listReports().observed;
     expect(listObserved()).toEqual(['via 1']);
     node.run(({ membership }) => membership?.setAddress('via 1'));
     expect(listObserved()).toEqual([]);
@@ -221,16 +222,16 @@ describe('an address probe', () => {
   test('of a seed does not count as joining if the responder publishes the address of this node', () => {
     const node = member(['1']).wait(0);
     const address = node.node.membership?.address as string;
-    node.run(({ membership }) => membership?.overlay.probeSeed('1', b, () => {}));
-    answer(node.wait(0), b, HandshakeType.redirect, { ...identityOf(c), address, flags: probe });
+    node.run(({ membership }) => membership?.overlay.checkSeed('1', b, () => {}));
+    answer(node.wait(0), b, HandshakeType.redirect, { ...identityOf(c), address, flags: addressCheck });
     expect(node.node.membership?.hasJoined).toBe(false);
   });
 
   test('of a seed makes the node dial an unknown responder at its published address', () => {
     const node = member(['1']).wait(0);
     answer(node, a, HandshakeType.accept);
-    node.run(({ membership }) => membership?.overlay.probeSeed('1', b, () => {}));
-    answer(node.wait(0), b, HandshakeType.redirect, { ...identityOf(c), flags: probe });
+    node.run(({ membership }) => membership?.overlay.checkSeed('1', b, () => {}));
+    answer(node.wait(0), b, HandshakeType.redirect, { ...identityOf(c), flags: addressCheck });
     expect(dialedPorts(node.wait(0))).toEqual([c.port]);
   });
 });
@@ -279,10 +280,10 @@ describe('a link', () => {
     expect(encodedSize(keepalive(SHORT_STAMP_RANGE - 1, SHORT_STAMP_RANGE - 1, 2 ** 32 - 1))).toBe(16);
   });
 
-  test('is probed 24 times before it times out', () => {
+  test('is pinged 24 times before it times out', () => {
     const node = linked().wait(2_499);
-    const probes = node.takePackets('keepalive').filter(({ packet }) => packet.type === KeepaliveType.probe);
-    expect([probes.length, node.node.neighbors]).toEqual([24, [a]]);
+    const pings = node.takePackets('keepalive').filter(({ packet }) => packet.type === KeepaliveType.ping);
+    expect([pings.length, node.node.neighbors]).toEqual([24, [a]]);
     expect(node.wait(1).node.neighbors).toEqual([]);
   });
 

@@ -196,12 +196,12 @@ describe('the anti-amplification limit', () => {
     test.each([
       [100, 1],
       [1_000, 19],
-    ])('an unvalidated peer receives a %i-character rumor after answering %i probe packets', (characters, times) => {
+    ])('an unvalidated peer receives a %i-character rumor after answering %i Status pings', (characters, times) => {
       const node = guardedNode(COURSE, 'x'.repeat(characters));
       const answer = () => sentTo(node.wait(1).receive(unvalidated, courseVector()));
-      let probes = 0;
-      for (let sent = answer(); !sent.includes('Ann 1'); sent = sent.flatMap(answer)) probes += sent.length;
-      expect(probes).toBe(times);
+      let pings = 0;
+      for (let sent = answer(); !sent.includes('Ann 1'); sent = sent.flatMap(answer)) pings += sent.length;
+      expect(pings).toBe(times);
     });
 
     test('an unvalidated peer receives a Status packet instead of a new rumor that would exceed the anti-amplification limit', () => {

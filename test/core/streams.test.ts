@@ -293,9 +293,10 @@ describe('the sender of a stream', () => {
 
   test('repairs a loss quickly again after a neighbor has paused for 20 s', () => {
     const { node, number } = offerRumors();
-    const probes = node.wait(20_000).takePackets('checkpoint');
+    const checkpoints = node.wait(20_000).takePackets('checkpoint');
     report(node, number, entry(101));
-    for (const { packet } of probes) node.receive(b, { kind: 'checkpointReport', number: packet.number, entries: [] });
+    for (const { packet } of checkpoints)
+      node.receive(b, { kind: 'checkpointReport', number: packet.number, entries: [] });
     node.wait(6_000).receive(a, rumorFrom('Ann', 101, 'x'));
     node.wait(DEFAULT_SETTINGS.ackTimeout / 2).clear();
     const sent = node.receive(b, vector('Ann', 101)).takeSent();

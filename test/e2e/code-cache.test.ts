@@ -15,7 +15,7 @@ const SERVER = ['network', 'serve', '--port=0', '--ready'];
  * READ_ONLY makes directories appear read-only, even to root. The module also reports connections to a gRPC API,
  * which only the warm-up makes.
  */
-const PROBE = `
+const PRELOAD = `
   const vm = require('node:vm');
   if (process.env.REJECT) require('node:v8').setFlagsFromString('--expose-gc');
   if (process.env.OTHER_OWNER) {
@@ -43,9 +43,9 @@ afterEach(() => programs.killAll());
 function createHome() {
   const home = newDirectory();
   const directory = join(home, '.cache/peerster/code');
-  const probe = join(newDirectory(), 'probe.cjs');
-  writeFileSync(probe, PROBE);
-  const env = { HOME: home, XDG_CACHE_HOME: '', PEERSTER_DEBUG: '1', NODE_OPTIONS: `--require "${probe}"` };
+  const preload = join(newDirectory(), 'preload.cjs');
+  writeFileSync(preload, PRELOAD);
+  const env = { HOME: home, XDG_CACHE_HOME: '', PEERSTER_DEBUG: '1', NODE_OPTIONS: `--require "${preload}"` };
   const files = () => readdirSync(directory).map((name) => join(directory, name));
   /** Kills a server as soon as it is ready, and returns its standard error. */
   const startAndKill = async (argv = NODE, overrides = {}) => {

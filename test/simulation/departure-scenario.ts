@@ -75,14 +75,14 @@ class DepartureScenario {
     if (isGraceful && network.conditions.loss === 0) this.stopped.push(index);
   }
 
-  /** Checks that the departed peers share one probe per period, while the live nodes publish and search. */
+  /** Checks that the departed peers share one Status ping per period, while the live nodes publish and search. */
   private checkCost(): void {
     const { network } = this;
     const startedAt = network.now;
     this.datagramsToDeparted = 0;
     for (let round = 0; round < 3; round++) this.checkBroadcast(`in round ${round}`, this.leaves);
     this.checkSearches();
-    // The period has a jitter of 10%. Without anti-entropy, traffic causes at most one probe per second.
+    // The period has a jitter of 10%. Without anti-entropy, traffic causes at most one Status ping per second.
     const limit = 1 + (network.now - startedAt) / (0.9 * (this.antiEntropy || 1_000));
     if (this.datagramsToDeparted > limit)
       this.failures.push(`the departed peers got ${this.datagramsToDeparted} datagrams (limit: ${Math.floor(limit)})`);
@@ -102,7 +102,7 @@ class DepartureScenario {
 
   /** Restarts one departed node without its peers, and starts a new node at the address of another. */
   private checkReturns(): readonly MemoryNode[] {
-    // The amplification limit soon ends the probes to a publisher that was killed before it proved its address.
+    // The amplification limit soon ends the Status pings to a publisher that was killed before it proved its address.
     const isValidated = (index: number): boolean => this.hub.node.peers.isValidated(this.network.peer(index));
     const [first, second] = this.listKnown().filter((index) => index >= 100 && isValidated(index));
     if (first === undefined || second === undefined) return [];
@@ -133,11 +133,11 @@ class DepartureScenario {
         this.failures.push(`the stopped peer ${index} is still known`);
   }
 
-  /** Checks that a message of the hub reaches some nodes, allowing for `probes` probes. */
-  private checkBroadcast(text: string, nodes: readonly MemoryNode[], probes = 0): void {
+  /** Checks that a message of the hub reaches some nodes, allowing for `pings` Status pings. */
+  private checkBroadcast(text: string, nodes: readonly MemoryNode[], pings = 0): void {
     this.hub.publish(text);
     const hasArrived = (): boolean => nodes.every((node) => node.texts().includes(text));
-    const deadline = this.network.now + (10 + probes) * 1.1 * (this.antiEntropy || 1_000);
+    const deadline = this.network.now + (10 + pings) * 1.1 * (this.antiEntropy || 1_000);
     do this.network.run(1_000);
     while (!hasArrived() && this.network.now < deadline);
     if (!hasArrived()) this.failures.push(`the message "${text}" did not reach every live node`);

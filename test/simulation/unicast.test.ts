@@ -41,7 +41,7 @@ describe.each(MODE_NAMES)(
   },
 );
 
-test(`departed peers cost a hub one probe per period, and are found again if they return (${SEEDS.length} seeds)`, {
+test(`departed peers cost a hub one ping per period, and are found again if they return (${SEEDS.length} seeds)`, {
   tags: ['slow'],
 }, () => {
   for (const seed of SEEDS) expect.soft(runDepartureScenario(seed), replayHint(seed)).toEqual([]);

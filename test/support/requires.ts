@@ -34,11 +34,11 @@ export function isAvailable(prerequisite: Prerequisite): boolean {
 }
 
 function findSkipReason(prerequisite: Prerequisite): string | undefined {
-  if (!skipReasonCache.has(prerequisite)) skipReasonCache.set(prerequisite, probe(prerequisite));
+  if (!skipReasonCache.has(prerequisite)) skipReasonCache.set(prerequisite, checkPrerequisite(prerequisite));
   return skipReasonCache.get(prerequisite);
 }
 
-function probe(prerequisite: Prerequisite): string | undefined {
+function checkPrerequisite(prerequisite: Prerequisite): string | undefined {
   if (prerequisite === 'linux') return process.platform === 'linux' ? undefined : 'Linux is required.';
   if (prerequisite === 'root') return process.getuid?.() === 0 ? undefined : 'Root privileges are required.';
   if (prerequisite === 'ipv6') {

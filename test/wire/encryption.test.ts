@@ -247,7 +247,7 @@ describe('EncryptionLayer', () => {
       const restarted = new Station(network, 1);
       const start = network.now;
       while (restarted.received.length === 0 && network.now < start + 10_000) {
-        a.send('probe', 1);
+        a.send('retry', 1);
         network.run(250);
       }
       expect(restarted.received, `seed ${seed}`).not.toEqual([]);

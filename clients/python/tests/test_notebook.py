@@ -19,8 +19,8 @@ CHECKS = """
 import asyncio, socket, urllib.request
 
 host, port = previous_address.split(":")
-with socket.socket() as probe:
-    assert probe.connect_ex((host, int(port))) != 0, "rerunning a cell has leaked a server"
+with socket.socket() as test_socket:
+    assert test_socket.connect_ex((host, int(port))) != 0, "rerunning a cell has leaked a server"
 
 assert runs["tree"].latency.max() < runs["mongering"].latency.max()
 assert (during.time.count(), after.time.count()) == (len(graph) / 2, len(graph))

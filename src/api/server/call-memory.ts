@@ -80,7 +80,7 @@ export class CallMemory {
 }
 
 function classify({ path, requestStream, responseStream }: RpcMethodInfo): CallClass {
-  if (isPublic(path)) return 'probe';
+  if (isPublic(path)) return 'healthProbe';
   if (requestStream || responseStream) return 'bulk';
   if (/\/(List|Await)/.test(path)) return 'poll';
   return path.includes('SendMessage') ? 'publish' : 'brief';
@@ -208,7 +208,7 @@ abstract class MeteredCall extends CallAccount {
 
   /** The limit on the size of a request. */
   protected get sizeLimit(): 'publicRequestBytes' | 'requestBytes' {
-    return this.profile.callClass === 'probe' ? 'publicRequestBytes' : 'requestBytes';
+    return this.profile.callClass === 'healthProbe' ? 'publicRequestBytes' : 'requestBytes';
   }
 
   protected setReceived(bytes: number): void {
@@ -267,7 +267,8 @@ class GrpcCall extends MeteredCall {
     if (!this.openWith(headers)) return false;
     this.stream.once('close', () => this.close());
     // Writers are exempt because a publisher may fill its whole receive window with tiny messages.
-    if (this.profile.isReadOnly || this.profile.callClass === 'probe') this.messageOverhead = MESSAGE_OVERHEAD_BYTES;
+    if (this.profile.isReadOnly || this.profile.callClass === 'healthProbe')
+      this.messageOverhead = MESSAGE_OVERHEAD_BYTES;
     const counter = new MessageCounter();
     this.meterBody(
       this.stream,

@@ -59,7 +59,7 @@ export interface GrpcServer {
 const SHUTDOWN_GRACE_MS = 150;
 const SHUTDOWN_GRACE_STEP_MS = 10;
 /**
- * Idle time after which a connection is probed, in milliseconds. Without keepalives, the watches of a client whose
+ * Idle time after which a connection is pinged, in milliseconds. Without keepalives, the watches of a client whose
  * machine has failed would stay open forever.
  */
 export const KEEPALIVE_INTERVAL_MS = 60_000;

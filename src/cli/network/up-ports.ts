@@ -1,8 +1,8 @@
 // Port selection for `peerster network up`. The command prefers the default ports, so that `peerster send` and
 // `peerster network partition` work without --address, and falls back to free ports if the defaults are unavailable.
 //
-// Ports are probed before the network starts. Retrying after a bind error is not possible, because a server that fails
-// to bind also closes its network. If another program takes a port between the probe and the bind, the command fails.
+// Ports are tested before the network starts. Retrying after a bind error is not possible, because a server that fails
+// to bind also closes its network. If another program takes a port between the test and the bind, the command fails.
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 

@@ -205,7 +205,7 @@ class NodeRunner {
       // mode, `run` closes the server later.
       if (shouldExit && attachable === undefined) await Promise.all([this.server?.close(), this.web?.close()]);
       await node.closed;
-      await metrics?.close(); // Close this server last so that probes can report the shutdown.
+      await metrics?.close(); // Close this server last so that health probes can report the shutdown.
     }
     if (node.failure !== undefined) throw new Error(node.failure.message);
     checkDrainReport(report);

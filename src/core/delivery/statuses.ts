@@ -1,6 +1,6 @@
 // Helpers that decide what may be sent to a particular peer, given its dialect, capabilities and amplification budget.
 
-import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
+import { MAX_STATUS_PING_BYTES } from '../peers/amplification-limiter.js';
 import type { Peer } from '../protocol/context.js';
 import {
   Capability,
@@ -141,27 +141,27 @@ export function maxStatusBytesFor({ settings, peers, context }: NodeComponents, 
   const budget = peers.sendBudgetFor(peer) - STATUS_HEADER_BYTES - (context.outbox.overheadBytes ?? 0);
   return Math.min(
     settings.maxStatusBytes,
-    Math.max(0, budget - 2 * MAX_PROBE_BYTES, Math.min(budget, MAX_PROBE_BYTES - STATUS_HEADER_BYTES)),
+    Math.max(0, budget - 2 * MAX_STATUS_PING_BYTES, Math.min(budget, MAX_STATUS_PING_BYTES - STATUS_HEADER_BYTES)),
   );
 }
 
 /**
- * Sends probes to an unvalidated peer until the amplification limit will allow a rumor to be sent to it.
+ * Sends Status pings to an unvalidated peer until the amplification limit will allow a rumor to be sent to it.
  *
- * Such a peer may receive only a multiple of the bytes that it has sent. A probe is a small Status that shows the peer
- * that it is missing rumors. Every implementation replies to it, and the reply raises the allowance by more than the
- * probe cost. Probing stops when the expected replies will cover the rumor or the allowance runs out. No probe is sent
- * if the origin's name is so long that the probe would cost more than it gains.
+ * Such a peer may receive only a multiple of the bytes that it has sent. A Status ping is a small Status that shows the
+ * peer that it is missing rumors. Every implementation replies to it, and the reply raises the allowance by more than
+ * the ping cost. The pings stop when the expected replies will cover the rumor or the allowance runs out. No ping is
+ * sent if the origin's name is so long that the ping would cost more than it gains.
  */
-export function probeUnvalidatedPeer(
+export function pingUnvalidatedPeer(
   { context, peers, vector }: NodeComponents,
   peer: Peer,
   rumor: Rumor,
   { want }: Origin,
 ): void {
-  const probe = vector.withEntry(want);
-  if (context.outbox.sizeOf(probe) > MAX_PROBE_BYTES) return;
-  while (!peers.willAfford(rumor, peer) && context.outbox.send(probe, peer));
+  const ping = vector.withEntry(want);
+  if (context.outbox.sizeOf(ping) > MAX_STATUS_PING_BYTES) return;
+  while (!peers.willAfford(rumor, peer) && context.outbox.send(ping, peer));
 }
 
 /** Maximum size of a Status without its entries, in bytes. */

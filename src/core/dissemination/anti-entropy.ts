@@ -10,7 +10,7 @@
 import type { NodeComponents } from '../delivery/components.js';
 import type { Delivery } from '../delivery/delivery.js';
 import { fullStatusFor } from '../delivery/statuses.js';
-import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
+import { MAX_STATUS_PING_BYTES } from '../peers/amplification-limiter.js';
 import type { Peer } from '../protocol/context.js';
 import { Capability, type Status } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
@@ -45,7 +45,7 @@ export class AntiEntropy implements Timer {
     // This is the only periodic timer that most nodes have, so it also discards idle state.
     strategy.prune?.();
     delivery.prune();
-    this.parts.peers.departures?.probe();
+    this.parts.peers.departures?.ping();
     // A peer that has stopped responding gets an additional Status, so that it catches up quickly when it returns.
     const silentPeer = delivery.findSilentPeer();
     // Skip the exchange if the strategy has already sent the vector in this period, unless lost messages need repair.
@@ -67,7 +67,7 @@ export class AntiEntropy implements Timer {
    */
   sendVector(peer: Peer): void {
     const { context, peers, vector } = this.parts;
-    if (peers.sendBudgetFor(peer) < MAX_PROBE_BYTES) return;
+    if (peers.sendBudgetFor(peer) < MAX_STATUS_PING_BYTES) return;
     const request = peers.hasCapability(peer, Capability.history)
       ? undefined
       : this.node.holeRepair?.createRewoundStatus(peer);

@@ -173,7 +173,7 @@ export class Dialer {
     const { challenge, flags, retryInterval } = dial;
     const stamp = dial.offset + this.stamps.tick;
     if (challenge !== undefined) dial.requestStamp ??= stamp;
-    const recipientAddress = (flags & HandshakeFlag.probe) === 0 ? '' : dial.contact.address;
+    const recipientAddress = (flags & HandshakeFlag.addressCheck) === 0 ? '' : dial.contact.address;
     const packet =
       challenge === undefined
         ? handshake(HandshakeType.hello, stamp, stamp)

@@ -2,9 +2,10 @@
 //
 // A link is confirmed by every new keepalive that echoes a recent stamp of this node, so a replayed keepalive does not
 // keep a link alive. If a link works in only one direction, the end that receives nothing closes it. If a neighbor is
-// silent, the node sends many probes in quick succession, so that packet loss alone is very unlikely to break the link.
+// silent, the node sends many keepalive pings in quick succession, so that packet loss alone is very unlikely to break
+// the link.
 //
-// Keepalives also wait in the receive queues of overloaded nodes, where probes would add to the load. A neighbor whose
+// Keepalives also wait in the receive queues of overloaded nodes, where pings would add to the load. A neighbor whose
 // gossip still arrives therefore does not count as silent. The stamps also show how long keepalives are queued, and a
 // node whose queue is long stretches its timeouts, like the local health multiplier of Lifeguard (arXiv:1707.00788).
 //
@@ -34,8 +35,8 @@ export interface MemberLink extends LinkedMember {
   confirmedAt: number;
   /** Time by which this node's stalls have advanced `confirmedAt` since the last confirmation, in milliseconds. */
   lostTime: number;
-  /** Time of the last probe, in milliseconds. */
-  probedAt: number;
+  /** Time of the last keepalive ping, in milliseconds. */
+  pingedAt: number;
   /** Time for which the last confirmation was queued, in milliseconds. */
   queuingDelay: number;
 }
@@ -62,9 +63,9 @@ export class MemberLinks {
   private readonly byEpoch = new Map<string, MemberLink>();
   /** Time of the next round of keepalives, in milliseconds. */
   private keepaliveAt: number;
-  /** Time without a confirmation after which a link is probed, in milliseconds. */
-  private readonly probeDelay: number;
-  private readonly probeInterval: number;
+  /** Time without a confirmation after which a link is pinged, in milliseconds. */
+  private readonly pingDelay: number;
+  private readonly pingInterval: number;
   /** The longest recent queuing delay on any link, in milliseconds. */
   private peakDelay = 0;
   /** Time from which the next keepalive on each link includes the wall clock. A new link has no entry. */
@@ -79,8 +80,8 @@ export class MemberLinks {
     private readonly onEnd: (link: MemberLink, end: LinkEnd) => void,
   ) {
     const { keepaliveInterval, linkTimeout } = context.settings;
-    this.probeDelay = Math.ceil(Math.min(1.25 * keepaliveInterval, 0.75 * linkTimeout));
-    this.probeInterval = Math.ceil((linkTimeout - this.probeDelay) / PROBES_PER_TIMEOUT);
+    this.pingDelay = Math.ceil(Math.min(1.25 * keepaliveInterval, 0.75 * linkTimeout));
+    this.pingInterval = Math.ceil((linkTimeout - this.pingDelay) / PINGS_PER_TIMEOUT);
     this.keepaliveAt = context.now + context.random.fork('keepalives').below(keepaliveInterval);
   }
 
@@ -88,7 +89,7 @@ export class MemberLinks {
     return this.byPeer.size;
   }
 
-  /** Number of links that have not already left a third of their probes unanswered. */
+  /** Number of links that have not already left a third of their pings unanswered. */
   get healthyCount(): number {
     let count = 0;
     for (const link of this.all) if (this.isHealthy(link)) count++;
@@ -102,7 +103,7 @@ export class MemberLinks {
   isHealthy(link: MemberLink): boolean {
     return (
       (this.context.now - this.silentSince(link)) / this.stretch <
-      this.probeDelay + (this.probeInterval * PROBES_PER_TIMEOUT) / 3
+      this.pingDelay + (this.pingInterval * PINGS_PER_TIMEOUT) / 3
     );
   }
 
@@ -147,7 +148,7 @@ export class MemberLinks {
     link.echoedTick = tick - age;
     if (stamp !== link.stamp) link.receivedTick = tick;
     link.stamp = stamp;
-    if (type === KeepaliveType.probe) this.send(link, KeepaliveType.plain);
+    if (type === KeepaliveType.ping) this.send(link, KeepaliveType.plain);
     this.table.onNeighborHash(link.peer, hash);
     return true;
   }
@@ -195,7 +196,7 @@ export class MemberLinks {
 
   /** Allows for the round trip that the first keepalive needs if the handshake has been very slow. */
   onEstablished(link: MemberLink, roundTrip: number): void {
-    if (roundTrip <= this.probeDelay) return;
+    if (roundTrip <= this.pingDelay) return;
     link.confirmedAt += roundTrip;
     this.sampleRoundTrip(link, roundTrip / STAMP_TICK_MS);
   }
@@ -205,7 +206,7 @@ export class MemberLinks {
    * the acceptance, so on a slow network the first keepalive cannot wait for the next round.
    */
   onAccepted(link: MemberLink, roundTrip: number): void {
-    if (roundTrip + this.context.settings.keepaliveInterval > this.probeDelay) this.send(link, KeepaliveType.plain);
+    if (roundTrip + this.context.settings.keepaliveInterval > this.pingDelay) this.send(link, KeepaliveType.plain);
   }
 
   /**
@@ -223,7 +224,7 @@ export class MemberLinks {
     }
   }
 
-  /** Sends the keepalives and probes that are due, and ends expired links. Returns the time of the next call. */
+  /** Sends the keepalives and pings that are due, and ends expired links. Returns the time of the next call. */
   poll(): number {
     const { now, settings } = this.context;
     const isKeepaliveDue = now >= this.keepaliveAt;
@@ -238,11 +239,11 @@ export class MemberLinks {
         this.onEnd(link, 'timeout');
         continue;
       }
-      if (now >= this.probeTimeOf(link)) {
-        link.probedAt = now;
-        this.send(link, KeepaliveType.probe);
+      if (now >= this.pingTimeOf(link)) {
+        link.pingedAt = now;
+        this.send(link, KeepaliveType.ping);
       } else if (isKeepaliveDue) this.send(link, KeepaliveType.plain, this.takeTime(link));
-      next = Math.min(next, expiresAt, this.probeTimeOf(link));
+      next = Math.min(next, expiresAt, this.pingTimeOf(link));
     }
     return next;
   }
@@ -255,9 +256,9 @@ export class MemberLinks {
     return Math.min(heardAt, confirmedAt + MAX_UNCONFIRMED_TIMEOUTS * linkTimeout);
   }
 
-  private probeTimeOf(link: MemberLink): number {
+  private pingTimeOf(link: MemberLink): number {
     const { stretch } = this;
-    return Math.max(this.silentSince(link) + stretch * this.probeDelay, link.probedAt + stretch * this.probeInterval);
+    return Math.max(this.silentSince(link) + stretch * this.pingDelay, link.pingedAt + stretch * this.pingInterval);
   }
 
   checkInvariants(): void {
@@ -275,7 +276,7 @@ function ticksBetween(earlier: number, later: number): number {
 }
 
 /**
- * Number of probes before a link times out. At 30% packet loss, a round trip fails with probability 0.51, and 24 in a
- * row fail with probability 10⁻⁷.
+ * Number of keepalive pings before a link times out. At 30% packet loss, a round trip fails with probability 0.51, and
+ * 24 in a row fail with probability 10⁻⁷.
  */
-const PROBES_PER_TIMEOUT = 24;
+const PINGS_PER_TIMEOUT = 24;

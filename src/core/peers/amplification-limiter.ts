@@ -180,7 +180,7 @@ export class AmplificationLimiter {
    * delivery to real peers.
    */
   isWorthTrying(peer: Peer): boolean {
-    return this.budgets.get(peer)?.awaitsAck !== true && this.sendBudgetFor(peer) >= MAX_PROBE_BYTES;
+    return this.budgets.get(peer)?.awaitsAck !== true && this.sendBudgetFor(peer) >= MAX_STATUS_PING_BYTES;
   }
 
   /**
@@ -246,10 +246,10 @@ export class AmplificationLimiter {
 }
 
 /**
- * Maximum size of a probe (a Status that lists one origin), in bytes. At this size, even the smallest reply adds more
- * to the amplification budget than the probe used.
+ * Maximum size of a Status ping (a Status that lists one origin), in bytes. At this size, even the smallest reply adds
+ * more to the amplification budget than the ping used.
  */
-export const MAX_PROBE_BYTES = 44;
+export const MAX_STATUS_PING_BYTES = 44;
 
 /** Maximum size of the first datagram to an address that was learned from another node, in bytes, including headers. */
 const GREETING_BYTES = 100;

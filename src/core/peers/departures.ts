@@ -6,7 +6,7 @@
 //   active     The node sends it rumors, searches and Statuses.
 //   suspected  Like active, but the node also polls the peer until any packet arrives.
 //   departed   The peer has finished its stop, or has ignored `MAX_POLLS` polls. `Peers` leaves it out of the list from
-//              which the protocols choose, until its next packet. All departed peers share one probe per period.
+//              which the protocols choose, until its next packet. All departed peers share one Status ping per period.
 //
 // Silence alone only raises a suspicion, because an idle peer may have nothing to send for hours.
 //
@@ -58,15 +58,15 @@ interface Watch {
 /** The failure detector for a node's discovered peers. Created with the first such peer. */
 export class Departures implements Timer {
   private readonly watches = new Map<Peer, Watch>();
-  /** The departed peers, in the order of their next probes. */
+  /** The departed peers, in the order of their next Status pings. */
   private readonly queue = new Set<Peer>();
-  /** The peer that has departed last, and the number of the probe that it gets next. */
-  private latest: { readonly peer: Peer; dueProbe: number; interval: number } | undefined;
-  private probeCount = 0;
-  /** Number of probes that `onMissed` has requested and that have not been sent yet. */
-  private requestedProbes = 0;
-  /** Earliest time for the next requested probe. */
-  private probeAt = 0;
+  /** The peer that has departed last, and the number of the ping that it gets next. */
+  private latest: { readonly peer: Peer; duePing: number; interval: number } | undefined;
+  private pingCount = 0;
+  /** Number of pings that `onMissed` has requested and that have not been sent yet. */
+  private requestedPings = 0;
+  /** Earliest time for the next requested ping. */
+  private pingAt = 0;
 
   constructor(
     private readonly context: Context,
@@ -132,29 +132,28 @@ export class Departures implements Timer {
 
   /**
    * Called when the departed peers miss a rumor or a flood. If anti-entropy is too rare to find the peers that are
-   * reachable again, each departed peer gets one probe. An idle node still sends nothing.
+   * reachable again, each departed peer gets one Status ping. An idle node still sends nothing.
    */
   onMissed(): void {
     const { antiEntropy } = this.settings;
     if (this.queue.size === 0 || (antiEntropy > 0 && antiEntropy <= MAX_SUFFICIENT_PERIOD_MS)) return;
-    this.requestedProbes = this.queue.size;
-    this.context.timers.armBy(this, Math.max(this.probeAt, this.context.now));
+    this.requestedPings = this.queue.size;
+    this.context.timers.armBy(this, Math.max(this.pingAt, this.context.now));
   }
 
-  /** Sends the probe of one anti-entropy period. */
-  probe(): void {
+  /** Sends the Status ping of one anti-entropy period. */
+  ping(): void {
     const { latest } = this;
-    this.probeCount++;
-    if (latest === undefined || latest.dueProbe > this.probeCount || !this.queue.has(latest.peer))
-      return this.probeNext();
-    // A node that restarts usually does so soon. The backoff leaves at least every second probe to the other peers.
+    this.pingCount++;
+    if (latest === undefined || latest.duePing > this.pingCount || !this.queue.has(latest.peer)) return this.pingNext();
+    // A node that restarts usually does so soon. The backoff leaves at least every second ping to the other peers.
     latest.interval *= 2;
-    latest.dueProbe = this.probeCount + latest.interval;
-    if (!this.host.poll(latest.peer)) this.probeNext();
+    latest.duePing = this.pingCount + latest.interval;
+    if (!this.host.poll(latest.peer)) this.pingNext();
   }
 
-  /** Probes the peer that has waited the longest. Spoofed addresses soon have no budget left, and are skipped. */
-  private probeNext(): void {
+  /** Pings the peer that has waited the longest. Spoofed addresses soon have no budget left, and are skipped. */
+  private pingNext(): void {
     for (let left = this.queue.size; left > 0; left--) {
       const peer = this.queue.values().next().value as Peer;
       this.queue.delete(peer);
@@ -186,13 +185,13 @@ export class Departures implements Timer {
       if (watch.forgetAt <= now && this.queue.has(peer)) this.table.remove(peer);
       else next = Math.min(next, this.dueAtOf(watch));
     }
-    this.requestedProbes = Math.min(this.requestedProbes, this.queue.size);
-    if (this.requestedProbes > 0 && this.probeAt <= now) {
-      this.requestedProbes--;
-      this.probeAt = now + MIN_POLL_INTERVAL_MS;
-      this.probeNext();
+    this.requestedPings = Math.min(this.requestedPings, this.queue.size);
+    if (this.requestedPings > 0 && this.pingAt <= now) {
+      this.requestedPings--;
+      this.pingAt = now + MIN_POLL_INTERVAL_MS;
+      this.pingNext();
     }
-    if (this.requestedProbes > 0) next = Math.min(next, this.probeAt);
+    if (this.requestedPings > 0) next = Math.min(next, this.pingAt);
     this.context.timers.arm(this, Math.max(next, now + MIN_SCAN_INTERVAL_MS));
   }
 
@@ -216,7 +215,7 @@ export class Departures implements Timer {
     this.context.timers.armBy(this, watch.forgetAt);
     if (this.queue.has(peer)) return;
     this.queue.add(peer);
-    this.latest = { peer, dueProbe: this.probeCount + 2, interval: 1 };
+    this.latest = { peer, duePing: this.pingCount + 2, interval: 1 };
     this.table.setDeparted(peer, true);
   }
 
@@ -256,7 +255,7 @@ export class Departures implements Timer {
     invariant(size === discoveredCount, 'exactly the discovered peers are watched', { size, discoveredCount });
     for (const [peer, watch] of this.watches) {
       const dueAt = this.dueAtOf(watch);
-      invariant(this.queue.has(peer) === this.table.isDeparted(peer), 'exactly the departed peers are probed', {
+      invariant(this.queue.has(peer) === this.table.isDeparted(peer), 'exactly the departed peers are pinged', {
         peer,
       });
       invariant(timerAt < NEVER || dueAt === NEVER, 'a peer that is due has a timer', { peer, dueAt });
@@ -275,7 +274,7 @@ const FORGET_DELAY_MS = 600_000;
  */
 const MAX_POLLS = 8;
 
-/** Minimum interval between two polls of one peer, and between two requested probes, in milliseconds. */
+/** Minimum interval between two polls of one peer, and between two requested pings, in milliseconds. */
 const MIN_POLL_INTERVAL_MS = 1_000;
 
 /** Maximum number of polls in one scan, so that the replies fit in the socket's receive buffer. */
@@ -287,5 +286,5 @@ const MIN_SCAN_INTERVAL_MS = 100;
 /** Limit of `Watch.idleFactor`. By default, an idle peer is polled at least every 11 minutes. */
 const MAX_IDLE_FACTOR = 64;
 
-/** Longest anti-entropy period that needs no additional probes, in milliseconds. It is the period of the course. */
+/** Longest anti-entropy period that needs no additional pings, in milliseconds. It is the period of the course. */
 const MAX_SUFFICIENT_PERIOD_MS = 10_000;

@@ -24,10 +24,10 @@ export const HandshakeFlag = {
   /** In a refusal: the sender has the name itself, or has a link to the member that has the name. */
   firsthand: 8,
   /** The request only asks which member is at an address. The reply has this flag too, and no link is opened. */
-  probe: 16,
-  /** In a probe from a neighbor: the recipient's advertised address does not lead to the recipient. */
+  addressCheck: 16,
+  /** In an address check from a neighbor: the recipient's advertised address does not lead to the recipient. */
   unreachable: 32,
-  /** In the reply to a probe: the probed address belongs to the sender's machine. */
+  /** In the reply to an address check: the checked address belongs to the sender's machine. */
   local: 64,
 } as const;
 
@@ -47,12 +47,12 @@ export interface Handshake {
   readonly flags: number;
   /** Addresses of other members in a redirect, or the address of the member that has the name in a refusal. */
   readonly referrals: readonly string[];
-  /** In a probe, the address to which the sender has sent it. */
+  /** In an address check, the address to which the sender has sent it. */
   readonly recipientAddress: string;
 }
 
-/** The values of `Keepalive.type`. A probe requests an immediate keepalive. */
-export const KeepaliveType = { plain: 0, probe: 1, close: 2 } as const;
+/** The values of `Keepalive.type`. A keepalive ping requests an immediate keepalive. */
+export const KeepaliveType = { plain: 0, ping: 1, close: 2 } as const;
 
 /** Shows that a link works in both directions, or closes it. The stamps are reduced modulo `SHORT_STAMP_RANGE`. */
 export interface Keepalive {

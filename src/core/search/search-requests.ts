@@ -8,7 +8,7 @@ import type { NodeComponents } from '../delivery/components.js';
 import type { Flooding } from '../flooding.js';
 import { fingerprint } from '../hashing/fingerprint.js';
 import { fromHex } from '../hashing/hash.js';
-import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
+import { MAX_STATUS_PING_BYTES } from '../peers/amplification-limiter.js';
 import { RateLimiter } from '../peers/rate-limiter.js';
 import type { PacketRouter, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
@@ -219,7 +219,9 @@ export class BudgetSplitter {
   send(request: SearchRequest, except: Peer | undefined): void {
     const { peers } = this.parts;
     peers.departures?.onMissed();
-    const others = [...peers.all].filter((peer) => peer !== except && peers.sendBudgetFor(peer) >= MAX_PROBE_BYTES);
+    const others = [...peers.all].filter(
+      (peer) => peer !== except && peers.sendBudgetFor(peer) >= MAX_STATUS_PING_BYTES,
+    );
     this.random ??= this.parts.context.random.fork('search');
     splitBudget(request.budget, others.length, this.random).forEach((share, at) => {
       if (share > 0) this.parts.context.outbox.send({ ...request, budget: share }, others[at] as Peer);

@@ -148,7 +148,10 @@ export class SearchManager implements Timer {
     } else {
       search.hasNextRound = false;
       search.dueAt = Number.POSITIVE_INFINITY;
-      this.flooding.start({ ...request, probesLinks: true }, { onDone: (count) => this.awaitResults(search, count) });
+      this.flooding.start(
+        { ...request, requiresTwoWayLinks: true },
+        { onDone: (count) => this.awaitResults(search, count) },
+      );
     }
   }
 

@@ -6,11 +6,11 @@
 // - The machine. The choice at startup is repeated when the interfaces change or the node gets its first remote seed or
 //   peer, and a host name in --advertise is resolved again.
 // - The neighbors. They report the source address that they observe if the published address does not work
-//   (core/membership/address-probes.ts).
+//   (core/membership/address-checks.ts).
 //
 // Invariant: the neighbors replace an address from --advertise only if it is a loopback address.
 
-import type { AddressReports } from '../../core/membership/address-probes.js';
+import type { AddressReports } from '../../core/membership/address-checks.js';
 import type { Membership } from '../../core/membership/membership.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { escapeName } from '../../text/escape-name.js';
@@ -25,7 +25,7 @@ import {
   resolveAdvertisedAddress,
   resolveHosts,
 } from './addresses/hosts.js';
-import type { AddressEnvironment } from './seed-prober.js';
+import type { AddressEnvironment } from './seed-checker.js';
 
 const CHECK_INTERVAL_MS = 1_000;
 /** Interval between lookups of a host name in --advertise, in milliseconds. */
@@ -183,7 +183,7 @@ class AddressMonitor {
   private followNeighbors(): void {
     const { bound, configured, sharedSeeds, report } = this.options;
     const { address, overlay } = this.membership;
-    const reports = overlay.probes.listReports();
+    const reports = overlay.addressChecks.listReports();
     const [first] = reports.observed;
     if (first === undefined) return;
     const published = parseAddress(address, 'bind');

@@ -1,7 +1,7 @@
 // Detects when an external node has opened its ports, by reading the operating system's socket table.
 //
 // The test must be passive. Binding the port could make the node's own bind fail, and a node would add the sender of a
-// probe datagram to its peers. The table comes from /proc on Linux, where netstat is often not installed, and from
+// test datagram to its peers. The table comes from /proc on Linux, where netstat is often not installed, and from
 // netstat on other systems.
 import { type ExecFileException, execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';

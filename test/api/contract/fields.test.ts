@@ -31,9 +31,9 @@ import {
   COMBINATIONS,
   EXAMPLES,
   type Example,
+  FOLLOW_UPS,
   IGNORED,
   IMPLIED,
-  PROBES,
   SETUPS,
   type Step,
   UNTESTED,
@@ -111,7 +111,7 @@ async function start(api: ReadonlyMap<string, RpcMethod>, [name, request, node =
   return result;
 }
 
-/** Runs one call between the setup and the probes. Returns everything that can be observed, or the refusal. */
+/** Runs one call between the setup and the follow-up calls. Returns everything that can be observed, or the refusal. */
 async function observe(method: string, { setup = 'plain', node }: Example, request: JsonValue) {
   const networks = new NetworkRegistry({ allowsPrograms: false, allowsStrategies: false, advice: '' });
   const api = createInProcessApi(networks);
@@ -133,7 +133,7 @@ async function observe(method: string, { setup = 'plain', node }: Example, reque
     const result = await run([method, request, node]);
     if (result.error !== '' && !result.error.startsWith('DEADLINE_EXCEEDED')) return { refusal: result.error };
     const results = [result];
-    for (const probe of PROBES) results.push(await run(probe));
+    for (const followUp of FOLLOW_UPS) results.push(await run(followUp));
     for (let count = 0; count < IDLE_ITERATIONS; count++) await new Promise(setImmediate);
     return { state: JSON.stringify(results, (key, value) => (VOLATILE_FIELDS.test(key) ? undefined : value)) };
   } finally {

@@ -245,9 +245,9 @@ describe('EmbeddedNode', () => {
   });
 
   test('EmbeddedNode.open rejects a public API address unless the insecure option is set, and releases the gossip port', async () => {
-    const probe = await startNode('probe');
-    const { gossipAddress } = probe;
-    await probe.close();
+    const placeholder = await startNode('placeholder');
+    const { gossipAddress } = placeholder;
+    await placeholder.close();
     expect((await rejectionOf(startNode('A', { gossipAddress, uiPort: 0, uiHost: '0.0.0.0' }))).reason).toBe(
       'INVALID_ADDRESS',
     );

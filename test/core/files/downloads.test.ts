@@ -332,7 +332,7 @@ describe('downloads', () => {
     expect([...harness.files.running]).toEqual([]);
   });
 
-  test('the reply to a probe goes to the probing download, although an older download needs the same block', () => {
+  test('the reply to a copy goes to the stalled download, although an older download needs the same block', () => {
     const { harness, bob, metahash } = startDownload(seededBytes(CHUNK_BYTES), ['Gone']);
     harness.holders = [
       { node: 'Silent', chunks: [1, 2, 3] },
@@ -345,9 +345,9 @@ describe('downloads', () => {
     harness.replyFrom(bob, bytesOfHash(longer), 'Silent');
     harness.takeRequests();
     const takeBobs = () => harness.takeRequests().filter(({ destination }) => destination === 'Bob');
-    let probe: DataRequest | undefined;
-    for (; probe === undefined && !download.hasEnded; [probe] = takeBobs()) harness.wait(10);
-    harness.replyFrom(bob, (probe as DataRequest).hashValue);
+    let copy: DataRequest | undefined;
+    for (; copy === undefined && !download.hasEnded; [copy] = takeBobs()) harness.wait(10);
+    harness.replyFrom(bob, (copy as DataRequest).hashValue);
     expect(takeBobs()).toHaveLength(2);
   });
 

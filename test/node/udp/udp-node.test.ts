@@ -150,9 +150,9 @@ describe('UdpNode', () => {
   });
 
   test("UdpNode ignores configured peers that are the node's own address", async () => {
-    const probe = await startUdpNode('probe');
-    const address = probe.info.gossipAddress;
-    probe.close();
+    const placeholder = await startUdpNode('placeholder');
+    const address = placeholder.info.gossipAddress;
+    placeholder.close();
     const port = address.split(':')[1];
     const node = await startUdpNode('A', {
       gossipAddress: `0.0.0.0:${port}`,
@@ -209,9 +209,9 @@ describe('UdpNode', () => {
   });
 
   test('UdpNode releases the socket and the data directory when startup fails', async () => {
-    const probe = await startUdpNode('probe');
-    const { gossipAddress } = probe.info;
-    probe.close();
+    const placeholder = await startUdpNode('placeholder');
+    const { gossipAddress } = placeholder.info;
+    placeholder.close();
     const data = newDirectory();
     await captureAsyncError(startUdpNode('A', { gossipAddress, directories: { data }, peers: ['[::1]:5000'] }));
     const node = await startUdpNode('A', { gossipAddress, directories: { data } });

@@ -33,8 +33,8 @@ def _resolve(host: str) -> set[str]:
     for family, kind, _, _, address in socket.getaddrinfo(host, 0, type=socket.SOCK_DGRAM):
         try:
             # Python cannot list the addresses of the interfaces, but only those addresses can be bound.
-            with socket.socket(family, kind) as probe:
-                probe.bind(address)
+            with socket.socket(family, kind) as test_socket:
+                test_socket.bind(address)
             addresses.add(LOCAL_HOST)
         except OSError:
             addresses.add(str(address[0]))

@@ -20,7 +20,7 @@ import {
   toStartRequest,
 } from './start.js';
 
-/** Maximum wait for a probe or a deletion. */
+/** Maximum wait for a liveness check or a deletion. */
 const CONTROL_TIMEOUT_MS = 5_000;
 /** Matches the environment variables that affect a server. */
 const SERVER_VARIABLE = /^(PEERSTER_(?!TEST_)|NODE_|TMPDIR$)/;

@@ -13,7 +13,7 @@ import {
   type Gap,
   MAX_CHEAP_STATUS_BYTES,
   maxStatusBytesFor,
-  probeUnvalidatedPeer,
+  pingUnvalidatedPeer,
   sendableRange,
 } from '../statuses.js';
 import { type VectorComparison } from '../vector-comparison.js';
@@ -228,7 +228,7 @@ export class CourseLink extends Link {
     const { origin } = this.queue.reduce(shorter);
     const missing = origin.get(this.nextIdOf(origin));
     this.clearQueue();
-    if (missing !== undefined) probeUnvalidatedPeer(this.parts, this.peer, missing, origin);
+    if (missing !== undefined) pingUnvalidatedPeer(this.parts, this.peer, missing, origin);
   }
 
   protected override onSent(origin: Origin, rumor: Rumor, now: number): number {

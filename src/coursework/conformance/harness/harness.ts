@@ -242,15 +242,15 @@ export abstract class Harness {
   }
 
   /**
-   * Calls `probe` after every event until it returns a value other than false or undefined.
+   * Calls `find` after every event until it returns a value other than false or undefined.
    *
-   * @returns The probe's value, or undefined if `ms` milliseconds pass first.
+   * @returns The value of `find`, or undefined if `ms` milliseconds pass first.
    * @throws InconclusiveError if the node exits or the run is aborted.
    */
-  async waitFor<T>(probe: () => T | false | undefined, ms = this.deadlines.reply): Promise<T | undefined> {
+  async waitFor<T>(find: () => T | false | undefined, ms = this.deadlines.reply): Promise<T | undefined> {
     const end = this.now + ms;
     for (;;) {
-      const found = probe();
+      const found = find();
       if (found !== undefined && found !== false) return found;
       const left = end - this.now;
       if (left <= 0) return undefined;
@@ -263,10 +263,10 @@ export abstract class Harness {
   async expect<T>(
     requirement: Requirement,
     expected: Expectation,
-    probe: () => T | false | undefined,
+    find: () => T | false | undefined,
     ms = this.deadlines.reply,
   ): Promise<T> {
-    const found = await this.waitFor(probe, ms);
+    const found = await this.waitFor(find, ms);
     if (found !== undefined) return found;
     const [description, packet] = typeof expected === 'string' ? [expected] : expected;
     const inTime = `${description} within ${ms} ms`;

@@ -2,7 +2,7 @@
 //
 // There is no proxy. Each node applies the faults to its own outbound links (see node/outbound-links.ts). The engine
 // stores every node's view of the network (names, neighbors and faults) and resends the view whenever it changes. A run
-// starts only after every node has received a probe from each of its neighbors.
+// starts only after every node has received a reachability check from each of its neighbors.
 
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
@@ -230,9 +230,9 @@ class AttachedInstance extends RemoteInstance {
   }
 }
 
-/** Maximum time for all neighbors to receive each other's probes, in milliseconds. */
+/** Maximum time for all neighbors to receive each other's reachability checks, in milliseconds. */
 const LINK_TIMEOUT_MS = 10_000;
-/** Interval between checks of whether neighbors have received each other's probes, in milliseconds. */
+/** Interval between checks of whether neighbors have received each other's reachability checks, in milliseconds. */
 const LINK_CHECK_INTERVAL_MS = 50;
 
 type LinkFaults = NonNullable<EngineOptions['linkFaults']>;
@@ -353,8 +353,8 @@ export class AttachedLinks implements SocketLinks {
   }
 
   /**
-   * Resolves when every node has received a probe from each of its neighbors. If a link does not work, throws
-   * INVALID_STATE with a suggested fix.
+   * Resolves when every node has received a reachability check from each of its neighbors. If a link does not work,
+   * throws INVALID_STATE with a suggested fix.
    */
   async awaitNeighbors(): Promise<void> {
     const deadline = performance.now() + LINK_TIMEOUT_MS;
@@ -373,8 +373,8 @@ export class AttachedLinks implements SocketLinks {
   }
 
   /**
-   * Returns whether the node has received a probe from each neighbor. Throws INVALID_STATE if the wrong node responded
-   * at a neighbor's address, or if this is the final check and a neighbor still has not responded.
+   * Returns whether the node has received a reachability check from each neighbor. Throws INVALID_STATE if the wrong
+   * node responded at a neighbor's address, or if this is the final check and a neighbor still has not responded.
    */
   private hasReachedAllNeighbors(node: number, state: NodeAttachment['state'], isLastTry: boolean): boolean {
     const { neighbors = [], unknownSenders = [] } = state ?? {};

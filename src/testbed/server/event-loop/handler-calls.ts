@@ -186,8 +186,8 @@ export class HandlerCalls {
   }
 
   private async isUnreachable(call: HandlerCall): Promise<boolean> {
-    const probe = { ...call, method: `/${NodeServiceDefinition.fullName}/GetNode`, request: new Uint8Array() };
-    return (await this.invoke(probe, new AbortController())).error !== undefined;
+    const getNodeCall = { ...call, method: `/${NodeServiceDefinition.fullName}/GetNode`, request: new Uint8Array() };
+    return (await this.invoke(getNodeCall, new AbortController())).error !== undefined;
   }
 
   private async awaitState(task: LoopTask, isAwaited: (state: NodeState) => boolean, timeoutMs: number): Promise<void> {

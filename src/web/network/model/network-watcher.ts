@@ -72,7 +72,7 @@ export class NetworkWatcher {
   /** Network time up to which the model is known to contain every event, in milliseconds. */
   private completeUntil = -1;
   // oxlint-disable-next-line no-unused-private-class-members -- The `??=` operator reads the field.
-  private probe: Promise<unknown> | undefined;
+  private backlogCheck: Promise<unknown> | undefined;
   /** Aborts the current watch. */
   private connection = new AbortController();
   private readonly rumors: RumorLoader;
@@ -110,12 +110,14 @@ export class NetworkWatcher {
   hasEventsUntil(time: number): boolean {
     const polledAt = fromDuration(this.model.info.value?.time);
     if (this.completeUntil < time && time <= polledAt)
-      this.probe ??= Promise.allSettled([this.probeBacklog(polledAt)]).then(() => (this.probe = undefined));
+      this.backlogCheck ??= Promise.allSettled([this.checkBacklog(polledAt)]).then(
+        () => (this.backlogCheck = undefined),
+      );
     return time <= this.completeUntil;
   }
 
   /** Opens a second watch at the current position. An empty backlog proves that no event up to `polledAt` is pending. */
-  private async probeBacklog(polledAt: number): Promise<void> {
+  private async checkBacklog(polledAt: number): Promise<void> {
     const call = new AbortController();
     const request = { network: this.network, resumeToken: this.resumeToken, fromBeginning: true };
     const signal = AbortSignal.any([this.stop, this.connection.signal, call.signal]);

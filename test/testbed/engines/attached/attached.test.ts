@@ -18,7 +18,7 @@ import {
 } from '../../../../src/testbed/engines/attached/attached-engine.js';
 import { AttachableNode, RunAttachment } from '../../../../src/testbed/engines/attached/node/attachable-node.js';
 import {
-  encodeProbe,
+  encodeReachabilityCheck,
   OutboundLinks,
   type ReportedDatagram,
   RunDatagramPrefix,
@@ -43,17 +43,17 @@ const TAGGED_HELLO = new RunDatagramPrefix('run').add(HELLO);
 let links: OutboundLinks;
 
 /**
- * Creates the links of node ann, whose only neighbor is bob. Returns the list of sent datagrams, excluding probe
- * requests.
+ * Creates the links of node ann, whose only neighbor is bob. Returns the list of sent datagrams, excluding reachability
+ * check requests.
  */
 function openAnnLinks(): Uint8Array[] {
   const sent: Uint8Array[] = [];
-  const probeRequest = encodeProbe({ kind: 'request', name: 'ann' }).toString();
+  const checkRequest = encodeReachabilityCheck({ kind: 'request', name: 'ann' }).toString();
   links = new OutboundLinks({
     run: 'run',
     name: 'ann',
     seed: 1,
-    send: (bytes) => void (bytes.toString() === probeRequest || sent.push(bytes)),
+    send: (bytes) => void (bytes.toString() === checkRequest || sent.push(bytes)),
   });
   onTestFinished(() => links.close());
   links.update({ names: ['ann', 'bob', 'eve'], neighbors: [{ name: 'bob', peer: BOB }], faults: [] });
@@ -72,11 +72,11 @@ test('OutboundLinks drops datagrams from non-neighbors and records their address
 test('OutboundLinks exchanges greeting packets with manually added peers and blocks traffic on a removed link', () => {
   const sent = openAnnLinks();
   links.send(HELLO, EVE);
-  expect(sent).toEqual([encodeProbe({ kind: 'greeting', name: 'ann' }), TAGGED_HELLO]);
+  expect(sent).toEqual([encodeReachabilityCheck({ kind: 'greeting', name: 'ann' }), TAGGED_HELLO]);
   // dan is not part of this run.
-  expect(links.receive(encodeProbe({ kind: 'greeting', name: 'dan' }), '10.0.0.4', 5_000)).toBeUndefined();
+  expect(links.receive(encodeReachabilityCheck({ kind: 'greeting', name: 'dan' }), '10.0.0.4', 5_000)).toBeUndefined();
   expect(links.receive(TAGGED_HELLO, '10.0.0.4', 5_000)).toBeUndefined();
-  expect(links.receive(encodeProbe({ kind: 'greeting', name: 'eve' }), '10.0.0.5', 5_000)).toBeUndefined();
+  expect(links.receive(encodeReachabilityCheck({ kind: 'greeting', name: 'eve' }), '10.0.0.5', 5_000)).toBeUndefined();
   expect(links.receive(TAGGED_HELLO, '10.0.0.5', 5_000)).toEqual(HELLO);
   links.update({ names: ['ann', 'bob', 'eve'], neighbors: [], faults: [] });
   sent.length = 0;
@@ -101,12 +101,12 @@ test('OutboundLinks delivers datagrams of the maximum size', () => {
   }
 });
 
-test("OutboundLinks answers a probe packet itself, without passing it to the node, and stores the neighbor's name", () => {
+test("OutboundLinks answers a reachability check without passing it to the node, and stores the neighbor's name", () => {
   const sent = openAnnLinks();
   expect(links.neighbors.map(({ reportedName }) => reportedName)).toEqual(['']);
-  expect(links.receive(encodeProbe({ kind: 'request', name: 'bob' }), '10.0.0.2', 5_000)).toBeUndefined();
+  expect(links.receive(encodeReachabilityCheck({ kind: 'request', name: 'bob' }), '10.0.0.2', 5_000)).toBeUndefined();
   expect(links.neighbors.map(({ reportedName }) => reportedName)).toEqual(['bob']);
-  expect(sent).toEqual([encodeProbe({ kind: 'response', name: 'ann' })]);
+  expect(sent).toEqual([encodeReachabilityCheck({ kind: 'response', name: 'ann' })]);
 });
 
 test('OutboundLinks adds and removes faults on each update and preserves the state of unchanged faults', async () => {

@@ -1,9 +1,9 @@
-// The outbound links of an attached node. The node applies the run's faults to the datagrams that it sends, probes its
-// neighbors to verify their addresses, and reports the sent datagrams to the testbed.
+// The outbound links of an attached node. The node applies the run's faults to the datagrams that it sends, checks that
+// its neighbors are reachable at their addresses, and reports the sent datagrams to the testbed.
 //
 // Two kinds of datagram exist only between attached nodes. Both start with a zero byte, which no gossip packet does:
 //
-// - A probe consists of the zero byte, a kind code and the sender's name.
+// - A reachability check consists of the zero byte, a kind code and the sender's name.
 // - A tagged datagram consists of an 8-byte run tag and a gossip packet. The tag keeps out the traffic of other runs.
 import { createHash } from 'node:crypto';
 import { formatAddress } from '../../../../core/protocol/address.js';
@@ -19,8 +19,8 @@ import { countMessagesInDatagram, datagramKind } from '../../../scenario/externa
 import { type ActiveFault, ActiveFaults } from '../../../scenario/faults/active-faults.js';
 import { LinkEmulator } from '../../sockets/proxy/link-emulator.js';
 
-/** Interval between probes of a neighbor that has not responded yet, in milliseconds. */
-const PROBE_INTERVAL_MS = 100;
+/** Interval between reachability checks of a neighbor that has not responded yet, in milliseconds. */
+const CHECK_INTERVAL_MS = 100;
 
 /** Maximum number of unknown sender addresses to keep for diagnostics. */
 const MAX_UNKNOWN_SENDERS = 8;
@@ -34,7 +34,7 @@ export interface AttachedNeighbor {
 interface Link extends AttachedNeighbor {
   /** The neighbor's node index in the network. */
   readonly index: number;
-  /** The name in the neighbor's most recent probe, or an empty string if no probe has arrived. */
+  /** The name in the neighbor's most recent reachability check, or an empty string if no check has arrived. */
   reportedName: string;
 }
 
@@ -87,7 +87,7 @@ export class OutboundLinks {
   /** JSON form of each active fault by fault ID, used to detect changes. */
   private readonly appliedFaults = new Map<string, string>();
   private readonly tag: RunDatagramPrefix;
-  private nextProbe: NodeJS.Timeout | undefined;
+  private nextCheck: NodeJS.Timeout | undefined;
 
   constructor(private readonly options: OutboundLinksOptions) {
     this.faults = new ActiveFaults(new Random(options.seed).fork('faults'));
@@ -119,7 +119,7 @@ export class OutboundLinks {
     this.index = this.names.indexOf(this.options.name);
     this.setNeighbors(neighbors);
     this.setFaults(faults);
-    this.probe();
+    this.checkReachability();
   }
 
   /** Sends a datagram to a peer. The datagram is dropped if the peer is a former neighbor. */
@@ -131,7 +131,7 @@ export class OutboundLinks {
     if (other === 'linked') return;
     if (other !== 'accepted') {
       this.addressStatus.set(address, 'greeted');
-      this.sendProbe('greeting', to);
+      this.sendCheck('greeting', to);
     }
     this.options.send(this.tag.add(bytes), to);
   }
@@ -142,15 +142,15 @@ export class OutboundLinks {
    */
   receive(bytes: Uint8Array, host: string, port: number): Uint8Array | undefined {
     const address = formatAddress({ host: canonicalHost(host), port });
-    const probe = decodeProbe(bytes);
-    // Respond to probes from non-neighbors too. If a sender was configured with a wrong address, the response lets it
+    const check = decodeReachabilityCheck(bytes);
+    // Respond to checks from non-neighbors too. If a sender was configured with a wrong address, the response lets it
     // report which node it actually reached.
-    if (probe?.kind === 'request') this.sendProbe('response', new UdpPeer(host, port, host));
+    if (check?.kind === 'request') this.sendCheck('response', new UdpPeer(host, port, host));
     const link = this.links.get(address);
-    if (link !== undefined && probe !== undefined) link.reportedName = probe.name;
-    const datagram = probe === undefined ? this.tag.remove(bytes) : undefined;
+    if (link !== undefined && check !== undefined) link.reportedName = check.name;
+    const datagram = check === undefined ? this.tag.remove(bytes) : undefined;
     if (link !== undefined) return datagram;
-    const isGreeting = probe?.kind === 'greeting' && this.names.includes(probe.name);
+    const isGreeting = check?.kind === 'greeting' && this.names.includes(check.name);
     const other = this.addressStatus.get(address);
     const isAccepted = other !== 'linked' && (isGreeting || (datagram !== undefined && other !== undefined));
     if (isAccepted) this.addressStatus.set(address, 'accepted');
@@ -158,7 +158,7 @@ export class OutboundLinks {
   }
 
   close(): void {
-    clearTimeout(this.nextProbe);
+    clearTimeout(this.nextCheck);
     this.emulator.stop();
   }
 
@@ -214,47 +214,47 @@ export class OutboundLinks {
     });
   }
 
-  /** Probes the neighbors that have not responded yet. Probes bypass the faults. */
-  private probe(): void {
-    clearTimeout(this.nextProbe);
+  /** Sends reachability checks to the neighbors that have not responded yet. The checks bypass the faults. */
+  private checkReachability(): void {
+    clearTimeout(this.nextCheck);
     const silent = [...this.links.values()].filter(({ reportedName }) => reportedName === '');
-    for (const { peer } of silent) this.sendProbe('request', peer);
-    if (silent.length > 0) this.nextProbe = setTimeout(() => this.probe(), PROBE_INTERVAL_MS).unref();
+    for (const { peer } of silent) this.sendCheck('request', peer);
+    if (silent.length > 0) this.nextCheck = setTimeout(() => this.checkReachability(), CHECK_INTERVAL_MS).unref();
   }
 
-  private sendProbe(kind: 'request' | 'response' | 'greeting', to: UdpPeer): void {
-    this.options.send(encodeProbe({ kind, name: this.options.name }), to);
+  private sendCheck(kind: 'request' | 'response' | 'greeting', to: UdpPeer): void {
+    this.options.send(encodeReachabilityCheck({ kind, name: this.options.name }), to);
   }
 }
 
-/** First byte of a probe. No gossip packet starts with this byte, so a node that is not attached drops probes. */
-const PROBE_PREFIX = 0;
-const PROBE_CODES = { request: 63, response: 33, greeting: 43 } as const;
+/** First byte of a reachability check. No gossip packet starts with it, so an unattached node drops the check. */
+const CHECK_PREFIX = 0;
+const CHECK_CODES = { request: 63, response: 33, greeting: 43 } as const;
 
 /**
  * A datagram that attached nodes use to check connectivity and exchange names. A `request` triggers a `response`. A
  * `greeting` tells the receiver that the sender has added it as a peer, even though the topology does not link them.
  */
-interface Probe {
-  readonly kind: keyof typeof PROBE_CODES;
+interface ReachabilityCheck {
+  readonly kind: keyof typeof CHECK_CODES;
   /** Name of the sending node. */
   readonly name: string;
 }
 
-export function encodeProbe({ kind, name }: Probe): Uint8Array {
-  return Uint8Array.from([PROBE_PREFIX, PROBE_CODES[kind], ...new TextEncoder().encode(name)]);
+export function encodeReachabilityCheck({ kind, name }: ReachabilityCheck): Uint8Array {
+  return Uint8Array.from([CHECK_PREFIX, CHECK_CODES[kind], ...new TextEncoder().encode(name)]);
 }
 
-/** Decodes a probe. Returns undefined if the datagram is not a probe. */
-function decodeProbe(bytes: Uint8Array): Probe | undefined {
-  if (bytes[0] !== PROBE_PREFIX) return undefined;
-  const kind = (Object.keys(PROBE_CODES) as Probe['kind'][]).find((each) => PROBE_CODES[each] === bytes[1]);
+/** Decodes a reachability check. Returns undefined if the datagram is not one. */
+function decodeReachabilityCheck(bytes: Uint8Array): ReachabilityCheck | undefined {
+  if (bytes[0] !== CHECK_PREFIX) return undefined;
+  const kind = (Object.keys(CHECK_CODES) as ReachabilityCheck['kind'][]).find((each) => CHECK_CODES[each] === bytes[1]);
   return kind && { kind, name: new TextDecoder().decode(bytes.subarray(2)) };
 }
 
 /**
  * First two bytes of a run tag. The first byte distinguishes a tag from a gossip packet, and the second distinguishes
- * it from a probe.
+ * it from a reachability check.
  */
 const TAG_PREFIX = [0, 82] as const;
 const TAG_BYTES = 8;

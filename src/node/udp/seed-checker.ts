@@ -1,8 +1,8 @@
-// Probes the seed addresses that no member publishes (J16 in docs/reference/protocol.md). Such an address may belong to
+// Checks the seed addresses that no member publishes (J16 in docs/reference/protocol.md). Such an address may belong to
 // a load balancer, which can introduce the nodes to each other in groups that never meet.
 //
 // Connection tracking sends all datagrams of a flow to one backend, and the keepalives of a link never let the flow
-// expire. Each probe therefore uses a new socket, and so a new source port.
+// expire. Each address check therefore uses a new socket, and so a new source port.
 
 import { createSocket, type Socket } from 'node:dgram';
 import type { Node } from '../../core/node.js';
@@ -15,15 +15,15 @@ import type { Address } from './addresses/address.js';
 import { UdpPeer } from './addresses/address-book.js';
 import type { SeedList } from './addresses/seeds.js';
 
-/** Interval between the first probes, in milliseconds. It grows by `BACKOFF_FACTOR` with each probe. */
+/** Interval between the first address checks, in milliseconds. It grows by `BACKOFF_FACTOR` with each check. */
 const MIN_INTERVAL_MS = 2_000;
 const BACKOFF_FACTOR = 1.25;
-/** Maximum interval between probes for a node without neighbors and for a node in a small cluster, in milliseconds. */
+/** Maximum interval between checks for a node without neighbors and for a node in a small cluster, in milliseconds. */
 const MAX_ALONE_INTERVAL_MS = 5_000;
 const MAX_INTERVAL_MS = 30_000;
-/** In a large cluster, all members together send one probe in this time, in milliseconds. */
+/** In a large cluster, all members together start one check in this time, in milliseconds. */
 const CLUSTER_INTERVAL_MS = 1_000;
-/** Time for which a probe's socket stays open, in milliseconds. It covers both halves of the slowest handshake. */
+/** Time for which a check's socket stays open, in milliseconds. It covers both halves of the slowest handshake. */
 const SOCKET_LIFETIME_MS = 10_000;
 
 /** The parts of a UDP node that the monitors of its addresses use. */
@@ -37,8 +37,8 @@ export interface AddressEnvironment {
   readonly report: DiagnosticReporter;
 }
 
-/** A seed, reached through a temporary socket. A suffix on the host gives each probe its own encrypted session. */
-export class ProbePeer extends UdpPeer {
+/** A seed, reached through a temporary socket. A suffix on the host gives each check its own encrypted session. */
+export class AddressCheckPeer extends UdpPeer {
   private isOpen = true;
 
   constructor(
@@ -60,28 +60,28 @@ export class ProbePeer extends UdpPeer {
   }
 }
 
-type Receiver = (bytes: Uint8Array, from: ProbePeer) => void;
+type Receiver = (bytes: Uint8Array, from: AddressCheckPeer) => void;
 
 /**
- * Probes one seed at a time until the node closes.
+ * Checks one seed at a time until the node closes.
  *
  * @param receive Passes a datagram to the node.
  * @returns The seed addresses at which another member has answered. The set is kept up to date.
  */
-export function probeSeeds(environment: AddressEnvironment, receive: Receiver): ReadonlySet<string> {
-  const prober = new SeedProber(environment, receive);
-  if (environment.seeds.names.length > 0) prober.start();
-  return prober.shared;
+export function checkSeeds(environment: AddressEnvironment, receive: Receiver): ReadonlySet<string> {
+  const checker = new SeedChecker(environment, receive);
+  if (environment.seeds.names.length > 0) checker.start();
+  return checker.shared;
 }
 
-class SeedProber {
+class SeedChecker {
   readonly shared = new Set<string>();
   /** The name of the member that last answered at each seed address. */
   private readonly responders = new Map<string, string>();
   private readonly warned = new Set<string>();
-  private readonly open = new Set<ProbePeer>();
+  private readonly open = new Set<AddressCheckPeer>();
   private count = 0;
-  private probedAt = Number.NEGATIVE_INFINITY;
+  private checkedAt = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly environment: AddressEnvironment,
@@ -104,7 +104,7 @@ class SeedProber {
     const members = membership.count('alive');
     const maxInterval = members > 1 ? Math.max(MAX_INTERVAL_MS, members * CLUSTER_INTERVAL_MS) : MAX_ALONE_INTERVAL_MS;
     const interval = Math.min(MIN_INTERVAL_MS * BACKOFF_FACTOR ** (this.count - 1), maxInterval);
-    if (control.clock.now() - this.probedAt < interval) return;
+    if (control.clock.now() - this.checkedAt < interval) return;
     const candidates = seeds.peers.filter((seed) => {
       const address = formatAddress(seed);
       return (
@@ -113,19 +113,19 @@ class SeedProber {
     });
     const seed = candidates[this.count % candidates.length];
     if (seed === undefined) return;
-    this.probedAt = control.clock.now();
+    this.checkedAt = control.clock.now();
     const [address, via] = [formatAddress(seed), this.openSocket(seed, ++this.count)];
-    step(() => membership.overlay.probeSeed(address, via, (reply) => this.onReply(address, reply)));
+    step(() => membership.overlay.checkSeed(address, via, (reply) => this.onReply(address, reply)));
   }
 
-  private openSocket(seed: UdpPeer, id: number): ProbePeer {
+  private openSocket(seed: UdpPeer, id: number): AddressCheckPeer {
     const { bound, report } = this.environment;
     const socket = createSocket(bound.family === 6 ? 'udp6' : 'udp4');
-    const peer = new ProbePeer(seed, id, socket);
+    const peer = new AddressCheckPeer(seed, id, socket);
     // A load balancer without source NAT may let the reply come from the member's own address.
     socket.on('message', (bytes) => this.receive(bytes, peer));
     socket.on('error', ({ message }) =>
-      report('info', `cannot probe a seed: ${message}`, { seed: formatAddress(seed) }),
+      report('info', `cannot check a seed: ${message}`, { seed: formatAddress(seed) }),
     );
     socket.bind(0, bound.host).unref();
     this.open.add(peer);
@@ -149,7 +149,7 @@ class SeedProber {
     this.warned.add(seed);
     report(
       'warn',
-      `seed ${seed} may be a load balancer: member ${escapeName(name)} answered there, but publishes ${escapeName(address)}; this node keeps probing the seed to find separate groups of members; set --join to the members' own addresses, for example with a headless Service`,
+      `seed ${seed} may be a load balancer: member ${escapeName(name)} answered there, but publishes ${escapeName(address)}; this node keeps checking the seed to find separate groups of members; set --join to the members' own addresses, for example with a headless Service`,
       { seed },
     );
   }

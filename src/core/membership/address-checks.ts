@@ -1,11 +1,11 @@
-// Address probes (J14 and J15 in docs/reference/protocol.md). A probe is a handshake that asks which member is at an
-// address, and opens no link.
+// Address checks (J14 and J15 in docs/reference/protocol.md). An address check is a handshake that asks which member is
+// at an address, and opens no link.
 //
 // A member cannot test its own published address, because the result depends on where the packet comes from. Its
-// neighbors test the address instead, if the member's packets arrive from a different one. A neighbor whose probe fails
+// neighbors test the address instead, if the member's packets arrive from a different one. A neighbor whose check fails
 // reports the source address that it observes. The member's host decides which address to publish.
 //
-// Invariant: a link whose source address equals the neighbor's published address causes no probes.
+// Invariant: a link whose source address equals the neighbor's published address causes no address checks.
 
 import type { Peer } from '../protocol/context.js';
 import { type Handshake, HandshakeFlag, HandshakeType } from '../protocol/link-packet.js';
@@ -24,8 +24,8 @@ const PASSED_CHECK_INTERVAL_MS = 300_000;
 /** Time for which a neighbor's report counts, in milliseconds. One repetition of the report may be lost. */
 const REPORT_EXPIRY_MS = 2.5 * FAILED_CHECK_INTERVAL_MS;
 
-/** Receives the reply to a probe, or undefined if the probe has timed out. */
-type ProbeListener = (reply: Handshake | undefined) => void;
+/** Receives the reply to an address check, or undefined if the check has timed out. */
+type AddressCheckListener = (reply: Handshake | undefined) => void;
 
 /** The neighbors' findings about this node's published address. */
 export interface AddressReports {
@@ -34,11 +34,11 @@ export interface AddressReports {
   readonly neighborCount: number;
 }
 
-/** Sends and answers probes. */
-export class AddressProbes {
-  /** Separate from the overlay's dialer, so that a probe never replaces a handshake with the same peer. */
+/** Sends and answers address checks. */
+export class AddressChecks {
+  /** Separate from the overlay's dialer, so that an address check never replaces a handshake with the same peer. */
   private readonly dialer: Dialer;
-  private readonly listeners = new Map<Contact, ProbeListener>();
+  private readonly listeners = new Map<Contact, AddressCheckListener>();
   /** The next check of each neighbor's published address. */
   private readonly checks = new WeakMap<MemberLink, { readonly address: string; dueAt: number }>();
   /** Each neighbor's latest report, with the address that this node published at the time. */
@@ -55,19 +55,19 @@ export class AddressProbes {
     this.dialer = new Dialer(context, stamps, host);
   }
 
-  isProbing(peer: Peer): boolean {
+  isChecking(peer: Peer): boolean {
     return this.dialer.find(peer) !== undefined;
   }
 
-  /** Starts a probe of `address`, whose packets are sent to `peer`. The next `poll` sends the first packet. */
-  start(peer: Peer, address: string, plan: Partial<DialPlan>, listener?: ProbeListener): void {
+  /** Starts a check of `address`, whose packets are sent to `peer`. The next `poll` sends the first packet. */
+  start(peer: Peer, address: string, plan: Partial<DialPlan>, listener?: AddressCheckListener): void {
     const contact = contactAt(address);
-    const flags = HandshakeFlag.probe | (plan.flags ?? 0);
+    const flags = HandshakeFlag.addressCheck | (plan.flags ?? 0);
     this.dialer.start(peer, { contact, redirects: 0, isUrgent: true, ...plan, flags });
     if (listener !== undefined) this.listeners.set(contact, listener);
   }
 
-  /** Answers a probe whose sender has proved its address. */
+  /** Answers an address check whose sender has proved its address. */
   answer({ epoch, flags, stamp, recipientAddress }: Handshake, from: Peer, offset: number): void {
     const { context, table } = this;
     const link = this.links.find(from);
@@ -78,15 +78,15 @@ export class AddressProbes {
         expiresAt: context.now + REPORT_EXPIRY_MS,
       });
     const local = table.connections.isLocal?.(recipientAddress) === true ? HandshakeFlag.local : 0;
-    const details = { flags: HandshakeFlag.probe | local };
+    const details = { flags: HandshakeFlag.addressCheck | local };
     context.outbox.send(this.host.introduce(HandshakeType.redirect, offset + this.stamps.tick, stamp, details), from);
   }
 
-  /** Processes a challenge or a decision. Returns whether the packet belongs to a probe. */
+  /** Processes a challenge or a decision. Returns whether the packet belongs to an address check. */
   onReply(packet: Handshake, from: Peer): boolean {
     const isChallenge = packet.type === HandshakeType.challenge;
     const dial =
-      isChallenge || (packet.flags & HandshakeFlag.probe) !== 0 ? this.dialer.match(packet, from) : undefined;
+      isChallenge || (packet.flags & HandshakeFlag.addressCheck) !== 0 ? this.dialer.match(packet, from) : undefined;
     if (dial === undefined) return false;
     if (isChallenge) this.dialer.onChallenge(dial, packet, from);
     else {
@@ -106,7 +106,7 @@ export class AddressProbes {
     return { observed, neighborCount: this.links.count };
   }
 
-  /** Starts the checks and sends the packets that are due. Returns the time at which a running probe needs a call. */
+  /** Starts the checks and sends the packets that are due. Returns the time at which a running check needs a call. */
   poll(): number {
     const { now } = this.context;
     this.dialer.expire();
@@ -124,7 +124,7 @@ export class AddressProbes {
     listener?.(reply);
   }
 
-  /** Probes a neighbor's published address if a check is due, and reports a failure to the neighbor. */
+  /** Checks a neighbor's published address if a check is due, and reports a failure to the neighbor. */
   private checkNeighbor(link: MemberLink): void {
     const { context, table } = this;
     const record = table.recordOf(link.epoch);
@@ -138,9 +138,9 @@ export class AddressProbes {
     }
     if (context.now < check.dueAt) return;
     const peer = address === table.self.address ? undefined : table.connections.open(address);
-    if (peer !== undefined && this.isProbing(peer)) return; // Several neighbors may publish the same address.
+    if (peer !== undefined && this.isChecking(peer)) return; // Several neighbors may publish the same address.
     check.dueAt = context.now + FAILED_CHECK_INTERVAL_MS;
-    const onResult: ProbeListener = (reply) => {
+    const onResult: AddressCheckListener = (reply) => {
       if (reply?.epoch === link.epoch) check.dueAt = context.now + PASSED_CHECK_INTERVAL_MS;
       else if (this.links.find(link.peer) === link && table.recordOf(link.epoch)?.address === address)
         this.start(link.peer, source, { flags: HandshakeFlag.unreachable });
