@@ -31,15 +31,15 @@ test('anti-entropy eventually contacts every peer', () => {
 
 test('anti-entropy adds jitter to its period so that nodes do not synchronize', () => {
   const node = new NodeHarness({ peers: [peer(1)], settings: { antiEntropy: 1_000, antiEntropyJitter: 0.5 } });
-  const gaps = new Set<number>();
+  const intervals = new Set<number>();
   for (let i = 0, last = 0; i < 50; i++) {
     node.wait(node.node.nextDeadline - node.now);
-    if (i > 0) gaps.add(node.now - last);
+    if (i > 0) intervals.add(node.now - last);
     last = node.now;
   }
-  expect(gaps.size).toBeGreaterThan(40);
-  expect(Math.min(...gaps)).toBeGreaterThanOrEqual(500);
-  expect(Math.max(...gaps)).toBeLessThanOrEqual(1_500);
+  expect(intervals.size).toBeGreaterThan(40);
+  expect(Math.min(...intervals)).toBeGreaterThanOrEqual(500);
+  expect(Math.max(...intervals)).toBeLessThanOrEqual(1_500);
 });
 
 test('a period of 0 disables anti-entropy', () => {

@@ -18,7 +18,7 @@ function nodeWithRumors(count: number, settings = {}): NodeHarness {
 
 const ids = (node: NodeHarness) => node.takeRumors().map((one) => one.rumor.id);
 
-describe.each(MODES)('repairing gaps in the $name mode', ({ Harness, rumorFrom, vector }) => {
+describe.each(MODES)('repairing missing ranges in the $name mode', ({ Harness, rumorFrom, vector }) => {
   /** Returns a node that has received `rumors` from `b` so long ago that they are no longer in transit to `a`. */
   function nodeWith(rumors: readonly Rumor[], settings = {}): NodeHarness {
     const node = new Harness({ peers: [b], settings: { coin: 0, ...settings } });
@@ -87,7 +87,7 @@ describe('sending to a course node under load', () => {
     expect(ids(node.receive(a, courseVector('Ann', 9)))).toEqual([12, 13, 14, 15, 16]);
   });
 
-  test("a node sends rumors that fill an earlier gap in a peer's sequence even if the send window is full", () => {
+  test("a node sends rumors that fill a peer's earlier missing range even if the send window is full", () => {
     const node = nodeWithRumors(20).receive(a, courseVector('Ann', 21));
     for (let id = 21; id <= 28; id++) node.receive(b, rumor('Ann', id, 'x'));
     expect(ids(node)).toEqual([21, 22, 23, 24, 25, 26, 27, 28]);

@@ -53,7 +53,7 @@ describe('new rumors', () => {
     expect(node.takeEvents('mongering')).toMatchObject([{ to: a, rumor: { origin: 'Me', id: 1 } }]);
   });
 
-  test('a buffered out-of-order rumor is forwarded once the gap is filled', () => {
+  test('a buffered out-of-order rumor is forwarded once the missing range is filled', () => {
     const node = new CourseHarness({ peers: [a, b] }).receive(a, rumor('Ann', 2, 'y'));
     expect(node.takeRumors()).toEqual([]);
     expect(rumorsOf(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(['Ann 1 to 2', 'Ann 2 to 2']);

@@ -38,7 +38,7 @@ describe('receiving a bundle', () => {
   describe.each(MODES)('in the $name mode', (mode) => {
     test.each([
       ['consecutive rumors', messages('Ann', 2, 3, 4)],
-      ['a duplicate and a gap', messages('Ann', 1, 2, 3, 3, 5, 6)],
+      ['a duplicate and a missing ID', messages('Ann', 1, 2, 3, 3, 5, 6)],
       ['a buffered rumor', messages('Ann', 2, 3, 4, 5, 6, 7, 8, 9)],
       ['several origins', [...messages('Ann', 2, 3), ...messages('Bob', 4, 1, 2, 3)]],
       ['a route rumor', [...messages('Ann', 2), routeRumor('Ann', 3), ...messages('Ann', 4, 5)]],

@@ -172,7 +172,7 @@ describe('the tree strategy', () => {
     expect(sentEntries(node.wait(300))).toEqual(['Ann 1 wanted from 2']);
   });
 
-  test('a node requests a lost rumor when a later rumor reveals the gap', () => {
+  test('a node requests a lost rumor when a later rumor reveals the missing range', () => {
     const node = treeNode(a, b)
       .receive(a, rumorFrom('Ann', 1, 'x'))
       .wait(1_000)

@@ -36,7 +36,7 @@ export function challengeStatusFor(parts: NodeComponents, peer: Peer): StatusCon
 }
 
 /** An origin on which a peer is behind, and the first ID that the peer is missing. */
-export interface Gap {
+export interface MissingRange {
   readonly origin: Origin;
   readonly from: number;
 }
@@ -76,11 +76,11 @@ export function describes({ wantedId, firstId, nextId }: HistoryRange, id: numbe
  * Tells a peer where this node's history continues, for origins whose next rumor this node cannot send (H1). If there
  * are too many origins for one packet, a random run of them is chosen.
  */
-export function offerHistory(parts: NodeComponents, gaps: readonly Gap[], peer: Peer): void {
+export function offerHistory(parts: NodeComponents, missing: readonly MissingRange[], peer: Peer): void {
   if (!parts.peers.hasCapability(peer, Capability.history)) return;
-  const first = gaps.length > MAX_HISTORY_RANGES ? parts.context.random.below(gaps.length) : 0;
-  const ranges = Array.from({ length: Math.min(gaps.length, MAX_HISTORY_RANGES) }, (_, step) => {
-    const { origin, from } = gaps[(first + step) % gaps.length] as Gap;
+  const first = missing.length > MAX_HISTORY_RANGES ? parts.context.random.below(missing.length) : 0;
+  const ranges = Array.from({ length: Math.min(missing.length, MAX_HISTORY_RANGES) }, (_, step) => {
+    const { origin, from } = missing[(first + step) % missing.length] as MissingRange;
     return describeHistory(parts, origin.name, from, peer);
   });
   sendHistory(parts, 'offer', ranges, peer);

@@ -8,7 +8,7 @@ import type { Origin } from '../rumors/origin.js';
 import { indexOfOriginAfter } from '../rumors/version-vector.js';
 import type { NodeComponents } from './components.js';
 import type { DeclinedOrigins } from './declined-origins.js';
-import { type Gap, sendableRange } from './statuses.js';
+import { type MissingRange, sendableRange } from './statuses.js';
 
 /** The differences between a peer's version vector and this node's version vector. */
 export class VectorComparison {
@@ -17,9 +17,9 @@ export class VectorComparison {
   /** For the slot of each listed origin, the peer's next ID. */
   readonly nextIds: (number | undefined)[] = [];
   /** The origins for which the peer is missing rumors. Origins that appear in the peer's Status come first. */
-  readonly behind: Gap[] = [];
+  readonly behind: MissingRange[] = [];
   /** The origins for which the peer is missing rumors that this node has discarded, or undefined if there are none. */
-  discarded: Gap[] | undefined = undefined;
+  discarded: MissingRange[] | undefined = undefined;
   /** Index in `behind` of the first origin that the Status does not list. */
   readonly unlistedFrom: number;
   /** Total number of rumors that the peer is missing. */

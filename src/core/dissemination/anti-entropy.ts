@@ -4,8 +4,8 @@
 // Once per period, a node sends a Status to a random peer. The Status contains the node's version vector, which lists
 // the next ID that the node expects from each origin. The peer resolves the differences in `Delivery.onStatus`: it
 // pushes the rumors that the node is missing, and pulls the rumors that it is missing itself by replying with its own
-// vector. Every rumor therefore reaches every connected node eventually, whatever gaps the dissemination strategy has
-// left. A large version vector is compared by fingerprints instead (reconciliation.ts).
+// vector. Every rumor therefore reaches every connected node eventually, whatever missing ranges the dissemination
+// strategy has left. A large version vector is compared by fingerprints instead (reconciliation.ts).
 
 import type { NodeComponents } from '../delivery/components.js';
 import type { Delivery } from '../delivery/delivery.js';

@@ -65,7 +65,10 @@ export class Mongering implements Dissemination {
     this.delivery.acknowledge(rumor, from, false);
   }
 
-  /** Flips a coin for each rumor that the Status acknowledges. `Delivery` also repairs the gaps that it reveals. */
+  /**
+   * Flips a coin for each rumor that the Status acknowledges. `Delivery` also repairs the missing ranges that it
+   * reveals.
+   */
   onStatus(status: Status, from: Peer): void {
     for (const rumor of this.delivery.onStatus(status, from)) this.flipCoin(rumor, from);
   }

@@ -241,7 +241,7 @@ async function createObservers(
     course: courseOfNetwork(scenario.programs),
     skipsTraffic: scenario.encrypted || scenario.membership !== undefined,
     usesMongering: areCourseStrategies,
-    // The tree strategy repairs gaps on its own schedule instead of responding to each Status.
+    // The tree strategy repairs missing ranges on its own schedule instead of responding to each Status.
     usesStatusExchange: areCourseStrategies || (!isTree && antiEntropy > 0),
     isVirtual: scenario.engine === 'emulated',
     hasStorage: scenario.storage !== undefined,

@@ -45,13 +45,13 @@ export interface Workload {
  */
 export function* publicationTimes({ process, start, end, messages }: Workload, random: Random): Generator<number> {
   const last = end ?? Number.POSITIVE_INFINITY;
-  let due = start + (process.kind === 'poisson' ? gap(process, random) : 0);
+  let due = start + (process.kind === 'poisson' ? nextInterval(process, random) : 0);
   for (let sent = 0; sent < (messages ?? Number.POSITIVE_INFINITY) && due <= last; ) {
     const burstSize =
       process.kind === 'burst' ? Math.min(process.messages, (messages ?? Number.POSITIVE_INFINITY) - sent) : 1;
     for (let at = 0; at < burstSize; at++) yield Math.round(due);
     sent += burstSize;
-    due += gap(process, random);
+    due += nextInterval(process, random);
   }
 }
 
@@ -71,7 +71,7 @@ export function estimateMessagesPerSender({ process, start, end, messages }: Wor
   return Math.min(messages ?? Number.POSITIVE_INFINITY, bursts * burst);
 }
 
-function gap({ kind, every }: ArrivalProcess, random: Random): number {
+function nextInterval({ kind, every }: ArrivalProcess, random: Random): number {
   return kind === 'poisson' ? (every * quantileAt(EXPONENTIAL_QUANTILES, random.next())) / 1_000 : every;
 }
 

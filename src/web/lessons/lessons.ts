@@ -139,7 +139,7 @@ timeline:
       isComplete: ({ model }) => isFullyDelivered(rumorFrom(model, 'west2'), model),
       conclude: () => ['Yes', 'The rumor reached every node.'],
     },
-    { caption: 'Neighbors compare their messages and fill in the gaps, so a partition only delays a rumor.' },
+    { caption: 'Neighbors compare their messages and send what is missing, so a partition only delays a rumor.' },
   ],
 };
 

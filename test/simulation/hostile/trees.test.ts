@@ -1,5 +1,5 @@
 // Checks that a neighbor that sends false tree entries cannot delay delivery under the `tree` strategy for longer than
-// anti-entropy needs to repair the gap.
+// anti-entropy needs to repair the missing range.
 
 import { describe, expect, test } from 'vitest';
 import {

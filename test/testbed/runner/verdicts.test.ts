@@ -33,7 +33,7 @@ import { read } from '../scenario/yaml/files.js';
 /** The bug of a program. Each bug shows itself within the first 4 s of a run. */
 type Bug = 'none' | 'exits' | 'drops messages' | 'sends nothing' | 'sends a malformed datagram' | 'sends late';
 
-/** Returns a stdio node that floods rumors and repairs gaps through anti-entropy. Only n1 may publish. */
+/** Returns a stdio node that floods rumors and repairs missing ranges through anti-entropy. Only n1 may publish. */
 function startProgram(bug: Bug): ProgramProcess {
   const texts: string[] = [];
   let [name, peers, actions] = ['', [] as readonly string[], [] as ProgramAction[]];

@@ -259,9 +259,11 @@ describe('publicationTimes', () => {
       const times = [
         ...publicationTimes(workload({ kind: 'poisson', every: 200 }, { messages: 20_000 }), new Random(seed)),
       ];
-      const gaps = times.map((time, at) => time - (times[at - 1] ?? 0));
-      const mean = gaps.reduce((sum, gap) => sum + gap, 0) / gaps.length;
-      const deviation = Math.sqrt(gaps.reduce((sum, gap) => sum + (gap - mean) ** 2, 0) / gaps.length);
+      const intervals = times.map((time, at) => time - (times[at - 1] ?? 0));
+      const mean = intervals.reduce((sum, interval) => sum + interval, 0) / intervals.length;
+      const deviation = Math.sqrt(
+        intervals.reduce((sum, interval) => sum + (interval - mean) ** 2, 0) / intervals.length,
+      );
       expect(Math.abs(mean - 200), replayHint(seed)).toBeLessThan(6);
       expect(Math.abs(deviation - 200), replayHint(seed)).toBeLessThan(8);
     },

@@ -89,7 +89,7 @@ test("a strategy that requires in-order delivery receives a publisher's rumors o
   ]);
 });
 
-test('a strategy that accepts rumors in any order receives each arriving rumor exactly once, even after a gap in the IDs', {
+test('a strategy that accepts rumors in any order receives each arriving rumor exactly once, even after a missing ID', {
   tags: ['slow'],
 }, async () => {
   const { report, given, logs, others, missing, obstacles } = await runStream(

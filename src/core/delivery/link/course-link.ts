@@ -1,8 +1,8 @@
 // The link to a node of the EPFL course (CS-438), or to a neighbor that has not announced its capabilities yet.
 //
-// At most `sendWindow` rumors are in flight, or twice as many to fill a gap. The origins of further rumors wait in a
-// queue. A Status is the only feedback. If none arrives while rumors are queued or the link is busy, the first rumor in
-// flight is sent again. See "Terms" in docs/design/link.md.
+// At most `sendWindow` rumors are in flight, or twice as many to fill a missing range. The origins of further rumors
+// wait in a queue. A Status is the only feedback. If none arrives while rumors are queued or the link is busy, the
+// first rumor in flight is sent again. See "Terms" in docs/design/link.md.
 
 import { RttEstimator } from '../../peers/meters.js';
 import { invariant } from '../../protocol/invariant.js';
@@ -10,14 +10,14 @@ import { type Rumor, routeRumor, type Status, type Want } from '../../protocol/p
 import { type Origin } from '../../rumors/origin.js';
 import {
   fullStatusFor,
-  type Gap,
   MAX_CHEAP_STATUS_BYTES,
+  type MissingRange,
   maxStatusBytesFor,
   pingUnvalidatedPeer,
   sendableRange,
 } from '../statuses.js';
 import { type VectorComparison } from '../vector-comparison.js';
-import { type Flight, type GapFilter, Link, type ProgressQuery } from './link.js';
+import { type Flight, Link, type MissingRangeFilter, type ProgressQuery } from './link.js';
 
 /** Sends rumors with a fixed window, using only the packets of the course. */
 export class CourseLink extends Link {
@@ -55,8 +55,8 @@ export class CourseLink extends Link {
     this.sendMissing();
   }
 
-  repair(comparison: VectorComparison, filter: GapFilter | undefined): boolean {
-    this.enqueueGaps(comparison, filter);
+  repair(comparison: VectorComparison, filter: MissingRangeFilter | undefined): boolean {
+    this.enqueueMissingRanges(comparison, filter);
     if (this.queue.length > 0) this.sendMissing();
     this.isCatchingUp &&= this.queue.length > 0;
     return this.queue.length > 0;
@@ -68,23 +68,23 @@ export class CourseLink extends Link {
    * If the queue is full, an origin that appears in the peer's Status evicts a random origin. Listed origins have
    * priority because the peer already tracks them, whereas it may have no room for new origins.
    */
-  private enqueueGaps(comparison: VectorComparison, filter: GapFilter | undefined): void {
+  private enqueueMissingRanges(comparison: VectorComparison, filter: MissingRangeFilter | undefined): void {
     const { listed, behind, unlistedFrom } = comparison;
     const { peers, context } = this.parts;
     const isRestricted = this.host.size > MAX_UNRESTRICTED_LINKS || peers.isUnvalidated(this.peer);
     const capacity = isRestricted ? MAX_BEHIND_ORIGINS_RESTRICTED : MAX_BEHIND_ORIGINS;
-    const enqueue = ({ origin, from }: Gap): void => {
+    const enqueue = ({ origin, from }: MissingRange): void => {
       if (filter?.isServed(origin, this.peer)) return;
       if (this.queue.length >= capacity && !this.flights.get(origin)?.isQueued)
         this.evict(context.random.below(this.queue.length));
       this.nextIds[origin.slot] = from;
       this.enqueueOrigin(origin, false);
     };
-    for (let at = 0; at < unlistedFrom; at++) enqueue(behind[at] as Gap);
+    for (let at = 0; at < unlistedFrom; at++) enqueue(behind[at] as MissingRange);
     const count = behind.length - unlistedFrom;
     const first = listed.length >= MIN_TRUNCATED_ENTRIES && count > 0 ? context.random.below(count) : 0;
     for (let step = 0; step < count && this.queue.length < capacity; step++)
-      enqueue(behind[unlistedFrom + ((first + step) % count)] as Gap);
+      enqueue(behind[unlistedFrom + ((first + step) % count)] as MissingRange);
   }
 
   /**
@@ -108,12 +108,14 @@ export class CourseLink extends Link {
     });
   }
 
-  /** Empties the send queue. The peer's next Status will reveal the gaps again. */
+  /** Empties the send queue. The peer's next Status will reveal the missing ranges again. */
   private clearQueue(): void {
     this.filterQueue(() => false);
   }
 
-  /** Removes the origin at a position from the send queue. The peer's next Status will reveal the gap again. */
+  /**
+   * Removes the origin at a position from the send queue. The peer's next Status will reveal its missing range again.
+   */
   private evict(position: number): void {
     const [flight] = this.queue.splice(position, 1) as [Flight];
     flight.isQueued = false;
@@ -163,7 +165,7 @@ export class CourseLink extends Link {
     for (let id = nextId; id < end; id++) {
       const sentAt = flight.sentAt(id);
       if (sentAt > lostBefore) continue;
-      if (sentAt === Number.NEGATIVE_INFINITY && !this.hasWindowSpace && !this.fillsGap(flight, id)) break;
+      if (sentAt === Number.NEGATIVE_INFINITY && !this.hasWindowSpace && !this.fillsMissingRange(flight, id)) break;
       if (this.isCatchingUp && !this.host.catchUp.isReady(now)) {
         this.isWaitingForPacer = true;
         break;
@@ -181,17 +183,18 @@ export class CourseLink extends Link {
 
   /**
    * Returns whether a missing rumor may be sent even though the send window is full. This is allowed if the rumor fills
-   * a gap, because the peer may be unable to accept any of the rumors in flight until the gap is filled.
+   * a missing range, because the peer may be unable to accept any of the rumors in flight until that range is filled.
    */
-  private fillsGap({ origin, inFlight }: Flight, id: number): boolean {
+  private fillsMissingRange({ origin, inFlight }: Flight, id: number): boolean {
     const nextId = this.nextIdOf(origin);
-    const isGap = id === nextId || id < (inFlight.at(-1)?.rumor.id ?? 0);
-    return isGap && this.hasUrgentSpace(nextId);
+    const blocksLaterRumors = id === nextId || id < (inFlight.at(-1)?.rumor.id ?? 0);
+    return blocksLaterRumors && this.hasUrgentSpace(nextId);
   }
 
   /**
-   * Returns whether the larger window for rumors that fill a gap has space. A quarter of this window is reserved for
-   * origins that the peer already has, because the peer may reject new origins if its origin table is full.
+   * Returns whether the larger window for rumors that fill a missing range has space. A quarter of this window is
+   * reserved for origins that the peer already has, because the peer may reject new origins if its origin table is
+   * full.
    */
   private hasUrgentSpace(nextId: number): boolean {
     return this.inFlightCount < this.parts.settings.sendWindow * (nextId > 1 ? 2 : 1.5);
@@ -330,10 +333,10 @@ export class CourseLink extends Link {
    * Returns whether an acknowledgment may be sent now. The rate limit prevents endless
    * exchanges of rumors and Statuses.
    *
-   * When a Go implementation receives a Status that shows a gap, it sends the missing rumor, and this node acknowledges
-   * that rumor with another Status. If two such exchanges with one peer overlap, every rumor keeps arriving twice,
-   * which is expensive with a large version vector. Skipping the acknowledgment of a duplicate ends one of the two
-   * exchanges.
+   * When a Go implementation receives a Status that shows a missing range, it sends the first missing rumor, and this
+   * node acknowledges that rumor with another Status. If two such exchanges with one peer overlap, every rumor keeps
+   * arriving twice, which is expensive with a large version vector. Skipping the acknowledgment of a duplicate ends one
+   * of the two exchanges.
    *
    * The longer interval `ackTimeout` applies in two cases in which the peer would never stop resending. In the first
    * case, the peer mistakes a truncated version vector for a complete one and resends the omitted origins. In the

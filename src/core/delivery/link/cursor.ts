@@ -95,7 +95,7 @@ export interface Span {
  *
  * - `push`: A new rumor cannot be sent at once. It needs no grant unless the neighbor has refused its origin.
  * - `relay`: A new rumor has arrived in another stream. The neighbor may have the rumor already, or fetch it elsewhere.
- * - `repair`: The neighbor's Status shows a gap.
+ * - `repair`: The neighbor's Status shows a missing range.
  *
  * Except for `push`, the origin may have to wait for a free cursor.
  */

@@ -125,7 +125,7 @@ const MAX_HOLDERS = 64;
 
 /**
  * Maximum number of times that a request for an origin's missing rumors is retried. After that, anti-entropy must
- * repair the gap.
+ * repair the missing range.
  */
 const MAX_RETRIES = 8;
 

@@ -285,7 +285,7 @@ const statusResponseCheck: Check = {
           () => peer.statuses(mark).length > 0,
           deadline,
         );
-        await harness.wait(STATUS_GAP_MS);
+        await harness.wait(STATUS_PAUSE_MS);
       }
     });
   },
@@ -301,7 +301,7 @@ const partlyBehindCheck: Check = {
     const a = harness.peer(0);
     const syncedPeers = new SyncedPeers(harness, status([want('Ann', 2), want('Bob', 2)]));
     for (const origin of ['Ann', 'Bob']) await harness.announceRoute(a, rumor(origin, 1, 'hello'));
-    await syncedPeers.waitUntilQuiet(STATUS_GAP_MS, harness.deadlines.reply);
+    await syncedPeers.waitUntilQuiet(STATUS_PAUSE_MS, harness.deadlines.reply);
     await tolerateSlowStart(harness, async () => {
       for (const [ahead, deadline] of createSeries(harness, ['Ann', 'Bob'])) {
         const mark = a.received.length;
@@ -309,7 +309,7 @@ const partlyBehindCheck: Check = {
         a.send(status(entries.map((entry) => (entry.identifier === ahead ? want(ahead, 3) : entry))));
         const expected = [`a Status that requests rumor 2 from ${ahead}`, syncedPeers.vector()] as const;
         await harness.expect('G11', expected, () => a.statuses(mark).length > 0, deadline);
-        await harness.wait(STATUS_GAP_MS);
+        await harness.wait(STATUS_PAUSE_MS);
       }
     });
   },
@@ -319,7 +319,7 @@ const partlyBehindCheck: Check = {
  * Pause between Status packets, in milliseconds. G15 lets a node wait 100 ms between two Status packets to the same
  * peer.
  */
-const STATUS_GAP_MS = 120;
+const STATUS_PAUSE_MS = 120;
 /** Number of Status packets that the G14 check sends. Each packet reports that the peer is in sync with the node. */
 const IN_SYNC_STATUS_COUNT = 8;
 
@@ -333,9 +333,9 @@ const inSyncCheck: Check = {
     const startedAt = harness.now;
     for (let i = 0; i < IN_SYNC_STATUS_COUNT; i++) {
       other.send(syncedPeers.vector());
-      await harness.wait(STATUS_GAP_MS / 3);
+      await harness.wait(STATUS_PAUSE_MS / 3);
     }
-    await harness.wait(STATUS_GAP_MS);
+    await harness.wait(STATUS_PAUSE_MS);
     const answers = other.statuses(mark).filter((reply) => getNextId(reply, 'Ann') === 4).length;
     if (answers > getMaxAntiEntropyStatuses(harness, startedAt))
       throw new ViolationError(

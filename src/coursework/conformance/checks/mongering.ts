@@ -31,7 +31,7 @@ const MAX_TRANSMISSIONS = 40;
  * Period of silence after which the next rumor is sent, in milliseconds. Without a pause, a concurrent node could handle
  * the next rumor before the last acknowledgment, which would then be out of sync.
  */
-const RUMOR_GAP_MS = 50;
+const RUMOR_PAUSE_MS = 50;
 
 /**
  * Parameters of the sequential test of the coin. After n flips, the coin is biased if the fraction of heads differs from
@@ -75,7 +75,7 @@ const coinFlipCheck: Check = {
     // copies count against too few heads, because the node may be slow.
     let promptHeads = 0;
     for (let flips = 1; flips <= COIN_TEST.maxFlips; flips++) {
-      if (await flip(RUMOR_GAP_MS)) promptHeads++;
+      if (await flip(RUMOR_PAUSE_MS)) promptHeads++;
       if (flips < COIN_TEST.minFlips) continue;
       const allHeads = countRumorsWithSeveralRecipients(harness);
       const deviation = Math.max(promptHeads / flips - 0.5, 0.5 - allHeads / flips);
@@ -151,7 +151,7 @@ const earlyFlipCheck: Check = {
         );
       const syncedPeers = new SyncedPeers(harness, withRumor);
       for (const peer of recipients()) peer.send(withRumor);
-      await syncedPeers.expectQuiet(RUMOR_GAP_MS);
+      await syncedPeers.expectQuiet(RUMOR_PAUSE_MS);
       vector = syncedPeers.vector();
     }
   },

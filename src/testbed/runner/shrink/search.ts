@@ -320,13 +320,13 @@ export function listEventTimes({ timeline, workload }: Scenario): readonly numbe
   return [...new Set([...steps, ...workload.map(({ start }) => start)])].toSorted((a, b) => a - b);
 }
 
-/** Returns the scenario with exactly `gap` milliseconds between consecutive event times. */
-function spaceEvenly(scenario: Scenario, gap: number): Scenario {
+/** Returns the scenario with exactly `interval` milliseconds between consecutive event times. */
+function spaceEvenly(scenario: Scenario, interval: number): Scenario {
   const times = listEventTimes(scenario);
   const last = times.at(-1);
   if (last === undefined) return scenario;
-  const end = gap * (times.length - 1);
-  return withTimes(scenario, (ms) => (ms > last ? ms - last + end : gap * times.findIndex((time) => time >= ms)));
+  const end = interval * (times.length - 1);
+  return withTimes(scenario, (ms) => (ms > last ? ms - last + end : interval * times.findIndex((time) => time >= ms)));
 }
 
 /**

@@ -246,9 +246,9 @@ const MAX_RANDOM_PICKS = 16;
  */
 function* planCrashes(churn: ChurnOf<'crashes'>, names: readonly string[], random: Random): Iterable<TimelineEntry> {
   const downUntil = new Float64Array(names.length);
-  const gaps = random.fork('gaps');
+  const intervals = random.fork('gaps');
   for (let time = churn.from, number = 1; ; number++) {
-    time += samplePoissonInterval(churn.every, gaps);
+    time += samplePoissonInterval(churn.every, intervals);
     const at = Math.ceil(time);
     if (at >= churn.until) return;
     const crashRandom = random.fork(`${number}`);
@@ -287,9 +287,9 @@ interface JoinedNode {
 function* planJoins(churn: ChurnOf<'joins'>, names: readonly string[], random: Random): Iterable<TimelineEntry> {
   let joined: JoinedNode[] = [];
   let number = 0;
-  const gaps = random.fork('gaps');
+  const intervals = random.fork('gaps');
   for (let time = churn.from; ; ) {
-    time += samplePoissonInterval(churn.every, gaps);
+    time += samplePoissonInterval(churn.every, intervals);
     const at = Math.ceil(time);
     if (at >= churn.until) return;
     joined = joined.filter(({ leavesAt }) => leavesAt > at);
