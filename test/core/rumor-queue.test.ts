@@ -1,4 +1,4 @@
-// Tests which origins of a link's queue get a cursor, and which rumors may overtake history (L14 in
+// Tests which origins of a link's queue get a cursor, and which rumors may overtake backfill (L14 in
 // docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
@@ -63,11 +63,11 @@ describe('RumorQueue', () => {
     expect(addMessage('Ann', 'repair')).toBe(true);
   });
 
-  test('keeps a long history in the order of the log although its origin has a new message', () => {
+  test('keeps a long backfill in the order of the log although its origin has a new message', () => {
     expect(openQueue({ Ann: 1_100 }).addMessage('Ann', 'push')).toBe(false);
   });
 
-  test('lets only a short history overtake other origins after the budget has been spent', () => {
+  test('lets only a short backfill overtake other origins after the budget has been spent', () => {
     const counts = { A: 1_000, B: 500, C: 270, D: 135, E: 70, F: 36, G: 100, H: 30 };
     const { addMessage } = openQueue(counts);
     expect(Object.keys(counts).filter((name) => !addMessage(name, 'push'))).toEqual(['G']);
@@ -129,7 +129,7 @@ test('RumorQueue does not queue a finished epoch again after an earlier epoch ha
     return parts.rumors.find(name) as Origin;
   }) as [Origin, ...Origin[]];
   const queue: RumorQueue = new RumorQueue(parts, DEFAULT_SETTINGS, (origin) => queue.remove(origin));
-  for (const origin of later) queue.open(origin, origin.nextId).isHistory = true;
+  for (const origin of later) queue.open(origin, origin.nextId).isBackfill = true;
   queue.add(first, 1, first.nextId, 'repair');
   expect(queue.cursors.has(first)).toBe(true);
   expect(later.filter((origin) => queue.hasUnsent(origin)).map(({ name }) => name)).toEqual([]);

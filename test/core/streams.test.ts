@@ -255,7 +255,7 @@ describe('the sender of a stream', () => {
     { count: 5_000, hasDisk: true, isOnDisk: true },
     { count: 2_000, hasDisk: true, isOnDisk: false },
     { count: 5_000, hasDisk: false, isOnDisk: false },
-  ])('marks only old history in a durable log as on disk (%o)', ({ count, hasDisk, isOnDisk }) => {
+  ])('marks only old backfill in a durable log as on disk (%o)', ({ count, hasDisk, isOnDisk }) => {
     const node = new NodeHarness({
       peers: [a],
       ...(hasDisk && { storage: new FakeDurableLog() }),
@@ -265,7 +265,7 @@ describe('the sender of a stream', () => {
     expect(entries.map((each) => each.isOnDisk === true)).toEqual([isOnDisk]);
   });
 
-  test('sends a new message before the history of another origin', () => {
+  test('sends a new message before the backfill of another origin', () => {
     const { node, number } = offerRumors();
     node.node.removePeer(a);
     const sent = report(node, number, entry(1));

@@ -138,7 +138,7 @@ export class EarlierRuns implements Timer {
       this.request('fetch', from);
   }
 
-  /** The earlier runs may be queued behind other history, so any rumor from before the start counts as progress. */
+  /** The earlier runs may be queued behind other backfill, so any rumor from before the start counts as progress. */
   onReceived({ origin, cluster }: Rumor): void {
     if (this.state !== 'waiting' || this.requestedAt === undefined) return;
     const { context, wallStartTime } = this.parts;

@@ -1,4 +1,4 @@
-// Tests that a new message does not wait behind the history of other origins (L14 in docs/reference/protocol.md).
+// Tests that a new message does not wait behind the backfill of other origins (L14 in docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
@@ -15,9 +15,9 @@ import { linksBetween } from '../../support/graphs.js';
 import { LinkRules } from '../../support/link-rules.js';
 
 interface Scenario {
-  /** Number of small messages from the publisher that the receiver misses after the history. */
+  /** Number of small messages from the publisher that the receiver misses after the backfill. */
   readonly missed: number;
-  /** Number of origins that are interleaved in the history. */
+  /** Number of origins that are interleaved in the backfill. */
   readonly origins?: number;
   /** The node that publishes the new messages. Without membership, node 1 relays the messages of node 0. */
   readonly publisher?: number;
@@ -26,8 +26,8 @@ interface Scenario {
 }
 
 const RECEIVER = 2;
-/** Number of 1,000-byte messages in the history, which takes more than 24 seconds at 1 Mbit/s. */
-const HISTORY_MESSAGES = 3_000;
+/** Number of 1,000-byte messages in the backfill, which takes more than 24 seconds at 1 Mbit/s. */
+const BACKFILL_MESSAGES = 3_000;
 const MAX_DELAY_MS = 2_000;
 
 /** Returns the time that new messages take to reach a node that catches up after a partition, in milliseconds. */
@@ -62,7 +62,7 @@ function measureDelay(mode: NodeMode, strategy: 'mongering' | 'tree', scenario: 
   const nameOf = (at: number): string => joinOrigin(`o${at % origins}`, epochOf(origin));
   for (const member of [0, 1])
     network.act(member, (node) => {
-      for (let at = 0; at < HISTORY_MESSAGES; at++)
+      for (let at = 0; at < BACKFILL_MESSAGES; at++)
         node.receive(rumor(nameOf(at), Math.floor(at / origins) + 1, 'x'.repeat(1_000)), node.neighbors.at(0) as Peer);
     });
   wait(2_000);
@@ -76,7 +76,7 @@ function measureDelay(mode: NodeMode, strategy: 'mongering' | 'tree', scenario: 
   const start = network.now;
   publish(burst);
   network.runUntil(() => network.nextId(RECEIVER, origin) === network.nextId(publisher, origin), 60_000);
-  expect(network.node(RECEIVER).log.end, 'the history is still being sent').toBeLessThan(HISTORY_MESSAGES);
+  expect(network.node(RECEIVER).log.end, 'the backfill is still being sent').toBeLessThan(BACKFILL_MESSAGES);
   return network.now - start;
 }
 
@@ -87,19 +87,19 @@ describe.each([
   ['a cluster with mongering', clusterMode('default'), 'mongering'],
   ['a cluster with a tree', clusterMode('default'), 'tree'],
 ] as const)('%s', (_name, mode, strategy) => {
-  test('a new message and one missed message overtake the history of another origin', { tags: ['slow'] }, () => {
+  test('a new message and one missed message overtake the backfill of another origin', { tags: ['slow'] }, () => {
     expect(measureDelay(mode, strategy, { missed: 1 })).toBeLessThanOrEqual(MAX_DELAY_MS);
   });
 
   test.each<[string, Scenario]>([
     ['500 missed messages', { missed: 500 }],
-    ['a history of 300 origins', { missed: 1, origins: 300 }],
-    ['a history of 50 long origins', { missed: 300, origins: 50 }],
+    ['a backfill of 300 origins', { missed: 1, origins: 300 }],
+    ['a backfill of 50 long origins', { missed: 300, origins: 50 }],
     ['a relay', { missed: 1, publisher: 0 }],
     ['a relayed burst', { missed: 1, publisher: 0, burst: 500 }],
     ['a relay and no missed message', { missed: 0, publisher: 0, origins: 50, burst: 20 }],
-  ])('a new message overtakes the history of other origins: %s', { tags: ['slow'] }, (_name, scenario) => {
-    // Between plain nodes, the history of 50 long origins delays the message by 2.4 s.
+  ])('a new message overtakes the backfill of other origins: %s', { tags: ['slow'] }, (_name, scenario) => {
+    // Between plain nodes, the backfill of 50 long origins delays the message by 2.4 s.
     const maxDelayMs = mode.kind === 'plain' ? 3_000 : MAX_DELAY_MS;
     expect(measureDelay(mode, strategy, scenario)).toBeLessThanOrEqual(maxDelayMs);
   });

@@ -1,4 +1,4 @@
-// Tests the order in which a joiner receives history, and how fast it gets past holes.
+// Tests the order in which a joiner receives backfill, and how fast it gets past holes.
 
 import { expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';

@@ -27,11 +27,11 @@ export class Cursor {
   isStream = false;
   /** Number of bytes sent since the cursor last yielded to the others. */
   runBytes = 0;
-  /** Whether the rumors are history, which needs a grant and normally follows the order of the log. */
-  isHistory = false;
-  /** Whether the cursor yields to new rumors. History does, unless it leads to a few new rumors of its own origin. */
+  /** Whether the rumors are backfill, which needs a grant and normally follows the order of the log. */
+  isBackfill = false;
+  /** Whether the cursor yields to new rumors. Backfill does, unless it leads to a few new rumors of its own origin. */
   isBackground = false;
-  /** The IDs of the history that may overtake other origins, because a new message of this origin follows them. */
+  /** The IDs of the backfill that may overtake other origins, because a new message of this origin follows them. */
   overtaking: IdRange | undefined = undefined;
   /** Log position of the first unsent rumor, or -1 if the rumor need not wait for its turn. */
   position = -1;

@@ -1,11 +1,11 @@
-// Decides which part of a node's history a neighbor receives next. See "Terms" in docs/design/link.md.
+// Decides which part of the backfill a neighbor receives next. See "Terms" in docs/design/link.md.
 //
-// Sending history origin by origin would read each page of the log once per origin, and a neighbor with a small log
-// would end up with old messages. History therefore goes out in slices of the log that fit in the cache. Within a
+// Sending backfill origin by origin would read each page of the log once per origin, and a neighbor with a small log
+// would end up with old messages. Backfill therefore goes out in slices of the log that fit in the cache. Within a
 // slice, each origin's rumors stay together, because runs are cheaper to acknowledge and to store.
 //
 // A new message can be delivered only after the earlier rumors of its origin. If these rumors are few, they overtake the
-// history of other origins. Each of them may cost a page read, so all origins of a link share one budget.
+// backfill of other origins. Each of them may cost a page read, so all origins of a link share one budget.
 
 import { lowerBound } from '../../collections.js';
 import type { IdRange } from '../../protocol/packet.js';
@@ -16,31 +16,33 @@ import type { RumorStore } from '../../rumors/rumor-store.js';
 export class LogOrder {
   private start = 0;
   private end = 0;
-  private readonly historyEnd: number;
+  private readonly backfillEnd: number;
   /** Moving average of the size of the sent rumors, in bytes. */
   private rumorBytes = INITIAL_RUMOR_BYTES;
-  /** Remaining budget for history that overtakes other origins, in rumors. */
+  /** Remaining budget for backfill that overtakes other origins, in rumors. */
   private overtakingBudget = OVERTAKING_BUDGET_IDS;
 
   constructor(private readonly rumors: RumorStore) {
-    this.historyEnd = rumors.log.next;
+    this.backfillEnd = rumors.log.next;
   }
 
-  /** Returns the log position of an origin's rumor, or -1 if the rumor is not part of the history. */
+  /** Returns the log position of an origin's rumor, or -1 if the rumor is not part of the backfill. */
   positionOf(origin: Origin, id: number): number {
     const position = origin.positionFrom(id);
-    return position < this.historyEnd ? position : -1;
+    return position < this.backfillEnd ? position : -1;
   }
 
-  /** Returns whether a range that starts in the history reaches a new message soon enough to overtake other origins. */
+  /**
+   * Returns whether a range that starts in the backfill reaches a new message soon enough to overtake other origins.
+   */
   mayOvertake(origin: Origin, from: number, to: number): boolean {
-    // An origin may take only half of the budget, so that the rest remains for origins with less history.
+    // An origin may take only half of the budget, so that the rest remains for origins with less backfill.
     const maxIds = Math.max(MAX_SHORT_RANGE_IDS, Math.floor(this.overtakingBudget / 2));
     const position = origin.positionFrom(Math.min(to - 1, from + maxIds));
-    return position >= this.historyEnd && Number.isFinite(position);
+    return position >= this.backfillEnd && Number.isFinite(position);
   }
 
-  /** Charges the history of a range to the budget, and returns its IDs. The caller must check `mayOvertake` first. */
+  /** Charges the backfill of a range to the budget, and returns its IDs. The caller must check `mayOvertake` first. */
   overtake(origin: Origin, from: number, to: number): IdRange {
     const firstNewId = lowerBound(from, to, (id) => this.positionOf(origin, id) >= 0);
     this.overtakingBudget -= firstNewId - from;
@@ -51,7 +53,7 @@ export class LogOrder {
     return position < this.end;
   }
 
-  /** Returns whether the slice has moved past a position of the history. */
+  /** Returns whether the slice has moved past a position of the backfill. */
   hasPassed(position: number): boolean {
     return position >= 0 && position < this.start;
   }
@@ -63,7 +65,7 @@ export class LogOrder {
 
   /** Returns how far this node may run ahead of another node that is supplying the rumor at `position`. */
   leadOver(position: number): number {
-    return position + Math.floor((this.historyEnd - position) * MAX_LEAD_FRACTION);
+    return position + Math.floor((this.backfillEnd - position) * MAX_LEAD_FRACTION);
   }
 
   onSent(bytes: number): void {
@@ -77,9 +79,9 @@ export class LogOrder {
    */
   advance(positions: readonly number[]): void {
     const first = Math.min(...positions.filter((position) => position >= 0));
-    if (first >= this.historyEnd || (first >= this.start && first < this.end)) return;
+    if (first >= this.backfillEnd || (first >= this.start && first < this.end)) return;
     this.start = first;
-    this.end = first + Math.ceil(Math.min(this.maxLength, (this.historyEnd - first) * MAX_REMAINDER_FRACTION));
+    this.end = first + Math.ceil(Math.min(this.maxLength, (this.backfillEnd - first) * MAX_REMAINDER_FRACTION));
   }
 
   private get maxLength(): number {
@@ -97,7 +99,11 @@ const SAMPLE_WEIGHT = 1 / 16;
 const MAX_SLICE_BYTES = 1_048_576;
 /** Fraction of the cache that a slice may take. The rest serves retransmissions and other readers. */
 const MAX_CACHE_FRACTION = 1 / 8;
-/** Fraction of the remaining history that a slice may take, so that the order is most exact for the newest messages. */
+/**
+ * Fraction of the remaining backfill that a slice may take, so that the order is most exact for the newest messages.
+ */
 const MAX_REMAINDER_FRACTION = 1 / 16;
-/** Fraction of the remaining history that several nodes may send in parallel. The newest messages still arrive last. */
+/**
+ * Fraction of the remaining backfill that several nodes may send in parallel. The newest messages still arrive last.
+ */
 const MAX_LEAD_FRACTION = 1 / 2;

@@ -38,7 +38,7 @@ const MIN_PAUSE_MS = 25;
  * Size of one origin's new rumors after which the next origin goes first. Short runs would fragment the neighbor's log.
  */
 const MAX_RUN_BYTES = 65_536;
-/** Number of bytes of new rumors that may overtake each byte of waiting history. */
+/** Number of bytes of new rumors that may overtake each byte of waiting backfill. */
 const FRESH_WEIGHT = 3;
 /** Number of origins of one priority that may wait for the disk before a flush stops trying others. */
 const MAX_LOADING_SENDERS = 16;
@@ -78,8 +78,8 @@ export class RumorSequence {
   /** The senders whose next rumor is being read from disk. The link clears the set before each flush. */
   readonly loading = new Set<Cursor | RumorRequest>();
   private readonly requests = new Map<Origin, RumorRequest>();
-  /** Number of bytes by which history has fallen short of its share of the window. */
-  private historyDeficit = 0;
+  /** Number of bytes by which backfill has fallen short of its share of the window. */
+  private backfillDeficit = 0;
   /** The spans that the next checkpoint must list. */
   private unlisted: Span[] = [];
 
@@ -111,20 +111,20 @@ export class RumorSequence {
   // Sending.
 
   /**
-   * Gives one turn to the most urgent rumors: new rumors, then requested rumors, then history. Returns false if nothing
-   * can be sent.
+   * Gives one turn to the most urgent rumors: new rumors, then requested rumors, then backfill. Returns false if
+   * nothing can be sent.
    */
   sendTurn(): boolean {
     const { queue, loading, window } = this;
     const fresh = findReady(queue.fresh, loading);
     const old = findReady(this.requests.values(), loading) ?? findReady(queue.background, loading);
-    const next = this.historyDeficit >= TURN_BYTES ? (old ?? fresh) : (fresh ?? old);
+    const next = this.backfillDeficit >= TURN_BYTES ? (old ?? fresh) : (fresh ?? old);
     if (next === undefined) return false;
     const before = window.usedBytes;
     if (!(next instanceof Cursor ? this.sendGranted(next) : this.sendRequested(next))) loading.add(next);
     const bytes = window.usedBytes - before;
     if (old !== undefined)
-      this.historyDeficit = Math.max(0, this.historyDeficit + (next === old ? -bytes : bytes / FRESH_WEIGHT));
+      this.backfillDeficit = Math.max(0, this.backfillDeficit + (next === old ? -bytes : bytes / FRESH_WEIGHT));
     return true;
   }
 
@@ -179,7 +179,7 @@ export class RumorSequence {
     outbox.send(rumor, peer);
     if (outbox.wants('mongering')) outbox.emit({ kind: 'mongering', rumor, to: peer });
     this.record(cursor, rumor.id, bytes, now);
-    if (cursor.isHistory) this.queue.onHistorySent(cursor, bytes);
+    if (cursor.isBackfill) this.queue.onBackfillSent(cursor, bytes);
     this.window.onSent(bytes);
   }
 
@@ -207,7 +207,7 @@ export class RumorSequence {
     const cursor = this.queue.open(origin, peerNextId);
     if (cursor.isDone) {
       cursor.progressAt = this.parts.context.now;
-      cursor.isStream = cursor.isHistory = false;
+      cursor.isStream = cursor.isBackfill = false;
     }
     for (const sent of unlisted) {
       const { id } = sent.rumor;
@@ -308,7 +308,7 @@ export class RumorSequence {
     const { origin, peerNextId } = cursor;
     if (nextId !== peerNextId || this.queue.isAhead(cursor)) cursor.progressAt = now;
     // The neighbor is missing more than the rumors that this link has just sent.
-    if (nextId < peerNextId - (cursor.isStream ? 0 : MAX_UNGRANTED_IDS)) cursor.isHistory = cursor.isStream = true;
+    if (nextId < peerNextId - (cursor.isStream ? 0 : MAX_UNGRANTED_IDS)) cursor.isBackfill = cursor.isStream = true;
     if (nextId > peerNextId) cursor.failures = 0;
     if (nextId > peerNextId && !isRefused) cursor.pauses = 0;
     cursor.peerNextId = nextId;
@@ -323,7 +323,7 @@ export class RumorSequence {
     if (nextId < sendable.from || (!cursor.isDone && now - cursor.progressAt > this.link.stallTimeout))
       return this.removeCursor(origin);
     // A cursor that has only asked about rumors in flight needed no grant, so a refusal must not delay the next burst.
-    const neededGrant = cursor.isHistory || cursor.hasSent || !cursor.isDone;
+    const neededGrant = cursor.isBackfill || cursor.hasSent || !cursor.isDone;
     if ((isRefused && neededGrant) || cursor.failures >= MAX_QUICK_RETRIES) this.pause(cursor);
     else if (!isRefused) {
       cursor.grantedUntil = now + this.link.ackTimeout + this.parts.peers.lagOf(this.link.peer);
