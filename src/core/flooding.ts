@@ -283,7 +283,7 @@ export class Flooding implements Timer {
       this.schedule(from, wait, Math.max(delay, QUERY_TIMEOUTS.min * settings.ackTimeout));
   }
 
-  /** Reports the state of a flood to a neighbor that has offered its request with the given hop limit. */
+  /** Reports the state of a flood to a neighbor that has sent its request with the given hop limit. */
   private respond(flood: Flood, hopLimit: number, to: Peer): void {
     const { outbox, name } = this.parts.context;
     const { request, upstream, downstream, waits, resultCount } = flood;
@@ -392,7 +392,7 @@ export class Flooding implements Timer {
     return flood;
   }
 
-  /** Offers a request to all neighbors except the upstream neighbor, and starts to wait for them. */
+  /** Sends a request to all neighbors except the upstream neighbor, and starts to wait for them. */
   private forward(flood: Flood): void {
     const { context, peers, settings } = this.parts;
     const { hopLimit, requiresTwoWayLinks } = flood.request;

@@ -246,7 +246,7 @@ export class NodeHarness {
     return value;
   }
 
-  /** Returns whether an origin has been replaced by a tombstone, by offering its first rumor again. */
+  /** Returns whether an origin has been replaced by a tombstone, by sending its first rumor again. */
   hasRemoved(origin: string, from: Peer): boolean {
     const events = this.clear().receive(from, routeRumor(origin, 1)).takeEvents('dropped');
     return events.some(({ reason }) => reason === 'duplicate');

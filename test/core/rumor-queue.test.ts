@@ -73,7 +73,7 @@ describe('RumorQueue', () => {
     expect(Object.keys(counts).filter((name) => !addMessage(name, 'push'))).toEqual(['G']);
   });
 
-  test('offers only stored rumors to a neighbor that was ahead and has lost its data', () => {
+  test('queues only stored rumors to a neighbor that was ahead and has lost its data', () => {
     const { queue, origins } = openEpochs(() => 'Ann');
     const cursor = queue.open(origins[0] as Origin, 10);
     queue.add(cursor.origin, 1, 2, 'repair');

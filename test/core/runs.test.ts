@@ -57,16 +57,16 @@ describe('receiving a bundle', () => {
     expect(ids).toEqual([1, 2, 3, 4]);
   });
 
-  test('the tree strategy offers a run to a child once', () => {
+  test('the tree strategy passes a run to the link of a child once', () => {
     const entry = { origin: 'Ann', nextId: 2, age: 0, hops: 0 };
     const harness = new NodeHarness({ peers: [a, b] })
       .receive(a, treeStatus([]), ...messages('Ann', 1))
       .receive(b, treeStatus([{ ...entry, isWanted: true }]))
       .clear();
-    const offer = vi.spyOn(Delivery.prototype, 'offer');
+    const trySend = vi.spyOn(Delivery.prototype, 'trySend');
     harness.run((node) => node.receiveBundle(messages('Ann', 2, 3, 4), a, 100));
-    expect(offer).toHaveBeenCalledTimes(1);
-    offer.mockRestore();
+    expect(trySend).toHaveBeenCalledTimes(1);
+    trySend.mockRestore();
     expect(harness.takeRumors()).toEqual(messages('Ann', 2, 3, 4).map((each) => ({ rumor: each, to: b })));
   });
 });

@@ -134,8 +134,8 @@ describe('the receiver of a stream', () => {
 });
 
 describe('the sender of a stream', () => {
-  /** Returns a node that has offered 100 rumors of 1 kB to `b`, and the checkpoint with the offer. */
-  function offerRumors() {
+  /** Returns a node that has queued 100 rumors of 1 kB for `b`, and the checkpoint that asks for the grant. */
+  function queueRumors() {
     const rumors = Array.from({ length: 100 }, (_, index) => rumorFrom('Ann', index + 1, 'x'.repeat(1_000)));
     const node = new NodeHarness({ peers: [a] }).receive(a, ...rumors);
     const sent = node.wait(1_000).meet(b).clear().receive(b, vector()).takeSent();
@@ -155,19 +155,19 @@ describe('the sender of a stream', () => {
   }
 
   test('waits for a grant, and then sends the initial window from the ID that the neighbor wants', () => {
-    const { node, sent, number } = offerRumors();
+    const { node, sent, number } = queueRumors();
     expect(idsOf(sent)).toEqual([]);
     expect(idsOf(report(node, number, entry(41)))).toEqual(Array.from({ length: 11 }, (_, index) => 41 + index));
   });
 
   test('sends nothing after a refusal or a report that matches no checkpoint', () => {
-    const { node, number } = offerRumors();
+    const { node, number } = queueRumors();
     expect(idsOf(report(node, number + 1, entry(1)))).toEqual([]);
     expect(idsOf(report(node, number, { ...entry(1), isRefused: true }))).toEqual([]);
   });
 
   test('resends a rumor once although a report lists it many times', () => {
-    const { node, number } = offerRumors();
+    const { node, number } = queueRumors();
     const sent = [...report(node, number, entry(1)), ...node.wait(5).takeSent()];
     const answer = entry(2, ...Array.from({ length: 50 }, () => [2, 3] as const));
     const resent: number[] = [];
@@ -177,7 +177,7 @@ describe('the sender of a stream', () => {
   });
 
   test('frees the window of an origin that the neighbor declines while its rumors are in flight', () => {
-    const { node, number } = offerRumors();
+    const { node, number } = queueRumors();
     report(node, number, entry(1));
     node.receive(b, { ...vector('Ann', DECLINED_ID), scope: LISTED_ORIGINS }).wait(5);
     expect(idsOf(node.clear().publish('x'.repeat(1_000), 'y'.repeat(1_000)).takeSent())).toEqual([1, 2]);
@@ -266,7 +266,7 @@ describe('the sender of a stream', () => {
   });
 
   test('sends a new message before the backfill of another origin', () => {
-    const { node, number } = offerRumors();
+    const { node, number } = queueRumors();
     node.node.removePeer(a);
     const sent = report(node, number, entry(1));
     node.publish('fills the window'.padEnd(1_000)).clear();
@@ -284,7 +284,7 @@ describe('the sender of a stream', () => {
   });
 
   test('asks again before it acts on a Status that contradicts a report', () => {
-    const { node, number } = offerRumors();
+    const { node, number } = queueRumors();
     report(node, number, entry(101));
     const sent = node.wait(50).clear().receive(b, vector()).takeSent();
     expect(idsOf(sent)).toEqual([]);
@@ -292,7 +292,7 @@ describe('the sender of a stream', () => {
   });
 
   test('repairs a loss quickly again after a neighbor has paused for 20 s', () => {
-    const { node, number } = offerRumors();
+    const { node, number } = queueRumors();
     const checkpoints = node.wait(20_000).takePackets('checkpoint');
     report(node, number, entry(101));
     for (const { packet } of checkpoints)
@@ -304,7 +304,7 @@ describe('the sender of a stream', () => {
   });
 
   test('asks a neighbor that never answers about once per second, and stops after 30 s', () => {
-    const { node } = offerRumors();
+    const { node } = queueRumors();
     expect(node.wait(30_000).takePackets('checkpoint').length).toBeLessThan(35);
     expect(node.wait(60_000).takePackets('checkpoint')).toEqual([]);
   });

@@ -250,22 +250,23 @@ describe('a publisher that is a neighbor', () => {
   const [publisher, relay] = [a, b];
 
   /**
-   * Offers 40 rumors through the relay, and `lagMs` later through the publisher. A neighbor sends the rumor if the node
-   * has subscribed through it, and otherwise only a tree entry. Returns the neighbors that send the last rumor.
+   * Makes 40 rumors available through the relay, and `lagMs` later through the publisher. A neighbor sends the rumor if
+   * the node has subscribed through it, and otherwise only a tree entry. Returns the neighbors that send the last
+   * rumor.
    */
   function findParents(firstParent: Peer, lagMs: number, isLost = (_id: number) => false): readonly Peer[] {
     const node = treeNode(publisher, relay).receive(firstParent, rumorFrom('Ann', 1, 'x'));
     const parents = new Set([firstParent]);
-    const offer = (from: Peer, id: number, hops: number): void => {
+    const makeAvailable = (from: Peer, id: number, hops: number): void => {
       if (parents.has(from)) node.receive(from, rumorFrom('Ann', id, 'x'));
       node.receive(from, treeEntry('Ann', id + 1, false, 0, hops));
     };
-    offer(publisher, 1, 1);
+    makeAvailable(publisher, 1, 1);
     for (let id = 2; id <= 40; id++) {
-      offer(relay, id, 2);
+      makeAvailable(relay, id, 2);
       node.wait(lagMs);
       if (isLost(id)) node.wait(100).receive(relay, rumorFrom('Ann', id, 'x'));
-      else offer(publisher, id, 1);
+      else makeAvailable(publisher, id, 1);
       for (const { packet, to } of node.wait(500).takeSent())
         if (packet.kind === 'tree') parents[packet.entries[0]?.isWanted ? 'add' : 'delete'](to);
     }

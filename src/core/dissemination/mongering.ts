@@ -89,7 +89,7 @@ export class Mongering implements Dissemination {
     return this.earlyStatuses?.hasSentVectorSince(since) === true;
   }
 
-  /** Starts mongering a new rumor by offering it to up to `fanOut` distinct random peers other than `except`. */
+  /** Starts mongering a new rumor by trying to send it to up to `fanOut` distinct random peers other than `except`. */
   spread(rumor: Rumor, except: Peer | undefined): void {
     const { fanOut } = this.parts.settings;
     const chosen: Peer[] = [];
@@ -98,20 +98,20 @@ export class Mongering implements Dissemination {
       if (peer === undefined) return;
       if (chosen.includes(peer)) continue;
       chosen.push(peer);
-      this.delivery.offer([rumor], peer);
+      this.delivery.trySend([rumor], peer);
     }
   }
 
   /**
-   * Decides whether to keep mongering a rumor after an exchange with the peer `after`. On heads, the rumor is offered
-   * to another random peer. On tails, or if the rumor cannot be sent, mongering stops.
+   * Decides whether to keep mongering a rumor after an exchange with the peer `after`. On heads, the node tries to send
+   * the rumor to another random peer. On tails, or if the rumor cannot be sent, mongering stops.
    */
   flipCoin(rumor: Rumor, after: Peer, isAlwaysHeads = false): void {
     const { random, outbox } = this.parts.context;
     this.coin ??= random.fork('coin');
     const heads = isAlwaysHeads || this.coin.chance(this.parts.settings.coin);
     const to = heads ? this.pick(after) : undefined;
-    const isSent = to !== undefined && this.delivery.offer([rumor], to, false);
+    const isSent = to !== undefined && this.delivery.trySend([rumor], to, false);
     if (!isSent) this.stop(rumor);
     if (outbox.wants('coin')) outbox.emit({ kind: 'coin', heads, rumor, to: isSent ? to : undefined });
   }

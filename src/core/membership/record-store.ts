@@ -12,7 +12,7 @@ import { infoOf, listsNeighbor } from './records.js';
 
 /** What a node stores about one epoch. A large emulated cluster has a million entries, so keep them small. */
 export class MemberEntry {
-  /** Whether the member is reachable and its record is not stale. Only live records are offered to neighbors. */
+  /** Whether the member is reachable and its record is not stale. Only live records are advertised to neighbors. */
   isLive = false;
   /**
    * Whether the member has been unreachable for `failureDelay` since the record arrived. The record may then be out of

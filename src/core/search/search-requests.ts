@@ -67,7 +67,7 @@ export class SearchRequestHandler {
   private receiveFlooded(request: SearchRequest & FloodRequest, from: Peer): DropReason | void {
     const { context, peers } = this.parts;
     const { id, origin } = request;
-    // A spoofed address must not start a flood. A real neighbor offers the request again after its address challenge.
+    // A spoofed address must not start a flood. A real neighbor sends the request again after its address challenge.
     if (peers.isUnvalidated(from)) return 'busy';
     if (keywordBytes(request.keywords) > LIMITS.searchKeywordBytes) return this.refuse('searchKeywordBytes');
     if (!this.flooding.has(id) && !this.rateLimiter.tryAcquire(from, context.now)) return 'busy';

@@ -305,7 +305,7 @@ export class CourseLink extends Link {
   query({ number, origins }: ProgressQuery): void {
     const origin = origins[number % origins.length];
     const rumor = origin?.get(origin.nextId - 1);
-    if (origin !== undefined && rumor !== undefined) this.offer([rumor], origin, true, false);
+    if (origin !== undefined && rumor !== undefined) this.trySend([rumor], origin, true, false);
   }
 
   // Statuses for the peer.

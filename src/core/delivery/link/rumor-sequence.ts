@@ -336,7 +336,7 @@ export class RumorSequence {
   }
 
   /**
-   * Asks about the neighbor's first missing rumors if nothing else accounts for them. Such rumors were not offered to
+   * Asks about the neighbor's first missing rumors if nothing else accounts for them. Such rumors were not passed to
    * this link, or the neighbor has dropped them from its buffer.
    */
   private askAboutMissing(cursor: Cursor): void {
