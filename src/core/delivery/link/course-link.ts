@@ -275,7 +275,7 @@ export class CourseLink extends Link {
   }
 
   /** Retransmitting before `ackTimeout` is worthwhile only if one lost datagram could delay several rumors. */
-  protected recoverAt(sentAt: number): number {
+  protected solicitAckAt(sentAt: number): number {
     const isWaiting = this.queue.length > 0 || (this.isBusy && this.inFlightCount > 0);
     if (!isWaiting || this.parts.peers.isUnvalidated(this.peer)) return Number.POSITIVE_INFINITY;
     const since = Math.max(this.heardAt, this.inFlightCount > 0 ? sentAt : this.usedAt);
@@ -284,7 +284,7 @@ export class CourseLink extends Link {
   }
 
   /** Continues with the queue, or retransmits the first rumor in flight to trigger a Status. */
-  protected recover(now: number): void {
+  protected solicitAck(now: number): void {
     if (this.isWaitingForPacer && this.host.catchUp.isReady(now)) return this.sendQueued();
     this.probeCount++;
     for (const { origin, inFlight } of this.flights.values()) {
@@ -385,7 +385,7 @@ const PAUSES_PER_ORIGIN = 128;
 const MIN_RETRIES_BEFORE_SUSPENSION = 3;
 /**
  * How long sending stays suspended for an origin, as a multiple of `ackTimeout`. The time is short because the network
- * path may recover.
+ * path may work again.
  */
 const SUSPENSION_FACTOR = 3;
 
