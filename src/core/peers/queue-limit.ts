@@ -9,8 +9,9 @@
 // - If the limit holds the sender back, the sender drains its queue and measures the base delay again (ProbeRTT). The
 //   delay that remains belongs to the path.
 //
-// Unlike in BBR, only the average of the recent samples lowers the base delay between two probes, and a single sample
-// does not. On a path with jitter, the lowest sample is far below the time for which data usually stays in flight.
+// Unlike in BBR, only the average of the recent samples lowers the base delay between two ProbeRTT phases, and a single
+// sample does not. On a path with jitter, the lowest sample is far below the time for which data usually stays in
+// flight.
 //
 // Times are monotonic milliseconds, and sizes are bytes.
 
@@ -21,7 +22,7 @@ const MIN_TARGET_DELAY_MS = 100;
 /** Number of samples in the filters. There are about four per round trip. */
 const FILTER_SAMPLES = 8;
 /** Number of round trips between two measurements of the base delay, each of which leaves the path idle for one. */
-const PROBE_INTERVAL_ROUND_TRIPS = 16;
+const PROBE_RTT_INTERVAL_ROUND_TRIPS = 16;
 /** Upper bound of an unknown base delay. A longer first sample may be the initial window on a slow path. */
 const MAX_INITIAL_BASE_MS = 1_000;
 
@@ -47,8 +48,8 @@ export class QueueLimit {
   baseDelay: number;
   private readonly samples: Sample[] = [];
   /** Time since which the queue is being drained, or Infinity. */
-  private probingSince = Number.POSITIVE_INFINITY;
-  private nextProbeAt = Number.NEGATIVE_INFINITY;
+  private probeRttSince = Number.POSITIVE_INFINITY;
+  private nextProbeRttAt = Number.NEGATIVE_INFINITY;
 
   /** @param knownDelay The round-trip time that was measured while the link was idle, or 0. */
   constructor(knownDelay = 0) {
@@ -73,11 +74,11 @@ export class QueueLimit {
     return Math.min(...this.samples.map(({ delay }) => delay)) - this.baseDelay;
   }
 
-  /** Records that data is waiting because of the limit, and starts a probe if one is due. */
+  /** Records that data is waiting because of the limit, and starts ProbeRTT if it is due. */
   onLimited(now: number): void {
-    if (now < this.nextProbeAt || this.queuingDelay < this.targetDelay / 2) return;
-    this.probingSince = now;
-    this.nextProbeAt = Number.POSITIVE_INFINITY;
+    if (now < this.nextProbeRttAt || this.queuingDelay < this.targetDelay / 2) return;
+    this.probeRttSince = now;
+    this.nextProbeRttAt = Number.POSITIVE_INFINITY;
     this.maxBytes = MIN_WINDOW_BYTES;
   }
 
@@ -86,19 +87,19 @@ export class QueueLimit {
     const { samples } = this;
     const delay = now - snapshot.sentAt;
     if (samples.push({ ...snapshot, delay }) > FILTER_SAMPLES) samples.shift();
-    // During a probe, data is sent only after the queue has drained.
-    if (snapshot.dataSentAt > this.probingSince) this.endProbe(delay, now);
-    if (Number.isFinite(this.probingSince)) return;
+    // During ProbeRTT, data is sent only after the queue has drained.
+    if (snapshot.dataSentAt > this.probeRttSince) this.endProbeRtt(delay, now);
+    if (Number.isFinite(this.probeRttSince)) return;
     this.baseDelay = Math.min(this.baseDelay, this.averageDelay);
     this.maxBytes = Math.max(MIN_WINDOW_BYTES, ...samples.map((sample) => this.limitOf(sample)));
   }
 
-  private endProbe(delay: number, now: number): void {
+  private endProbeRtt(delay: number, now: number): void {
     this.baseDelay = delay;
     // Samples from a shorter path must not lower the new base delay.
     for (const sample of this.samples) sample.delay = Math.max(sample.delay, delay);
-    this.probingSince = Number.POSITIVE_INFINITY;
-    this.nextProbeAt = now + PROBE_INTERVAL_ROUND_TRIPS * (delay + this.targetDelay);
+    this.probeRttSince = Number.POSITIVE_INFINITY;
+    this.nextProbeRttAt = now + PROBE_RTT_INTERVAL_ROUND_TRIPS * (delay + this.targetDelay);
   }
 
   private limitOf({ bytes, window, delay }: Sample): number {

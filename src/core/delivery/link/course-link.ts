@@ -27,7 +27,7 @@ export class CourseLink extends Link {
   /** Whether the peer was absent and is far behind, so that its missing rumors are sent at `catchUpRate`. */
   private isCatchingUp = false;
   /** Number of retransmission timeouts since the peer's last Status. */
-  private probeCount = 0;
+  private retransmitTimeoutCount = 0;
   /** Whether sending is paused only because of the `catchUpRate` limit. */
   private isWaitingForPacer = false;
   /** Number of times that sending has paused because of `catchUpRate`. */
@@ -250,7 +250,7 @@ export class CourseLink extends Link {
 
   protected override onHeard(now: number): void {
     super.onHeard(now);
-    this.probeCount = 0;
+    this.retransmitTimeoutCount = 0;
   }
 
   protected override onAcknowledged(origin: Origin, nextId: number): readonly Rumor[] {
@@ -279,14 +279,14 @@ export class CourseLink extends Link {
     const isWaiting = this.queue.length > 0 || (this.isBusy && this.inFlightCount > 0);
     if (!isWaiting || this.parts.peers.isUnvalidated(this.peer)) return Number.POSITIVE_INFINITY;
     const since = Math.max(this.heardAt, this.inFlightCount > 0 ? sentAt : this.usedAt);
-    const probeAt = since + this.retransmitTimeout * 2 ** this.probeCount;
-    return this.isWaitingForPacer ? Math.min(probeAt, this.host.catchUp.readyAt) : probeAt;
+    const retransmitAt = since + this.retransmitTimeout * 2 ** this.retransmitTimeoutCount;
+    return this.isWaitingForPacer ? Math.min(retransmitAt, this.host.catchUp.readyAt) : retransmitAt;
   }
 
   /** Continues with the queue, or retransmits the first rumor in flight to trigger a Status. */
   protected solicitAck(now: number): void {
     if (this.isWaitingForPacer && this.host.catchUp.isReady(now)) return this.sendQueued();
-    this.probeCount++;
+    this.retransmitTimeoutCount++;
     for (const { origin, inFlight } of this.flights.values()) {
       const [first] = inFlight;
       if (first === undefined) continue;

@@ -164,7 +164,10 @@ export class PacketSequence {
     return [...this.numbered].filter(({ packet, sentAt }) => packet.kind === 'members' && sentAt !== undefined);
   }
 
-  /** Repeats two packets of records as a probe (RFC 9002, section 6.2.4), without the round trip that proves a loss. */
+  /**
+   * Repeats two packets of records on a probe timeout (RFC 9002, section 6.2.4), without the round trip that proves a
+   * loss.
+   */
   repeatRecords(): void {
     for (const entry of this.recordsInFlight.slice(0, 2)) {
       entry.isRepeated = true;
