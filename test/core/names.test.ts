@@ -47,7 +47,7 @@ describe('displaying names', () => {
 });
 
 // With a pattern that takes quadratic time, this test times out.
-test('a long run of spaces is escaped only at the end of a text', () => {
+test('a long sequence of spaces is escaped only at the end of a text', () => {
   const text = `a${' '.repeat(500_000)}a`;
   expect(escapeInvisibleCharacters(`${text}  `) === `${text}\\u0020\\u0020`).toBe(true);
 });

@@ -17,7 +17,7 @@
 
 import { invariant } from '../protocol/invariant.js';
 import { messageSize } from '../protocol/packet.js';
-import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
+import { lastOf, type RumorBatch } from '../protocol/rumor-batch.js';
 import { MessageIndex } from '../rumors/message-index.js';
 import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
@@ -56,16 +56,16 @@ export class Backlog {
     return this.findFirstPosition(this.progress.originsIn('own'));
   }
 
-  onPublished(run: RumorRun): void {
+  onPublished(batch: RumorBatch): void {
     const { limits } = this.parts.rumors;
     // A backlog that includes older batches is full because of its number of messages.
     const firstId = Math.max(
       this.own?.firstRetainedId ?? 1,
-      run[0].id - Math.ceil(limits.logEntries * MAX_LOG_FRACTION),
+      batch[0].id - Math.ceil(limits.logEntries * MAX_LOG_FRACTION),
     );
     this.offsets.evictThrough(firstId - 1);
-    this.offsets.add(lastOf(run).id, this.publishedBytes);
-    for (const rumor of run) if (rumor.kind === 'rumor') this.publishedBytes += messageSize(rumor);
+    this.offsets.add(lastOf(batch).id, this.publishedBytes);
+    for (const rumor of batch) if (rumor.kind === 'rumor') this.publishedBytes += messageSize(rumor);
   }
 
   /** Returns whether to keep a message that the log is about to evict. If so, `endIteration` releases it later. */

@@ -74,7 +74,7 @@ export function describes({ wantedId, firstId, nextId }: HistoryRange, id: numbe
 
 /**
  * Tells a peer where this node's history continues, for origins whose next rumor this node cannot send (H1). If there
- * are too many origins for one packet, a random run of them is chosen.
+ * are too many origins for one packet, a random contiguous range of them is chosen.
  */
 export function offerHistory(parts: NodeComponents, missing: readonly MissingRange[], peer: Peer): void {
   if (!parts.peers.hasCapability(peer, Capability.history)) return;

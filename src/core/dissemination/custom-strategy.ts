@@ -9,7 +9,7 @@ import { fingerprint } from '../hashing/fingerprint.js';
 import type { Peer } from '../protocol/context.js';
 import { invalidRequest, type PeersterError } from '../protocol/errors.js';
 import { type Rumor, type Status, type StrategyMessage, strategyCapabilityBits } from '../protocol/packet.js';
-import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
+import { lastOf, type RumorBatch } from '../protocol/rumor-batch.js';
 import { suggestSpelling } from '../protocol/spelling.js';
 import type { DisseminationFactory } from './built-in-strategies.js';
 import type { Dissemination } from './dissemination.js';
@@ -57,13 +57,13 @@ class CustomStrategy implements Dissemination {
     run(() => (this.strategy = create(node)));
   }
 
-  onPublished(run: RumorRun): void {
-    for (const rumor of run) this.options.run(() => this.strategy.onRumor?.(toStrategyRumor(rumor), undefined));
+  onPublished(batch: RumorBatch): void {
+    for (const rumor of batch) this.options.run(() => this.strategy.onRumor?.(toStrategyRumor(rumor), undefined));
   }
 
-  onNew(run: RumorRun, from: Peer): void {
-    this.delivery.acknowledge(lastOf(run), from, true, run.length);
-    for (const rumor of run) this.options.run(() => this.strategy.onRumor?.(toStrategyRumor(rumor), from));
+  onNew(batch: RumorBatch, from: Peer): void {
+    this.delivery.acknowledge(lastOf(batch), from, true, batch.length);
+    for (const rumor of batch) this.options.run(() => this.strategy.onRumor?.(toStrategyRumor(rumor), from));
   }
 
   onReplaced(rumor: Rumor, from: Peer): void {

@@ -18,7 +18,7 @@ import { Delivery } from '../delivery/delivery.js';
 import type { Peer } from '../protocol/context.js';
 import type { Rumor, Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
-import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
+import { lastOf, type RumorBatch } from '../protocol/rumor-batch.js';
 import type { Dissemination } from './dissemination.js';
 import { EarlyStatuses } from './early-statuses.js';
 
@@ -52,13 +52,13 @@ export class Mongering implements Dissemination {
     this.delivery = options.delivery ?? new Delivery(parts, this);
   }
 
-  onPublished(run: RumorRun): void {
-    for (const rumor of run) this.spread(rumor, undefined);
+  onPublished(batch: RumorBatch): void {
+    for (const rumor of batch) this.spread(rumor, undefined);
   }
 
-  onNew(run: RumorRun, from: Peer): void {
-    this.delivery.acknowledge(lastOf(run), from, true, run.length);
-    for (const rumor of run) this.spread(rumor, from);
+  onNew(batch: RumorBatch, from: Peer): void {
+    this.delivery.acknowledge(lastOf(batch), from, true, batch.length);
+    for (const rumor of batch) this.spread(rumor, from);
   }
 
   onKnown(rumor: Rumor, from: Peer): void {

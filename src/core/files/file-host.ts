@@ -3,7 +3,7 @@
 
 import type { LocalFile } from './catalog.js';
 
-/** A run of consecutive chunks in a file that is being downloaded. */
+/** A range of consecutive chunks in a file that is being downloaded. */
 export interface ChunkRange {
   /** ID of the download. */
   readonly id: number;

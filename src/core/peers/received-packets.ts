@@ -29,9 +29,9 @@ export class ReceivedPackets {
   list({ from, to }: IdRange): IdRange[] {
     const digits = this.bits.toString(2);
     const lowest = this.highest - digits.length + 1;
-    return Array.from(digits.matchAll(/1+/g), ({ index, 0: run }) => ({
+    return Array.from(digits.matchAll(/1+/g), ({ index, 0: ones }) => ({
       from: Math.max(from, lowest + index),
-      to: Math.min(to, lowest + index + run.length),
+      to: Math.min(to, lowest + index + ones.length),
     }))
       .filter((range) => range.from < range.to)
       .slice(0, MAX_CHECKPOINT_RANGES);

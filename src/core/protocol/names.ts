@@ -13,7 +13,7 @@ const INVISIBLE = new RegExp(
     // The variation selector U+FE0F and the zero-width joiner U+200D are allowed only as part of an emoji.
     /(?<!\p{Extended_Pictographic})\ufe0f/u,
     /(?<!\p{Extended_Pictographic}|\p{Emoji_Modifier}|\ufe0f)\u200d|\u200d(?!\p{Extended_Pictographic})/u,
-    // Without the lookbehind, a long run of inner spaces would take quadratic time.
+    // Without the lookbehind, a long sequence of inner spaces would take quadratic time.
     /[\p{Cc}\p{Zl}\p{Zp}\u2800]|[^\P{Zs} ]|^ +|(?<! ) +$/u,
   ]
     .map(({ source }) => source)

@@ -136,7 +136,7 @@ export function hasValidOrigins(packet: Packet, isValid: (origin: string) => boo
  * Returns whether a rumor is the successor of another rumor and differs in nothing that affects validation, in either
  * mode. The two rumors are then both valid or both invalid.
  */
-export function continuesRun(previous: Rumor, next: Rumor): boolean {
+export function continuesBatch(previous: Rumor, next: Rumor): boolean {
   if (next.id !== previous.id + 1 || next.origin !== previous.origin) return false;
   if (!isOrdinaryMessage(previous) || !isOrdinaryMessage(next)) return false;
   const { content: one } = previous;

@@ -34,7 +34,7 @@ export interface LogSegments {
    * Returns the ID of the origin's next message after `id`, minus the message's `routeCount`. Returns Infinity if there
    * is no such message, or undefined if the index is not in memory.
    */
-  findRunStart(origin: string, id: number, mode: ReadMode): number | undefined;
+  findRangeStart(origin: string, id: number, mode: ReadMode): number | undefined;
   /** See `Origin.positionFrom`. */
   positionFrom(origin: string, id: number): number;
   /** See `Origin.countMessagesFrom`. */

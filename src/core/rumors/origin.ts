@@ -1,9 +1,9 @@
 // The rumors that a node has accepted from one origin. The messages themselves are in the log.
 //
 // Each ID from `firstRetainedId` up to `nextId` is a message, a recorded route rumor or a hole. Route rumors are recorded
-// as runs of IDs, because they would otherwise fill the memory of an idle network. The log entry of a message counts the
-// route rumors directly before it. The origin keeps the runs that no message follows. An ID without any record becomes a
-// hole when it is first read, because it may have been a message.
+// as ranges of IDs, because they would otherwise fill the memory of an idle network. The log entry of a message counts
+// the route rumors directly before it. The origin keeps the ranges that no message follows. An ID without any record
+// becomes a hole when it is first read, because it may have been a message.
 //
 // Invariants:
 // 1. `nextId` never decreases.
@@ -29,14 +29,14 @@ import { summarize } from './log-entry.js';
 import { NOT_LOGGED, type ReadMode } from './log-segments.js';
 import { MessageIndex } from './message-index.js';
 
-/** Maximum length of `Origin.earlierRoutes`. Older runs become holes, unless a message has recorded them. */
-const MAX_EARLIER_ROUTE_RUNS = 64;
+/** Maximum length of `Origin.earlierRoutes`. Older ranges become holes, unless a message has recorded them. */
+const MAX_EARLIER_ROUTE_RANGES = 64;
 
 /** A message of this node that a log without a disk has evicted before any neighbor had it. */
 interface UnsentMessage {
   readonly message: MessageRumor;
   /** The first ID of the route rumors that directly precede the message, or else the ID of the message. */
-  readonly runStart: number;
+  readonly rangeStart: number;
 }
 
 /** The sequence of rumors from one origin, together with the route to that origin. */
@@ -61,7 +61,7 @@ export class Origin {
   sendsPlaceholders = false;
   /** Whether the newest rumor is older than `originExpiry` (see origin-expiry.ts). */
   isSilent = false;
-  /** The runs of route rumors that end at a hole or were restored. */
+  /** The ranges of route rumors that end at a hole or were restored. */
   private earlierRoutes: readonly IdRange[] | undefined;
   /** Undefined if the log has segments, which index the messages. */
   private messages: MessageIndex | undefined;
@@ -147,7 +147,7 @@ export class Origin {
   /** Handles an ID that has no message in the log. Opens a hole if no route rumor is recorded for the ID either. */
   private getRouteRumor(id: number, mode: ReadMode): RouteRumor | undefined {
     if (this.holes?.find(id)?.kind === 'lost') return routeRumor(this.name, id); // See `sendsPlaceholders`.
-    const start = this.findRunStart(id, mode);
+    const start = this.findRangeStart(id, mode);
     if (start === undefined) return undefined;
     if (start <= id) return this.lastRoute?.id === id ? this.lastRoute : routeRumor(this.name, id);
     const to = Math.min(start, this.holes?.list.find(({ from }) => from > id)?.from ?? start);
@@ -156,22 +156,22 @@ export class Origin {
   }
 
   /**
-   * Returns the start of the run of route rumors that includes `id`. If there is no such run, returns the next ID that
-   * has a record, or `nextId`. Returns undefined until an index has been loaded.
+   * Returns the start of the range of route rumors that includes `id`. If there is no such range, returns the next ID
+   * that has a record, or `nextId`. Returns undefined until an index has been loaded.
    */
-  private findRunStart(id: number, mode: ReadMode): number | undefined {
+  private findRangeStart(id: number, mode: ReadMode): number | undefined {
     let start = this.nextId - this.routeCount;
     for (const { from, to } of this.earlierRoutes ?? []) if (to > id) start = Math.min(start, from);
     if (start <= id) return start;
-    const logged = this.findLoggedRunStart(id, mode);
+    const logged = this.findLoggedRangeStart(id, mode);
     return logged === undefined ? undefined : Math.min(start, logged);
   }
 
-  /** See `LogSegments.findRunStart`. */
-  private findLoggedRunStart(id: number, mode: ReadMode): number | undefined {
+  /** See `LogSegments.findRangeStart`. */
+  private findLoggedRangeStart(id: number, mode: ReadMode): number | undefined {
     const unsent = this.findUnsentFrom(id + 1);
-    if (unsent !== undefined) return unsent.runStart;
-    if (this.log.segments !== undefined) return this.log.segments.findRunStart(this.name, id, mode);
+    if (unsent !== undefined) return unsent.rangeStart;
+    if (this.log.segments !== undefined) return this.log.segments.findRangeStart(this.name, id, mode);
     const position = this.messages?.findFrom(id + 1);
     if (position === undefined) return Number.POSITIVE_INFINITY;
     const next = summarize(this.log.at(position));
@@ -180,25 +180,25 @@ export class Origin {
 
   /** Returns the number of route rumors directly before a message that replaces a route rumor or a lost ID. */
   countRoutesBefore(id: number): number {
-    const start = this.earlierRoutes?.find(({ to }) => to === id)?.from ?? this.findRunStart(id, 'cached') ?? id;
+    const start = this.earlierRoutes?.find(({ to }) => to === id)?.from ?? this.findRangeStart(id, 'cached') ?? id;
     return Math.max(0, id - start);
   }
 
-  /** Returns the retained runs of route rumors that no message follows. */
+  /** Returns the retained ranges of route rumors that no message follows. */
   listRoutes(): readonly IdRange[] {
-    const runs = [...(this.earlierRoutes ?? []), { from: this.nextId - this.routeCount, to: this.nextId }];
-    return runs.filter(({ from, to }) => to > Math.max(from, this.firstRetainedId));
+    const ranges = [...(this.earlierRoutes ?? []), { from: this.nextId - this.routeCount, to: this.nextId }];
+    return ranges.filter(({ from, to }) => to > Math.max(from, this.firstRetainedId));
   }
 
   /** Records that a range of IDs below `nextId` belongs to route rumors. */
   addRoutes({ from, to }: IdRange): void {
-    const run = { from, to };
+    const range = { from, to };
     const others: IdRange[] = [];
     for (const other of this.listRoutes())
       if (other.to < from || other.from > to) others.push(other);
-      else [run.from, run.to] = [Math.min(run.from, other.from), Math.max(run.to, other.to)];
-    if (run.to === this.nextId) this.routeCount = run.to - Math.max(run.from, this.nextMessageId);
-    this.earlierRoutes = [...others, run].filter((each) => each.to < this.nextId).slice(-MAX_EARLIER_ROUTE_RUNS);
+      else [range.from, range.to] = [Math.min(range.from, other.from), Math.max(range.to, other.to)];
+    if (range.to === this.nextId) this.routeCount = range.to - Math.max(range.from, this.nextMessageId);
+    this.earlierRoutes = [...others, range].filter((each) => each.to < this.nextId).slice(-MAX_EARLIER_ROUTE_RANGES);
   }
 
   /** Advances past a rumor, whose ID must equal `nextId`. A message must also be passed to `index`. */
@@ -287,8 +287,8 @@ export class Origin {
   /** Keeps a message that the log is about to evict, until `releaseUnsent` or `evictThrough` covers its ID. */
   keepUnsent(id: number): void {
     const message = detachRumor(this.get(id) as MessageRumor);
-    const runStart = this.findLoggedRunStart(id - 1, 'cached') as number;
-    (this.unsent ??= []).splice(this.countUnsentBelow(id), 0, { message, runStart });
+    const rangeStart = this.findLoggedRangeStart(id - 1, 'cached') as number;
+    (this.unsent ??= []).splice(this.countUnsentBelow(id), 0, { message, rangeStart });
   }
 
   /** Discards the unsent messages whose IDs are below `endId`. */

@@ -8,7 +8,7 @@ interface LinePattern {
   readonly build: (groups: readonly (string | undefined)[]) => ParsedLine | undefined;
 }
 
-// Every pattern below matches in linear time, because no two parts of a pattern can match the same run of spaces.
+// Every pattern below matches in linear time, because no two parts of a pattern can match the same sequence of spaces.
 // No address may match both alternatives of the address pattern, or matching a list would take exponential time.
 const ADDRESS = String.raw`(\[[^\s\]]+\]:\d+|[^\s,:[]*:\d+)`;
 

@@ -34,7 +34,7 @@ const BAR = /^[^\s|]+(?:\|[^\s|]+)+$|\s\|\s/;
 const QUOTED = '"([^"]*(?:""[^"]*)*)"';
 const FIELD_PATTERNS: ReadonlyMap<string, RegExp> = new Map([
   ...[...SEPARATORS, '|'].map((separator) => {
-    // Match the padding atomically. Backtracking would take quadratic time on a long run of spaces.
+    // Match the padding atomically. Backtracking would take quadratic time on a long sequence of spaces.
     const padding = `(?=([^\\S${separator}]*))\\1`;
     return [separator, new RegExp(`${padding}(?:${QUOTED}|((?!")[^${separator}]*)) *[${separator}]`, 'y')] as const;
   }),

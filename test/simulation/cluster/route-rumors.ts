@@ -39,10 +39,10 @@ export class RouteRumorChecker {
     allowLostIds();
     const issue = rumors.issue.bind(rumors);
     rumors.issue = (...args) => {
-      const run = issue(...args);
-      for (const { kind, id } of run) if (kind === 'routeRumor') allow(id);
+      const batch = issue(...args);
+      for (const { kind, id } of batch) if (kind === 'routeRumor') allow(id);
       allowLostIds();
-      return run;
+      return batch;
     };
   }
 }

@@ -26,7 +26,7 @@ export class Cursor {
    */
   isStream = false;
   /** Number of bytes sent since the cursor last yielded to the others. */
-  runBytes = 0;
+  rumorBatchBytes = 0;
   /** Whether the rumors are backfill, which needs a grant and normally follows the order of the log. */
   isBackfill = false;
   /** Whether the cursor yields to new rumors. Backfill does, unless it leads to a few new rumors of its own origin. */

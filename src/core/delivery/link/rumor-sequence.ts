@@ -35,9 +35,10 @@ const MAX_QUICK_RETRIES = 3;
 /** First pause of a cursor that was refused or makes no progress, in milliseconds. It doubles up to `ackTimeout`. */
 const MIN_PAUSE_MS = 25;
 /**
- * Size of one origin's new rumors after which the next origin goes first. Short runs would fragment the neighbor's log.
+ * Size of one origin's new rumors after which the next origin goes first. Short rumor batches would fragment the
+ * neighbor's log.
  */
-const MAX_RUN_BYTES = 65_536;
+const MAX_RUMOR_BATCH_BYTES = 65_536;
 /** Number of bytes of new rumors that may overtake each byte of waiting backfill. */
 const FRESH_WEIGHT = 3;
 /** Number of origins of one priority that may wait for the disk before a flush stops trying others. */
@@ -145,7 +146,7 @@ export class RumorSequence {
       else if (cursor.lost.length === 0 && Number.isFinite(flight?.sentAt(id))) cursor.advance();
       else this.transmit(cursor, rumor);
     }
-    if (cursor.isBackground ? !isLoading : cursor.runBytes >= MAX_RUN_BYTES) queue.suspend(cursor);
+    if (cursor.isBackground ? !isLoading : cursor.rumorBatchBytes >= MAX_RUMOR_BATCH_BYTES) queue.suspend(cursor);
     queue.refresh(cursor);
     return !isLoading;
   }
@@ -175,7 +176,7 @@ export class RumorSequence {
     if (cursor.lost.length > 0) this.link.onRetransmitted();
     cursor.advance();
     cursor.hasSent = true;
-    cursor.runBytes += bytes;
+    cursor.rumorBatchBytes += bytes;
     outbox.send(rumor, peer);
     if (outbox.wants('mongering')) outbox.emit({ kind: 'mongering', rumor, to: peer });
     this.record(cursor, rumor.id, bytes, now);

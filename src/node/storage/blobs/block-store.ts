@@ -329,9 +329,9 @@ export class BlockStore {
       count = 1;
       while (count < SLOTS_PER_PAGE && moved[at + count] === from + count && free[at + count] === to + count) count++;
       if (this.isClosed) throwUnwritable(CLOSED_ERROR);
-      const run = buffer.subarray(0, count * CHUNK_BYTES);
-      await this.file.read(run, from * CHUNK_BYTES);
-      await this.file.write(run, to * CHUNK_BYTES);
+      const blocks = buffer.subarray(0, count * CHUNK_BYTES);
+      await this.file.read(blocks, from * CHUNK_BYTES);
+      await this.file.write(blocks, to * CHUNK_BYTES);
     }
     return new Map(moved.map((slot, at) => [slot, free[at] as number]));
   }

@@ -79,8 +79,8 @@ const UNIDENTIFIED_ROW = { kind: 'gap', origin: '', id: 0, topicKey: ANY_TOPIC_K
 
 /**
  * Assigns the IDs that are missing from the rows to the rows without an origin, in the order of each origin. If
- * there are too few rows, the highest IDs get them, because a run of route rumors precedes the message that recorded it.
- * The other IDs have no record, which makes them holes (see origin.ts).
+ * there are too few rows, the highest IDs get them, because a range of route rumors precedes the message that recorded
+ * it. The other IDs have no record, which makes them holes (see origin.ts).
  *
  * @param firstIds Each origin's next ID before the segment.
  * @param endIds Each origin's next ID after the segment, as far as it is known.

@@ -144,8 +144,8 @@ export class SegmentIndex {
     return slot === undefined ? undefined : this.rowOf(slot, this.rankOf(slot, id));
   }
 
-  /** See `LogSegments.findRunStart`. */
-  findRunStart(origin: string, id: number): number {
+  /** See `LogSegments.findRangeStart`. */
+  findRangeStart(origin: string, id: number): number {
     const row = this.findFrom(origin, id + 1);
     return row === undefined ? Number.POSITIVE_INFINITY : this.cell(row, ID) - (this.routeCounts?.[row] ?? 0);
   }

@@ -64,11 +64,11 @@ export abstract class SegmentReader<Summary extends SegmentSummary> implements L
     return NOT_LOGGED;
   }
 
-  findRunStart(origin: string, id: number, mode: ReadMode): number | undefined {
+  findRangeStart(origin: string, id: number, mode: ReadMode): number | undefined {
     let start = Number.POSITIVE_INFINITY;
     for (const { segment, firstId, routeCount } of this.catalog.listExtents(origin, id + 1, Number.POSITIVE_INFINITY)) {
       const found =
-        id < firstId ? firstId - routeCount : this.indexOf(segment as Summary, mode)?.findRunStart(origin, id);
+        id < firstId ? firstId - routeCount : this.indexOf(segment as Summary, mode)?.findRangeStart(origin, id);
       if (found === undefined || found <= id) return found;
       start = Math.min(start, found);
     }

@@ -1,4 +1,4 @@
-// Tests that a node processes a run of rumors as a unit, with the same outcome as for the separate rumors.
+// Tests that a node processes a rumor batch as a unit, with the same outcome as for the separate rumors.
 
 import { describe, expect, test, vi } from 'vitest';
 import { Delivery } from '../../src/core/delivery/delivery.js';
@@ -30,7 +30,7 @@ describe('receiving a bundle', () => {
     else harness.receive(a, ...rumors);
     const all = harness.takeEvents(...EVENT_KINDS);
     const events = EVENT_KINDS.map((kind) => all.filter((event) => event.kind === kind));
-    // Tree entries differ by design, because a run counts as one observation of the tree's quality.
+    // Tree entries differ by design, because a rumor batch counts as one observation of the tree's quality.
     const sent = harness.takeSent().filter(({ packet }) => packet.kind !== 'tree');
     return { log: harness.log, routes: harness.node.routes.list(), sent, events };
   }
@@ -50,14 +50,14 @@ describe('receiving a bundle', () => {
     });
   });
 
-  test('a custom strategy receives each rumor of a run separately', () => {
+  test('a custom strategy receives each rumor of a rumor batch separately', () => {
     const ids: number[] = [];
     const strategy = strategyFactoryFromFunction(() => ({ onRumor: ({ id }) => void ids.push(id) }));
     new NodeHarness({ peers: [a], strategy }).run((node) => node.receiveBundle(messages('Ann', 1, 2, 3, 4), a, 100));
     expect(ids).toEqual([1, 2, 3, 4]);
   });
 
-  test('the tree strategy passes a run to the link of a child once', () => {
+  test('the tree strategy passes a rumor batch to the link of a child once', () => {
     const entry = { origin: 'Ann', nextId: 2, age: 0, hops: 0 };
     const harness = new NodeHarness({ peers: [a, b] })
       .receive(a, treeStatus([]), ...messages('Ann', 1))
