@@ -1,11 +1,11 @@
-// Measures how long a restarted node's first message waits for the node's earlier runs on a healthy network.
+// Measures how long a restarted node's first message waits for the node's earlier epochs on a healthy network.
 
 import { EmbeddedNode } from '../../src/api/embedded-node.js';
 import { type Measurement, type Metrics, metricRow, ratioRow } from '../harness/measurement.js';
 
 const RUNS = 15;
 
-/** Returns the median time from a new run's first `send` until its peer has the message. */
+/** Returns the median time from a restarted node's first `send` until its peer has the message. */
 async function restartAndSend(settings: { readonly idRecoveryTimeout?: number }): Promise<Metrics> {
   const peer = await EmbeddedNode.open({ name: 'peer' });
   const times: number[] = [];
@@ -23,7 +23,7 @@ async function restartAndSend(settings: { readonly idRecoveryTimeout?: number })
 export const firstMessage: Measurement = {
   name: 'first-message',
   description:
-    'Delivery of the first message of a node that has just restarted without a disk, and first fetches its earlier runs. The baseline does not wait for them',
+    'Delivery of the first message of a node that has just restarted without a disk, and first fetches its earlier epochs. The baseline does not wait for them',
   repetitions: 5,
   jobs: [
     { name: 'baseline', run: () => restartAndSend({ idRecoveryTimeout: 0 }) },

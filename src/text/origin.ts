@@ -22,7 +22,7 @@ export function originOf({
 /** Number of an epoch's digits in a label. Two epochs have the same label with a probability of 1 in 16 million. */
 const LABEL_EPOCH_DIGITS = 6;
 
-/** Formats origins for people. The epoch appears only if it is needed to distinguish the runs of a node. */
+/** Formats origins for people. The epoch appears only if a node has several epochs. */
 export class OriginFormatter {
   /** The only known origin of each name, or null if the name has several. */
   private readonly byName = new Map<string, string | null>();

@@ -10,7 +10,7 @@ import { joinOrigin } from '../../src/core/protocol/epoch.js';
 import { WatchRumorsResponse } from '../../src/gen/peerster/v1/node.js';
 import type { VisibleEntry } from '../../src/node/log-reader.js';
 
-const CONTEXT = { incarnation: 'first-run', wallTime: (at: number) => 1_700_000_000_000 + at };
+const CONTEXT = { incarnation: 'first-log', wallTime: (at: number) => 1_700_000_000_000 + at };
 
 /** Usually generates `usual`, so that consecutive entries often differ in only one of their common fields. */
 function mostly<const T>(usual: T, ...others: readonly T[]): fc.Arbitrary<T> {

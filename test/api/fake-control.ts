@@ -48,7 +48,7 @@ export class FakeControl implements NodeControl {
   private mayIssueIds: boolean;
   private acceptedAt = 0;
 
-  constructor({ log = new MessageLog(), incarnation = 'first-run', settled = true }: FakeControlOptions = {}) {
+  constructor({ log = new MessageLog(), incarnation = 'first-log', settled = true }: FakeControlOptions = {}) {
     this.log = log;
     this.info = {
       name: 'ann',

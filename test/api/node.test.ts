@@ -18,7 +18,7 @@ test("GetNode returns the node's identity and counters", async () => {
   const { node } = await client.getNode({});
   expect(node).toMatchObject({
     name: 'ann',
-    incarnation: 'first-run',
+    incarnation: 'first-log',
     gossipAddress: '127.0.0.1:5000',
     uiAddress: '127.0.0.1:10000',
     version: '1.2.3',

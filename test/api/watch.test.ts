@@ -184,14 +184,14 @@ test('an idle watch sends periodic progress responses', async () => {
 });
 
 /** Returns the resume token at the end of a log that contains the given messages. */
-async function resumeTokenAt(texts: readonly string[], incarnation = 'first-run'): Promise<string> {
+async function resumeTokenAt(texts: readonly string[], incarnation = 'first-log'): Promise<string> {
   const control = new FakeControl({ incarnation });
   for (const text of texts) control.accept('bob', text);
   return (await (await startTestServer(control)).client.getNode({})).node?.resumeToken ?? '';
 }
 
 test.each([
-  ['an earlier incarnation', () => resumeTokenAt(['old'], 'zeroth-run')],
+  ['an earlier incarnation', () => resumeTokenAt(['old'], 'zeroth-log')],
   ['beyond the end of a restored log', () => resumeTokenAt(['new', 'and lost'])],
   ['a log that has since diverged', () => resumeTokenAt(['lost'])],
 ])('a resume token from %s restarts the watch at the beginning of the log and sets log_reset', async (_what, next) => {

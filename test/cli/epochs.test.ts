@@ -8,7 +8,7 @@ import { makeTestDirectory } from '../support/test-directory.js';
 import { FakeIo } from './fake-io.js';
 import './preload-commands.js';
 
-/** Ann publishes in one run and Bob in two. Cat receives nothing. */
+/** Ann publishes in one epoch and Bob in two. Cat receives nothing. */
 const NETWORK = `
 nodes: [ann, bob, cat]
 topology: line

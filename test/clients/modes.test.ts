@@ -11,23 +11,26 @@ describe('the default mode', () => {
   test.for([
     { situation: 'a node restarts in a partition', restarted: ['n1'], isIsolated: true },
     { situation: 'two neighbors restart together', restarted: ['n1', 'n2'], isIsolated: false },
-  ])('delivers the messages of both runs to every node if $situation', async ({ restarted, isIsolated }) => {
-    const network = await openNetwork({ nodes: 5 });
-    for (const name of restarted) await network.node(name).send(`old ${name}`);
-    await network.awaitConverged();
-    if (isIsolated) await network.partition(restarted);
-    await network.restart(restarted);
-    for (const name of restarted) await network.node(name).send(`new ${name}`);
-    await network.advance(2_000);
-    await network.heal();
-    await network.awaitConverged();
-    const expected = restarted.flatMap((name) => [`old ${name}`, `new ${name}`]).sort();
-    for (const name of ['n1', 'n2', 'n3', 'n4', 'n5']) {
-      const texts = [];
-      for await (const { text } of network.node(name).messages()) texts.push(text);
-      expect(texts.sort(), name).toEqual(expected);
-    }
-  });
+  ])(
+    'delivers the messages from before and after a restart to every node if $situation',
+    async ({ restarted, isIsolated }) => {
+      const network = await openNetwork({ nodes: 5 });
+      for (const name of restarted) await network.node(name).send(`old ${name}`);
+      await network.awaitConverged();
+      if (isIsolated) await network.partition(restarted);
+      await network.restart(restarted);
+      for (const name of restarted) await network.node(name).send(`new ${name}`);
+      await network.advance(2_000);
+      await network.heal();
+      await network.awaitConverged();
+      const expected = restarted.flatMap((name) => [`old ${name}`, `new ${name}`]).sort();
+      for (const name of ['n1', 'n2', 'n3', 'n4', 'n5']) {
+        const texts = [];
+        for await (const { text } of network.node(name).messages()) texts.push(text);
+        expect(texts.sort(), name).toEqual(expected);
+      }
+    },
+  );
 
   test('names the course option if a node that needs the course mode is added', async () => {
     const { rpc, name } = await openNetwork({ nodes: 2 });

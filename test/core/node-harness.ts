@@ -63,7 +63,7 @@ export interface NodeHarnessOptions {
   /** Memory budget of the node, in bytes. */
   readonly memory?: number | undefined;
   readonly fileHost?: NodeOptions['fileHost'];
-  /** The default is the epoch of `originOf`. A test that restarts a node must give each run its own epoch. */
+  /** The default is the epoch of `originOf`. A test that restarts a node must give it a new epoch each time. */
   readonly epoch?: string | undefined;
   readonly secureRandom?: NodeOptions['secureRandom'];
   readonly storage?: OpenedLog;

@@ -101,7 +101,7 @@ describe('the link handshake', () => {
   test('validates the neighbor and sends it the version vector', () => {
     const node = member(['1']).wait(0);
     answer(node, a, HandshakeType.accept);
-    // The poll asks for the node's earlier runs.
+    // The poll asks for the node's earlier epochs.
     expect(node.takeStatuses()).toMatchObject([
       { to: a, status: { want: [{ identifier: node.node.name }, { identifier: node.node.origin }] } },
       { to: a, status: { scope: { kind: 'all' } } },
@@ -351,7 +351,7 @@ describe('a former neighbor', () => {
     expect(node.node.neighbors).toEqual([a]);
   });
 
-  test('of a previous run is removed from the peers if it refuses a new link', () => {
+  test('of a previous epoch is removed from the peers if it refuses a new link', () => {
     const node = member([`${a.port}`])
       .wait(0)
       .receive(a, vector());
@@ -360,7 +360,7 @@ describe('a former neighbor', () => {
     expect(node.node.neighbors).toEqual([]);
   });
 
-  test('of a previous run is told that the link is gone, and is removed from the peers', () => {
+  test('of a previous epoch is told that the link is gone, and is removed from the peers', () => {
     const node = member().receive(a, vector(), keepalive(7, 9, 0));
     expect([lastKeepalive(node), node.node.neighbors]).toEqual([keepalive(0, 7, 0, KeepaliveType.close), []]);
   });

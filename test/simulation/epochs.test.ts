@@ -1,4 +1,4 @@
-// Checks a network in which one node restarts many times and publishes in every run.
+// Checks a network in which one node restarts many times and publishes in every epoch.
 
 import { expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
@@ -52,10 +52,10 @@ for (const { restarts, tags } of [
     const network = openLine('tree');
     for (const node of [0, 1, 2]) network.publish(node, 'hello');
     const baseline = measureIdleBytes(network);
-    for (let run = 1; run <= restarts; run++) {
-      restartAndPublish(network, [`${run}`]);
-      if (run !== 10 && run !== restarts) continue;
-      expect(measureIdleBytes(network), `${run} restarts`).toBeLessThanOrEqual(baseline);
+    for (let restart = 1; restart <= restarts; restart++) {
+      restartAndPublish(network, [`${restart}`]);
+      if (restart !== 10 && restart !== restarts) continue;
+      expect(measureIdleBytes(network), `${restart} restarts`).toBeLessThanOrEqual(baseline);
     }
     expect([0, 1, 2].map((node) => network.node(node).log.end)).toEqual(new Array(3).fill(restarts + 3));
   });
@@ -70,11 +70,13 @@ for (const { epochs, tags } of [
     (strategy) => {
       const network = openLine(strategy, DISKS);
       network.stopNode(2);
-      const runs = Array.from({ length: epochs }, (_, run) => [`${run}a`, `${run}b`]);
-      for (const texts of runs) restartAndPublish(network, texts);
+      const textsByEpoch = Array.from({ length: epochs }, (_, at) => [`${at}a`, `${at}b`]);
+      for (const texts of textsByEpoch) restartAndPublish(network, texts);
       network.startNode(2, 'lost');
       const { log } = network.node(2);
-      network.runUntil(() => log.end >= runs.flat().length, 30_000);
-      expect(Array.from({ length: log.end }, (_, position) => entryAt(log, position).text)).toEqual(runs.flat());
+      network.runUntil(() => log.end >= textsByEpoch.flat().length, 30_000);
+      expect(Array.from({ length: log.end }, (_, position) => entryAt(log, position).text)).toEqual(
+        textsByEpoch.flat(),
+      );
     },
   );

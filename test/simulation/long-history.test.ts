@@ -17,37 +17,37 @@ import { LinkRules } from '../support/link-rules.js';
 import { entryAt } from '../support/messages.js';
 
 /** One restart every five minutes for a month. */
-const RUNS = 8_640;
-const RUN_MS = 300_000;
-const MESSAGES_PER_RUN = 3;
+const EPOCHS = 8_640;
+const EPOCH_DURATION_MS = 300_000;
+const MESSAGES_PER_EPOCH = 3;
 const DELAY_MS = 10;
 /** The same messages take 3 MB if their epochs are unrelated. */
 const MAX_TRAFFIC_BYTES = 9_000_000;
 
-/** Returns the messages of all runs of a publisher that has a data directory. */
+/** Returns the messages of all epochs of a publisher that has a data directory. */
 function createHistory(random: Random): readonly Rumor[] {
-  const runs = Array.from({ length: RUNS }, (_, run) => ({
+  const epochs = Array.from({ length: EPOCHS }, (_, ordinal) => ({
     epoch: drawEpoch(random),
-    lastId: MESSAGES_PER_RUN,
-    publishedAt: VIRTUAL_EPOCH_MS - (RUNS - run) * RUN_MS,
+    lastId: MESSAGES_PER_EPOCH,
+    publishedAt: VIRTUAL_EPOCH_MS - (EPOCHS - ordinal) * EPOCH_DURATION_MS,
   }));
-  return runs.flatMap(({ epoch, publishedAt }, run) =>
-    Array.from({ length: MESSAGES_PER_RUN }, (_, at) =>
-      rumor(joinOrigin('sensor', epoch), at + 1, `reading ${run} ${at}`, undefined, {
+  return epochs.flatMap(({ epoch, publishedAt }, ordinal) =>
+    Array.from({ length: MESSAGES_PER_EPOCH }, (_, at) =>
+      rumor(joinOrigin('sensor', epoch), at + 1, `reading ${ordinal} ${at}`, undefined, {
         publishedAt,
         requestId: '',
         requestIndex: 0,
-        previous: at === 0 ? runs[run - 1] : undefined,
+        previous: at === 0 ? epochs[ordinal - 1] : undefined,
       }),
     ),
   );
 }
 
 test.each([
-  { subject: 'a new node', storedRuns: 0, loss: 0 },
-  { subject: 'a new node behind 5% packet loss', storedRuns: 0, loss: 0.05 },
-  { subject: 'a node that has the first runs', storedRuns: 4_000, loss: 0 },
-])(`$subject fetches ${RUNS} runs in order within seconds`, { tags: ['slow'] }, ({ storedRuns, loss }) => {
+  { subject: 'a new node', storedEpochs: 0, loss: 0 },
+  { subject: 'a new node behind 5% packet loss', storedEpochs: 0, loss: 0.05 },
+  { subject: 'a node that has the first epochs', storedEpochs: 4_000, loss: 0 },
+])(`$subject fetches ${EPOCHS} epochs in order within seconds`, { tags: ['slow'] }, ({ storedEpochs, loss }) => {
   const random = new Random(1);
   const history = createHistory(random);
   const rules = new LinkRules(() => (random.chance(loss) ? DROP : DELAY_MS));
@@ -62,7 +62,7 @@ test.each([
     behavior: rules,
   });
   const heal = rules.add(() => DROP);
-  for (const [index, rumors] of [history.slice(0, storedRuns * MESSAGES_PER_RUN), history].entries())
+  for (const [index, rumors] of [history.slice(0, storedEpochs * MESSAGES_PER_EPOCH), history].entries())
     network.act(index, (node) => node.receiveBundle(rumors, node.neighbors.at(0) as Peer, 0));
   network.runUntil(() => false, 5_000);
   heal();

@@ -61,7 +61,7 @@ function drawScenario(kind: (typeof KINDS)[number], seed: number) {
     publisher: random.below(size),
     idleMs: drawFrom(random, [0, 1_000, 1_000, 15_000]) + random.below(1_000),
     order: [...shuffle(), ...(random.chance(0.4) ? shuffle() : [])],
-    /** The second update also hands over the messages of the publisher's earlier run. */
+    /** The second update also hands over the messages of the publisher's earlier epoch. */
     updateCount: drawFrom(random, [1, 1, 2]),
     downtimeMs: drawFrom(random, [0, 0, 150 + random.below(1_200), random.below(30_000)]),
   };

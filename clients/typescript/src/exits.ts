@@ -7,13 +7,13 @@ import { PeersterError } from './errors.js';
 /** Maximum wait for the exit of a process whose connection has failed. The connection closes first. */
 const EXIT_TIMEOUT_MS = 1_000;
 
-/** Observes one run of a program. */
+/** Observes one process of a program. */
 export class ExitMonitor {
   /** The name of a standalone node. Undefined for a network server. */
   nodeName: string | undefined;
   /** The last line of output that is not blank. */
   lastLine = '';
-  /** True if the client has killed, shut down or restarted the node, so that reads wait for a new run. */
+  /** True if the client has killed, shut down or restarted the node, so that reads wait for a new process. */
   mayRestart = false;
   private cause: string | undefined;
   private readonly waiters = new Set<() => void>();

@@ -513,7 +513,7 @@ export class Node implements AsyncDisposable {
    * A key is a name or `name@epoch`, as in the results of `versionVector` and `awaitConverged`.
    * In a network, a name refers to the epoch in which that node last published a message. On a standalone node, a
    * name refers to the latest epoch that the waiting node has seen, so the wait can match a message from an earlier
-   * run, even with a data directory. To wait for a specific message, use {@link Node.awaitMessage}.
+   * epoch, even with a data directory. To wait for a specific message, use {@link Node.awaitMessage}.
    *
    * @param vector - The last required ID of each origin, for example `{ alice: 3 }`.
    * @returns The node's version vector entries under the requested keys.

@@ -15,16 +15,16 @@ import (
 
 const topic = "counter"
 
-// Counter is a grow-only counter (G-Counter). Each run of each node publishes its own count, and the value is the sum of
-// the counts.
+// Counter is a grow-only counter (G-Counter). Each node publishes its own count in each epoch, and the value is the sum
+// of the counts.
 type Counter struct {
 	node   *peerster.Node
-	self   run
-	counts map[run]int
+	self   nodeEpoch
+	counts map[nodeEpoch]int
 }
 
-// run identifies one run of a node. A restarted node counts from zero under a new epoch.
-type run struct{ origin, epoch string }
+// nodeEpoch identifies one epoch of a node. A restarted node counts from zero under a new epoch.
+type nodeEpoch struct{ origin, epoch string }
 
 // Start starts a Counter. Pass it to [peerster.StartApplication].
 func Start(ctx context.Context, app *peerster.Application) (*Counter, error) {
@@ -32,10 +32,10 @@ func Start(ctx context.Context, app *peerster.Application) (*Counter, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Counter{node: app.Node(), counts: map[run]int{}}
+	c := &Counter{node: app.Node(), counts: map[nodeEpoch]int{}}
 	for _, member := range members {
 		if member.Local {
-			c.self = run{member.Name, member.GetEpoch()}
+			c.self = nodeEpoch{member.Name, member.GetEpoch()}
 		}
 	}
 	app.OnMessage(c.receive, peerster.WithTopic(topic))
@@ -61,7 +61,7 @@ func (c *Counter) receive(_ context.Context, message *pb.NodeMessage) error {
 		return nil
 	}
 	count, err := strconv.Atoi(message.GetText())
-	key := run{message.Origin, message.GetEpoch()}
+	key := nodeEpoch{message.Origin, message.GetEpoch()}
 	c.counts[key] = max(c.counts[key], count)
 	return err
 }

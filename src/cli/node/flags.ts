@@ -165,7 +165,7 @@ const OPTION_GROUPS = {
     ),
     new Option(
       '--forget-peers',
-      'ignore the peers stored in the data directory; useful if addresses change between runs',
+      'ignore the peers stored in the data directory; useful if addresses change across restarts',
     ),
   ],
   'File sharing options:': [

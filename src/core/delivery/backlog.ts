@@ -25,7 +25,7 @@ import type { ProgressTracker, ProgressWatch } from './progress-tracker.js';
 
 /** Limits and protects the messages that only this node has. Created on first use to save memory. */
 export class Backlog {
-  /** Total size of the messages that this run has published, in bytes. */
+  /** Total size of the messages that this node has published since its start, in bytes. */
   private publishedBytes = 0;
   /**
    * For the last ID of each recently published batch, the value of `publishedBytes` before the batch. The bytes
@@ -86,7 +86,7 @@ export class Backlog {
     this.watch = undefined;
   }
 
-  /** Returns the size of this run's backlog as a multiple of the log's limits. */
+  /** Returns the size of the backlog since the node's start as a multiple of the log's limits. */
   private measureUsage(own: Origin): number {
     const { logEntries, logBytes } = this.parts.rumors.limits;
     const firstId = Math.max(this.progress.replicatedEnd(own), own.firstRetainedId);

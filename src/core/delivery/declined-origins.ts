@@ -36,7 +36,7 @@ export class DeclinedOrigins implements Timer {
     return this.tokens.has(peer);
   }
 
-  /** Records a peer's `Fingerprints.declineToken`, and discards what an earlier run of the peer has declined. */
+  /** Records a peer's `Fingerprints.declineToken`, and discards what the peer declined before it restarted. */
   setToken(peer: Peer, token: number): void {
     if (token !== this.tokens.get(peer)) this.removePeer(peer);
     this.tokens.set(peer, token);

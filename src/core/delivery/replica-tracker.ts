@@ -80,8 +80,8 @@ export class ReplicaTracker {
   /**
    * Counts a course node whose version vector covers the messages, and returns whether there are any. A course node
    * does not state its name, but it listens on a single port, so addresses with the same port count once. IDs that this
-   * node has not assigned yet come from a previous run, and show that the neighbor has other messages under this node's
-   * IDs.
+   * node has not assigned yet come from before a restart, and show that the neighbor has other messages under this
+   * node's IDs.
    */
   onCourseStatus(progress: Progress, nextId: number, { port }: Peer): boolean {
     if (!progress.hasReported) progress.saved = undefined;

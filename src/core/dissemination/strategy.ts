@@ -8,7 +8,7 @@ import type { Random } from '../protocol/random.js';
 
 /** A rumor as a custom strategy sees it. A route rumor has empty `text` and no `data`. Do not modify `data`. */
 export interface StrategyRumor extends PublicContent {
-  /** Opaque identifier of the publishing node and its run. Compare it with `node.origin`, not with a node name. */
+  /** Opaque identifier of the publishing node and its epoch. Compare it with `node.origin`, not with a node name. */
   readonly origin: string;
   /** Sequence number within the origin, starting at 1. */
   readonly id: number;

@@ -119,7 +119,7 @@ export class CatchUp implements CatchUpProgress {
   private get hasAllReports(): boolean {
     if (this.starting === undefined) return true;
     const { peers, settings } = this.parts;
-    // A node without neighbors may still be contacted by the neighbors of its previous run.
+    // A node without neighbors may still be contacted by the neighbors that it had before its restart.
     if (peers.count === 0 || this.reported.size < peers.count) return false;
     for (const peer of peers.all) if (!this.reported.has(peer)) return false;
     const overlay = this.starting.membership?.overlay;

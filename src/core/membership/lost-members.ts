@@ -27,7 +27,7 @@ interface LostAddress extends RejoinAddress {
   dueAt: number;
 }
 
-/** The addresses of failed members, of neighbors that timed out, and of the members of this node's previous run. */
+/** The addresses of failed members, of neighbors that timed out, and of the members known before the restart. */
 export class LostMembers {
   /** The entries by address, with the most recent loss last. */
   private readonly lost = new Map<string, LostAddress>();
@@ -58,7 +58,7 @@ export class LostMembers {
     setBounded(this.lost, address, entry, LIMITS.lostAddresses);
   }
 
-  /** Adds the addresses that `listForNextRun` returned in a previous run. */
+  /** Adds the addresses that `listForNextStart` returned before the restart. */
   restore(addresses: readonly RejoinAddress[]): void {
     const latest = this.roundUp(this.context.wallTime);
     const sorted = [...addresses].sort((a, b) => (a.seenAt ?? latest) - (b.seenAt ?? latest));
@@ -98,10 +98,10 @@ export class LostMembers {
   }
 
   /**
-   * Returns the addresses to store for the next run: nearby members and recent losses. If all other members have left,
-   * their addresses are kept until they expire, because the whole cluster may be restarting.
+   * Returns the addresses to store for the next start: nearby members and recent losses. If all other members have
+   * left, their addresses are kept until they expire, because the whole cluster may be restarting.
    */
-  listForNextRun(reachable: readonly MemberRecord[]): readonly RejoinAddress[] {
+  listForNextStart(reachable: readonly MemberRecord[]): readonly RejoinAddress[] {
     const { wallTime } = this.context;
     this.removeExpired();
     if (reachable.length > 0) this.lastReachable = reachable.slice(0, MAX_STORED_ADDRESSES);
@@ -159,7 +159,7 @@ const BACKOFF_FRACTION = 0.1;
 /** Upper bound on the backoff of one address, in milliseconds. Serf reconnects at the same interval. */
 const MAX_BACKOFF_MS = 30_000;
 
-/** Maximum number of reachable members, and also of lost members, that a node stores for its next run. */
+/** Maximum number of reachable members, and also of lost members, that a node stores for its next start. */
 const MAX_STORED_ADDRESSES = 16;
 
 /** Resolution of the stored time at which a reachable member was seen, as a fraction of `lostAddressExpiry`. */

@@ -26,7 +26,7 @@
 // Name conflicts: if two epochs of a name stay live for one detection time, both publish their uptimes, which do not
 // depend on wall clocks. The earlier starter keeps publishing new records, and the later starter leaves when it
 // receives one. A member's published uptime never decreases, so at most one of the two leaves. Reachability alone proves
-// nothing: the previous run of a restarted node stays reachable for longer if one of its neighbors crashes too.
+// nothing: the previous epoch of a restarted node stays reachable for longer if one of its neighbors crashes too.
 //
 // Forced leave: on request, a node publishes the departure of a member that is not alive. If the member is running after
 // all, it replaces that record like any other record that it did not publish.

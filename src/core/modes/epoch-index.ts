@@ -1,4 +1,4 @@
-// Finds the origins of a node name in the default mode, where each run of a node is a separate origin.
+// Finds the origins of a node name in the default mode, where each epoch of a node is a separate origin.
 //
 // Epochs are random and therefore have no order. A node's latest epoch is the one that published most recently. If the
 // node's clock was set back, an epoch still replaces the epoch that its first message names as the previous one. Two

@@ -210,11 +210,11 @@ export class SequenceRecovery implements IdRecovery, Timer {
     if (scope.kind !== 'all') return false;
     // Earlier rumors are still missing, and their arrival may reveal a conflict.
     if (this.wasUsed(this.nextId)) return false;
-    // The peer has no rumors of this node, so there is no sign of an earlier run.
+    // The peer has no rumors of this node, so there is no sign of a restart.
     if (reportedNextId === 1) return true;
     // The peer has rumors under IDs that this node has yet to assign.
     if (reportedNextId > this.nextId) return false;
-    // The peer may be missing the newest rumors of an earlier run, so the other peers get time to report them.
+    // The peer may be missing the newest rumors from before the restart, so the other peers get time to report them.
     return this.parts.context.now > unconfirmedUntil;
   }
 
@@ -250,8 +250,8 @@ export class SequenceRecovery implements IdRecovery, Timer {
   }
 
   /**
-   * Handles a received rumor that has this node's name and is new to this node. The rumor comes from an earlier run or
-   * from another node with the same name, so all lower IDs must already be in use.
+   * Handles a received rumor that has this node's name and is new to this node. The rumor comes from before a restart
+   * or from another node with the same name, so all lower IDs must already be in use.
    */
   onOwnRumorReceived(id: number): void {
     if (!this.isSettled) return this.extendWait();
@@ -354,7 +354,7 @@ export class SequenceRecovery implements IdRecovery, Timer {
   }
 
   /**
-   * Republishes the messages whose IDs were already in use. This happens at most once per run. Otherwise, two nodes
+   * Republishes the messages whose IDs were already in use. This happens at most once per start. Otherwise, two nodes
    * with the same name would keep republishing in response to each other.
    */
   private reissue(): void {

@@ -81,7 +81,9 @@ export class Departures implements Timer {
     this.pollBy(watch, this.context.now + this.idleTimeoutOf(watch));
   }
 
-  /** Sets aside a peer that had stopped during this node's previous run. The delay until it is forgotten starts again. */
+  /**
+   * Sets aside a peer that had stopped during this node's previous epoch. The delay until it is forgotten starts again.
+   */
   restoreStopped(peer: Peer): void {
     const watch = this.watches.get(peer) as Watch;
     watch.forgetAt = this.context.now + FORGET_DELAY_MS;
@@ -198,8 +200,8 @@ export class Departures implements Timer {
   /** Returns whether a poll was sent. Polls are counted instead of time, because this node may have been paused. */
   private pollOrDepart(watch: Watch): boolean {
     if (watch.pollCount >= MAX_POLLS) {
-      // The address may be spoofed, or belong to a member that was linked to this node's previous run. Waits for replicas
-      // and for history would count on that peer forever.
+      // The address may be spoofed, or belong to a member that was linked to this node's previous epoch. Waits for
+      // replicas and for history would count on that peer forever.
       if (this.table.isUnvalidated(watch.neighbor.peer)) watch.forgetAt = this.context.now;
       this.depart(watch);
       return false;

@@ -22,7 +22,7 @@ interface Confirmation {
   readonly at: number;
 }
 
-/** What one run of a neighbor has received and saved. Times are monotonic milliseconds. */
+/** What a neighbor has received and saved since its last start. Times are monotonic milliseconds. */
 export class Progress {
   readonly received = new Map<Origin, ReceivedRange>();
   /** The latest confirmation of each range for which a caller waits. Created on first use to save memory. */

@@ -89,8 +89,8 @@ export interface Context {
   /** The seeded generator for choices that an attacker may predict, such as peer selection and jitter. */
   readonly random: Random;
   /**
-   * Returns the source for values that must be unpredictable or unique across runs. Call this method once per `purpose`
-   * and keep the result, because in a simulation a second call can return the same sequence again.
+   * Returns the source for values that must be unpredictable or unique across restarts. Call this method once per
+   * `purpose` and keep the result, because in a simulation a second call can return the same sequence again.
    */
   secureRandom(purpose: string): SecureRandom;
   readonly timers: Timers;

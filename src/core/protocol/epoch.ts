@@ -1,4 +1,4 @@
-// Epochs, which give each run of a node its own sequence of rumor IDs (T1 in docs/reference/protocol.md).
+// Epochs, which give a node a new sequence of rumor IDs at every start (T1 in docs/reference/protocol.md).
 //
 // Inside the core and on the wire, a name and an epoch together are one ordinary origin string. The separator is a
 // control character, which a node name cannot contain. An origin without an epoch is just the node's name.
@@ -42,7 +42,7 @@ export function isClusterOrigin(origin: string): boolean {
   return at < 0 || (at > 0 && isEpoch(origin.slice(at + 1)));
 }
 
-/** Draws the epoch for a new run of a node. */
+/** Draws the epoch for a node that is starting. */
 export function drawEpoch(random: SecureRandom): string {
   return [random.next(), random.next()].map((word) => word.toString(16).padStart(8, '0')).join('');
 }

@@ -56,7 +56,7 @@ export interface Member {
 /** The statement that a member publishes about itself. Records are immutable, and emulated nodes share them. */
 export interface MemberRecord {
   readonly name: string;
-  /** Identifies the member. Epochs are random, so no two runs of any nodes have the same epoch. */
+  /** Identifies the member. Epochs are random, so no two starts of any nodes draw the same epoch. */
   readonly epoch: string;
   /**
    * Time for which the member had been running when it last detected another member with its name, in milliseconds, or
@@ -77,7 +77,7 @@ export interface MemberRecord {
   readonly departure: 'left' | 'name-conflict' | undefined;
 }
 
-/** An address through which the next run of a node can rejoin its cluster. */
+/** An address through which a node can rejoin its cluster after a restart. */
 export interface RejoinAddress {
   readonly address: string;
   readonly name?: string | undefined;

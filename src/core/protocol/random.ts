@@ -1,6 +1,6 @@
 /**
- * A source of values that must be unpredictable or unique across runs, such as challenges, epochs and packet IDs. On a
- * real host, the source is cryptographically secure and does not depend on the seed.
+ * A source of values that must be unpredictable or unique across restarts, such as challenges, epochs and packet IDs.
+ * On a real host, the source is cryptographically secure and does not depend on the seed.
  */
 export type SecureRandom = Pick<Random, 'next' | 'below'>;
 

@@ -47,9 +47,9 @@ export interface NodeOptions {
   readonly settings: Settings;
   readonly random: Random;
   /**
-   * The source of values that must be unpredictable or unique across runs. A real host must pass a cryptographically
-   * secure source. A simulation passes `seeded` to derive the values from `random`, which must then differ between the
-   * runs of a node.
+   * The source of values that must be unpredictable or unique across restarts. A real host must pass a
+   * cryptographically secure source. A simulation passes `seeded` to derive the values from `random`, which must then
+   * differ between the starts of a node.
    */
   readonly secureRandom: SecureRandom | 'seeded';
   readonly outbox: Outbox;

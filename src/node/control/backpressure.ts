@@ -1,5 +1,5 @@
 // Makes publishers wait while the node's backlog is full (see core/delivery/backlog.ts), or its disk is behind. The
-// first message of a run also waits for the node's earlier runs (see core/modes/earlier-runs.ts).
+// first message of an epoch also waits for the node's earlier epochs (see core/modes/earlier-epochs.ts).
 
 import type { Node } from '../../core/node.js';
 import { PeersterError } from '../../core/protocol/errors.js';
@@ -15,7 +15,7 @@ const RETRY_AFTER_SECONDS = 1;
  * concurrent publishers cannot exceed the limit together. In an emulated network, virtual time advances during the wait.
  *
  * @param wait The conditions that end the wait early. By default, the wait has no time limit. A timeout during the wait
- *   for earlier runs is no error, because that wait only improves the order.
+ *   for earlier epochs is no error, because that wait only improves the order.
  * @param destination The recipient of a private message, which waits for earlier private messages instead of the
  *   backlog.
  * @throws BACKLOG_FULL if the wait times out or is canceled, CLOSED if the node is stopping, or the error of `publish`.
@@ -28,11 +28,11 @@ export async function withBackpressure<T>(
 ): Promise<T> {
   // A draining node ends the wait too, so that `publish` refuses the message at once.
   const mayProceed = (node: Node): boolean => node.isDraining || (!node.isWaitingForDisk && hasRoom(node, destination));
-  const awaitsEarlierRuns = (node: Node): boolean =>
-    destination === undefined && node.isMissingEarlierRuns && !node.isDraining;
-  const isReady = (node: Node): boolean => mayProceed(node) && !awaitsEarlierRuns(node);
+  const awaitsEarlierEpochs = (node: Node): boolean =>
+    destination === undefined && node.isMissingEarlierEpochs && !node.isDraining;
+  const isReady = (node: Node): boolean => mayProceed(node) && !awaitsEarlierEpochs(node);
   if (control.query(isReady)) return publish();
-  if (control.query(awaitsEarlierRuns)) control.command((node) => node.fetchEarlierRuns());
+  if (control.query(awaitsEarlierEpochs)) control.command((node) => node.fetchEarlierEpochs());
   const { clock } = control;
   const expired = new AbortController();
   const expire = (): void => {
@@ -59,9 +59,9 @@ function hasRoom(node: Node, destination: string | undefined): boolean {
 }
 
 function backlogFullError(node: Node, destination: string | undefined): PeersterError {
-  const { backlogCount, isWaitingForDisk, isMissingEarlierRuns } = node;
+  const { backlogCount, isWaitingForDisk, isMissingEarlierEpochs } = node;
   if (destination !== undefined && !isWaitingForDisk) return privateBacklogError(destination);
-  const networkCause = isMissingEarlierRuns
+  const networkCause = isMissingEarlierEpochs
     ? 'this node was still asking its peers for its earlier messages'
     : `no neighbor has received this node's last ${backlogCount} messages yet`;
   const cause = isWaitingForDisk ? "this node's disk is not keeping up" : networkCause;

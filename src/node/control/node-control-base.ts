@@ -139,7 +139,7 @@ export abstract class NodeControlBase {
     for (const address of unresolved) void dial(address);
     const listReached = (): string[] => [...seeds].filter((seed) => membership.hasReached(seed));
     const isOver = (): boolean => listReached().length > 0 || (unresolved.size === 0 && refused.size === seeds.size);
-    // A seed that still lists this node's previous run as alive needs one detection time to accept the new run.
+    // A seed that still lists this node's previous epoch as alive needs one detection time to accept the new epoch.
     const ms = timeout ?? Math.max(MIN_JOIN_TIMEOUT_MS, 3 * (settings.linkTimeout + settings.failureDelay));
     const ended = AbortSignal.any(signal === undefined ? [nameConflict.signal] : [nameConflict.signal, signal]);
     if (!(await this.untilOrTimeout(isOver, ms, ended).finally(stopListening)))

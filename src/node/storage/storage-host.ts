@@ -44,7 +44,7 @@ export interface NodeStorageOptions extends Pick<LogStoreOptions, 'sync' | 'rete
   readonly peerOf: (address: string) => Peer;
   /** The peers that the user passed at startup, exactly as written. */
   readonly startupPeers: ReadonlySet<string>;
-  /** Whether to discard the peers and members that earlier runs stored. */
+  /** Whether to discard the peers and members that were stored before the restart. */
   readonly forgetPeers?: boolean;
   readonly newIncarnation: () => string;
   /** Called at startup with a human-readable reason if saved messages may have been lost. */

@@ -124,7 +124,7 @@ const firstInstanceSettings = new WeakMap<Settings, Settings>();
 
 /**
  * Returns the settings for one instance of a node. Names are unique in a network, so the first instance (0) has no
- * earlier runs to wait for. The course mode keeps its wait, which course nodes can observe.
+ * earlier epochs to wait for. The course mode keeps its wait, which course nodes can observe.
  */
 export function resolveInstanceSettings(nodeSettings: Settings, mode: NodeMode, instance: number): Settings {
   if (instance > 0 || mode.kind === 'course') return nodeSettings;

@@ -39,7 +39,7 @@ export class Recorder implements NetworkObserver {
   readonly order = new OrderChecker();
   /** Number of deliveries. A node that reloads a rumor or fetches it again does not add a delivery. */
   deliveries = 0;
-  /** Formats origins, with the epoch if the node has published messages in several runs. */
+  /** Formats origins, with the epoch if the node has published messages in several epochs. */
   readonly origins = new OriginFormatter();
   readonly actions: RecordedAction[] = [];
   private omittedActionCount = 0;

@@ -285,7 +285,7 @@ class NodeRoutes {
   private createDirectRoute(location: NodeControl | string, node: number): NodeRoute {
     if (typeof location === 'string') return new RemoteNodeRoute(this.engine, node, location);
     return this.createLocalRoute(
-      { name: location.info.name, isMissingEarlierRuns: () => location.query((core) => core.isMissingEarlierRuns) },
+      { name: location.info.name, isMissingEarlierEpochs: () => location.query((core) => core.isMissingEarlierEpochs) },
       location.closing,
       (shutdownSignal, onPublish) =>
         createNodeService(new ServiceContext(location, VERSION, shutdownSignal), onPublish),
@@ -530,18 +530,20 @@ const UNREPLAYABLE_METHODS = [
 
 interface RecordedNode {
   readonly name: string;
-  /** See `Node.isMissingEarlierRuns`. Undefined for an external node. */
-  readonly isMissingEarlierRuns?: () => boolean;
+  /** See `Node.isMissingEarlierEpochs`. Undefined for an external node. */
+  readonly isMissingEarlierEpochs?: () => boolean;
 }
 
 /** Creates a node's service, wrapped so that its commands are recorded for a replay. */
 function recordCommands(
-  { name: node, isMissingEarlierRuns }: RecordedNode,
+  { name: node, isMissingEarlierEpochs }: RecordedNode,
   history: CommandHistory,
   mode: NodeMode,
   createService: (onPublish: PublishListener) => NodeService,
 ): NodeService {
-  /** Start of the wait for the node's earlier runs. The wait sends packets, so a replay must begin it at that moment. */
+  /**
+   * Start of the wait for the node's earlier epochs. The wait sends packets, so a replay must begin it at that moment.
+   */
   let waitStart: Moment | undefined;
   const service = createService(({ messages, destination, minReplicas, requestId }) => {
     if (destination !== '' || minReplicas > 1) return;
@@ -570,7 +572,7 @@ function recordCommands(
       // Even a private message that fails sends packets, because the node searches for a route.
       if (request.destination) history.omit(`a private message from ${node}`);
       const beginsWait = !request.destination && !request.bestEffort && waitStart === undefined;
-      if (!beginsWait || isMissingEarlierRuns?.() !== true) return service[name](request as never, call);
+      if (!beginsWait || isMissingEarlierEpochs?.() !== true) return service[name](request as never, call);
       const start = (waitStart = history.now);
       return Promise.resolve<unknown>(service[name](request as never, call)).finally(() => {
         if (waitStart === start && history.now.at > start.at) history.omit(`a failed message from ${node}`);

@@ -1,6 +1,6 @@
 // Applies the testbed's view of the whole network to the AwaitRumors and GetVersionVector calls on its nodes.
 //
-// A node resolves a name to the latest epoch that it has seen, which may belong to an earlier run of the publisher. The
+// A node resolves a name to the latest epoch that it has seen, which may not be the publisher's current epoch. The
 // server therefore adds the epoch to the request, and repeats the request if the name moves on to another epoch.
 // The course mode has no epochs, so the server checks the node's response for reused IDs instead.
 
@@ -25,7 +25,7 @@ import { describeUnavailableRumor, wait, waitForPublications } from './methods/r
 type Route = Pick<NodeRoute, 'call'>;
 type Forward = (request: AwaitRumorsRequest, signal: AbortSignal) => AsyncIterable<Uint8Array>;
 
-/** Wraps the route to a node so that a message from an earlier run of its publisher does not satisfy AwaitRumors. */
+/** Wraps the route to a node so that a message from an earlier epoch of its publisher does not satisfy AwaitRumors. */
 export function withRumorWaits(hosted: HostedNetwork, node: number, route: Route): Route {
   return {
     call(path, bytes, call) {

@@ -7,7 +7,7 @@ import { startNode } from './test-nodes.js';
 
 test('a node that restarts with the same seed gets a new epoch, and a retry after the restart is delivered once', async () => {
   const bob = await startNode('Bob', { cluster: 'red' });
-  const run = async (text: string) => {
+  const startAndSend = async (text: string) => {
     const ann = await startNode('Ann', { cluster: 'red', seed: 1, uiPort: 0, peers: [bob] });
     const client = Node.connect(ann.uiAddress);
     onTestFinished(() => client.close());
@@ -17,7 +17,7 @@ test('a node that restarts with the same seed gets a new epoch, and a retry afte
     await ann.close();
     return sent;
   };
-  const [first, second] = [await run('one'), await run('two')];
+  const [first, second] = [await startAndSend('one'), await startAndSend('two')];
   expect(first.epoch).toMatch(/^[0-9a-f]{16}$/);
   expect(second.epoch).not.toBe(first.epoch);
   expect(await toArray(bob.messages())).toMatchObject([

@@ -244,7 +244,9 @@ class Model {
     this.add({ do: 'control', calls, stagger, legal: listSerialOutcomes(this.state, calls) });
   }
 
-  /** Makes calls whose order is open. The watches are cut off, so that they see only the last run of the node. */
+  /**
+   * Makes calls whose order is open. The watches are cut off, so that they see only what follows the node's last start.
+   */
   private race(): void {
     const watches = this.watches.filter(({ outage }) => outage === undefined);
     for (const watch of watches) this.cut(watch, 'reject');

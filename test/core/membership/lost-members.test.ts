@@ -52,7 +52,7 @@ describe('LostMembers', () => {
     const { lost, lose, next } = start();
     lose('a');
     lost.add(contactAt('a'));
-    expect(lost.listForNextRun([])).toMatchObject([member('a')]);
+    expect(lost.listForNextStart([])).toMatchObject([member('a')]);
     lost.onDeparted(member('a').epoch);
     expect(next()).toBeUndefined();
   });
@@ -61,21 +61,21 @@ describe('LostMembers', () => {
     const { lost, lose, next } = start();
     lose('a');
     lose('b');
-    lost.listForNextRun([member('c')]);
+    lost.listForNextStart([member('c')]);
     lose('c');
     lost.onAlive(member('a', 'elsewhere'));
     for (const name of ['b', 'c']) lost.onDeparted(member(name).epoch);
-    expect([next(), lost.listForNextRun([])]).toEqual([undefined, []]);
+    expect([next(), lost.listForNextStart([])]).toEqual([undefined, []]);
   });
 
   test('does not extend the expiry of stored addresses with each restart', () => {
     const first = start(1);
     first.lose('failed');
-    let stored = first.lost.listForNextRun([member('alive')]);
+    let stored = first.lost.listForNextStart([member('alive')]);
     const counts = [20, 40, 63, 66].map((hours) => {
       const { lost } = start(hours * HOUR_MS);
       lost.restore(stored);
-      stored = lost.listForNextRun([]);
+      stored = lost.listForNextStart([]);
       return stored.length;
     });
     expect(counts).toEqual([2, 2, 2, 0]);
@@ -107,17 +107,17 @@ describe('LostMembers', () => {
     lost.onDeparted(member('left').epoch);
     expect(next()).toBeUndefined();
     setClock(101 * HOUR_MS);
-    expect([next(), lost.listForNextRun([]).map(({ address }) => address)]).toEqual(['a', ['a']]);
+    expect([next(), lost.listForNextStart([]).map(({ address }) => address)]).toEqual(['a', ['a']]);
     advance(63 * HOUR_MS);
     expect(next()).toBeUndefined();
   });
 
   test('stores the last reachable members after all of them have left, until they expire', () => {
     const { lost, advance } = start();
-    lost.listForNextRun([member('a')]);
+    lost.listForNextStart([member('a')]);
     lost.onDeparted(member('a').epoch);
-    expect(lost.listForNextRun([])).toMatchObject([{ address: 'a' }]);
+    expect(lost.listForNextStart([])).toMatchObject([{ address: 'a' }]);
     advance(64 * HOUR_MS);
-    expect(lost.listForNextRun([])).toEqual([]);
+    expect(lost.listForNextStart([])).toEqual([]);
   });
 });

@@ -252,7 +252,7 @@ describe('names', () => {
     expect([takeChanges(a), restarted.table.hasLeft]).toEqual([['c restarted'], false]);
   });
 
-  test('keeps a restarted node running while its dead previous run is still reachable', () => {
+  test('keeps a restarted node running while its dead previous epoch is still reachable', () => {
     const network = new TableNetwork();
     const [a, , old] = network.chain('a', 'b', 'c');
     old.isRunning = false;
@@ -303,7 +303,7 @@ describe('names', () => {
     expect(twins.filter(({ table }) => table.hasLeft)).toHaveLength(1);
   });
 
-  test('treats a name as in use only while another run at another address is reachable', () => {
+  test('treats a name as in use only while another epoch at another address is reachable', () => {
     const network = new TableNetwork();
     const [a, b] = network.chain('a', 'b');
     const epoch = network.drawEpoch();

@@ -11,11 +11,11 @@ import { StorageHarness } from './storage-harness.js';
 const EXPIRY_MS = 8_000;
 const FIELDS = { publishedAt: VIRTUAL_EPOCH_MS, requestId: '', requestIndex: 0, previous: undefined };
 
-const epoch = (run: number): string => String(run).repeat(16);
+const epoch = (ordinal: number): string => String(ordinal).repeat(16);
 
-function start(disk: TestLogDisk, run: number): StorageHarness {
+function start(disk: TestLogDisk, ordinal: number): StorageHarness {
   const settings = { originExpiry: EXPIRY_MS };
-  return new StorageHarness(disk, { seed: run, epoch: epoch(run), settings });
+  return new StorageHarness(disk, { seed: ordinal, epoch: epoch(ordinal), settings });
 }
 
 function publishAndStop(ann: StorageHarness, ...texts: string[]): void {
@@ -38,15 +38,15 @@ function damage(disk: TestLogDisk, text: string): void {
 
 describe('the previous epoch', () => {
   test.each([3, 4])(
-    'a node names its last epoch in run %i although the first record of that epoch is damaged',
-    (run) => {
+    'a node names its last epoch at start %i although the first record of that epoch is damaged',
+    (ordinal) => {
       const disk = new TestLogDisk();
       publishAndStop(start(disk, 1), 'old');
       publishAndStop(start(disk, 2), '<damaged>', 'intact');
       damage(disk, '<damaged>');
-      // Run 3 starts a new segment, so run 4 depends on the corrected metadata.
-      if (run === 4) start(disk, 3).close();
-      expect(publishFirst(start(disk, run))).toMatchObject({ epoch: epoch(2), lastId: 2 });
+      // Start 3 begins a new segment, so start 4 depends on the corrected metadata.
+      if (ordinal === 4) start(disk, 3).close();
+      expect(publishFirst(start(disk, ordinal))).toMatchObject({ epoch: epoch(2), lastId: 2 });
     },
   );
 

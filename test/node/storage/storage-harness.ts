@@ -17,7 +17,7 @@ import type { TestLogDisk } from './log/test-log-disk.js';
 interface StorageHarnessOptions {
   readonly seed: number;
   readonly mode?: NodeMode;
-  /** The default depends on the seed, so that each run of a node has its own epoch. */
+  /** The default depends on the seed, so that each start of a node has its own epoch. */
   readonly epoch?: string;
   /** Memory budget of the node, in bytes. */
   readonly memory?: number;

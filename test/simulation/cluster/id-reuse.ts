@@ -1,19 +1,21 @@
-// The part of the oracle that applies only in the course mode, in which all runs of a node share one sequence of IDs.
+// The part of the oracle that applies only in the course mode, in which a node keeps one sequence of IDs across
+// restarts.
 //
 // A node that has lost its state may assign an ID again. The guarantees exclude the messages with such an ID, and the
-// node may republish the messages of that run. All other messages are checked as strictly as with epochs.
+// node may republish the messages that it has published since its last start. All other messages are checked as
+// strictly as with epochs.
 
 import type { IdRange } from '../../../src/core/protocol/packet.js';
 import type { Identity } from '../../support/history-checker.js';
 
 /** The IDs of one node. */
 interface Sequence {
-  /** The highest ID that any run has assigned. */
+  /** The highest ID that the node has ever assigned. */
   lastId: number;
   /** The value of `lastId` when the node last lost its state. */
   lastForgottenId: number;
   readonly reusedIds: Set<number>;
-  /** Whether the current run has reused an ID. */
+  /** Whether the node has reused an ID since its last start. */
   mayRepublish: boolean;
 }
 

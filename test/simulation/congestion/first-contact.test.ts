@@ -22,7 +22,7 @@ const NETWORKS = {
   'joining members': { ...MEMBERS, links: linksBetween(20, []), membership: { seeds: ['n0'] } },
 };
 
-/** Returns whether a node's messages reach all other nodes, both in its first run and after a restart. */
+/** Returns whether a node's messages reach all other nodes, both after its first start and after a restart. */
 async function delivers(name: keyof typeof NETWORKS, roundTripMs: number): Promise<boolean> {
   const options = NETWORKS[name];
   const nodes = Array.from({ length: options.links.nodes }, (_, index) => ({ name: `n${index}` }));

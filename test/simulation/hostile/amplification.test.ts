@@ -140,7 +140,7 @@ const listAttacks = ({ originOf, rumorFrom }: TestMode): readonly Attack[] => [
   { what: 'a route request for an absent node', packet: (time) => routeRequest(time + 1, 'absent', 255), toOthers: 1 },
   { what: 'a query about a flood', packet: (time) => floodStatus(time + 1, FloodState.query, 255), toOthers: 0 },
   {
-    what: "a poll for the target's earlier runs",
+    what: "a poll for the target's earlier epochs",
     packet: () => ({
       kind: 'poll',
       status: status([want('target', 1), want('x', 1)], LISTED_ORIGINS, DEFAULT_CAPABILITIES),

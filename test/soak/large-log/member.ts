@@ -1,4 +1,4 @@
-// One run of a `peerster node` process in the large-log check, and its measurements.
+// One `peerster node` process in the large-log check, and its measurements.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -283,7 +283,7 @@ export function testNodeContract(open: OpenEngine, { keepsMemory = true } = {}):
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     for (const node of [0, 1]) await engine.crash(node);
     await engine.restart(0, 'lost');
-    const outcome = codeOf(engine.publish(0, 'waits for the messages of the earlier run', true));
+    const outcome = codeOf(engine.publish(0, 'waits for the messages of the earlier epoch', true));
     await advance(engine, 100);
     await engine.crash(0);
     expect(['CLOSED', 'INVALID_STATE']).toContain(await outcome);

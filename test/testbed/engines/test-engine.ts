@@ -69,7 +69,7 @@ export function withShortPeriods(options: EngineOptions): EngineOptions {
   };
 }
 
-/** Returns the number of rumors that a node has from all runs of the named node. */
+/** Returns the number of rumors that a node has from all epochs of the named node. */
 export function countRumors(engine: Engine, node: number, name: string): number {
   const entries = engine.vector(node).filter(({ identifier }) => nodeNameOf(identifier) === name);
   return entries.reduce((sum, { identifier }) => sum + engine.nextId(node, identifier) - 1, 0);

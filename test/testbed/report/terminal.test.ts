@@ -185,7 +185,7 @@ const styleAt = (frame: Frame, row: number, mark: string) =>
   frame[row]?.find(({ text }) => text.startsWith(mark))?.style;
 
 describe('DeliveryBoard', () => {
-  test('DeliveryBoard adds a row for a rumor whose ID an earlier run of the node has used', () => {
+  test('DeliveryBoard adds a row for a rumor whose ID the node used before a restart', () => {
     const board = new DeliveryBoard(names(2));
     for (const digit of 'ab') board.record(0, { ...rumor('n1', 1), epoch: digit.repeat(16) }, 1);
     expect(board.rows.map(({ label }) => label)).toEqual(['n1:1', 'n1@bbbbbb:1']);

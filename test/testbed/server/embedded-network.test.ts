@@ -45,7 +45,7 @@ test('an abort signal cancels a call to an embedded network, and breaking out of
   }
 });
 
-test('a returned version vector identifies each run of a restarted node in a wait', async () => {
+test('a returned version vector identifies each epoch of a restarted node in a wait', async () => {
   const network = await openNetwork(line(2));
   const [n1, n2] = [network.node('n1'), network.node('n2')];
   const before = `n1@${(await n1.send('old')).epoch}`;

@@ -1,4 +1,4 @@
-// Tests that a message from an earlier run of its publisher does not satisfy a wait.
+// Tests that a message from an earlier epoch of its publisher does not satisfy a wait.
 
 import { type Metadata, Status } from 'nice-grpc';
 import { describe, expect, test } from 'vitest';

@@ -25,7 +25,7 @@ import { stubStorage } from '../stub-storage.js';
  */
 export class FakeLog {
   readonly messages: NodeMessage[] = [];
-  incarnation = 'first-run';
+  incarnation = 'first-log';
 
   constructor(count: number) {
     for (let position = 0; position < count; position++) this.add({ origin: 'bob' });
@@ -215,7 +215,7 @@ describe('Inbox', () => {
     first.markRead(first.conversationWith('bob'));
     const other = new Inbox('net/bob');
     await other.open(log, signal);
-    log.incarnation = 'second-run';
+    log.incarnation = 'second-log';
     const later = new Inbox('net/ann');
     await later.open(log, signal);
     expect([other, later].map((inbox) => inbox.unreadWith('bob'))).toEqual([1, 1]);

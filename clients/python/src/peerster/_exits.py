@@ -24,12 +24,13 @@ _POLL_INTERVAL_SECONDS = 0.001
 
 
 class ExitMonitor:
-    """Observes one run of a program.
+    """Observes one process of a program.
 
     Attributes:
         node_name: The name of a standalone node, or an empty string for a network server.
         last_line: The last line of output that is not blank.
-        may_restart: True if the client has killed, shut down or restarted the node, so that reads wait for a new run.
+        may_restart: True if the client has killed, shut down or restarted the node, so that reads wait for a new
+            process.
     """
 
     def __init__(self, child: subprocess.Popen[bytes], node_name: str) -> None:
@@ -75,6 +76,6 @@ def monitor_calls(stub: object, current_monitor: Callable[[], ExitMonitor]) -> N
 
 
 def find_monitor(method: object) -> ExitMonitor | None:
-    """Returns the monitor of the run that a call of a stub's method would reach, if the client has started that run."""
+    """Returns the monitor of the process that a call of a stub's method would reach, if the client started it."""
     current_monitor = _monitors.get(method)
     return None if current_monitor is None else current_monitor()

@@ -106,7 +106,7 @@ class SentMessage:
         origin: Name of the node that published the message.
         id: Sequence number of the rumor. 0 for simple and private messages.
         resume_token: Opaque token that resumes a watch on the sending node after this message.
-        epoch: Run of the node that published the rumor. None in the course mode.
+        epoch: Epoch in which the node published the rumor. None in the course mode.
     """
 
     origin: str
@@ -124,7 +124,7 @@ class SentBatch:
         first_id: Sequence number of the first rumor. The other rumors follow consecutively. 0 in simple mode.
         last_id: Sequence number of the last rumor. 0 in simple mode.
         resume_token: Opaque token that resumes a watch on the sending node after the last message.
-        epoch: Run of the node that published the rumors. None in the course mode.
+        epoch: Epoch in which the node published the rumors. None in the course mode.
     """
 
     origin: str
@@ -166,7 +166,7 @@ class Member:
 
     Attributes:
         name: Name of the member.
-        epoch: Identifier of the member's run, which changes at every start.
+        epoch: The member's epoch, which changes at every start.
         address: Gossip address of the member.
         state: Current state of the member.
         reason: Reason for the last change of the member's state or epoch.

@@ -40,13 +40,13 @@ interface ProgramOptions {
   readonly cwd?: string;
 }
 
-/** One run of the program. */
-interface Run {
+/** One process of the program. */
+interface Instance {
   readonly child: ChildProcess;
   readonly readyLine: Promise<string>;
   readonly exited: Promise<undefined>;
   readonly monitor: ExitMonitor;
-  /** Number of output lines that earlier runs have printed. */
+  /** Number of output lines that earlier processes have printed. */
   readonly firstLine: number;
   /** The reason why the process could not be created, if any. */
   spawnError?: Error;
@@ -77,7 +77,7 @@ export class Program implements AsyncDisposable {
   private readonly cwd: string;
   private readonly env: NodeJS.ProcessEnv;
   private readonly turns = new Turns();
-  private run: Run;
+  private instance: Instance;
   private isStopped = false;
 
   /**
@@ -91,18 +91,18 @@ export class Program implements AsyncDisposable {
     this.cwd = resolve(cwd);
     // Without a terminal, a node prints nothing by default. Failure reports quote its output.
     this.env = { PEERSTER_OUTPUT: 'text', ...process.env, PEERSTER_EXIT_ON_STDIN_CLOSE: '1' };
-    this.run = this.spawn(argv);
+    this.instance = this.spawn(argv);
   }
 
   /** The process ID, or undefined if the process has exited. */
   get pid(): number | undefined {
-    const { pid, exitCode, signalCode } = this.run.child;
+    const { pid, exitCode, signalCode } = this.instance.child;
     return exitCode === null && signalCode === null ? pid : undefined;
   }
 
-  /** @internal The monitor of the current run. */
+  /** @internal The monitor of the current process. */
   get monitor(): ExitMonitor {
-    return this.run.monitor;
+    return this.instance.monitor;
   }
 
   /**
@@ -112,18 +112,18 @@ export class Program implements AsyncDisposable {
    *   the program's output.
    */
   async ready(): Promise<ReadyLine> {
-    const { run } = this;
-    const line = await Promise.race([run.readyLine, run.exited, delay(READY_TIMEOUT_MS)]);
+    const { instance } = this;
+    const line = await Promise.race([instance.readyLine, instance.exited, delay(READY_TIMEOUT_MS)]);
     if (line !== undefined) {
-      run.wasReady = true;
+      instance.wasReady = true;
       this.setReferenced(false);
       const ready = JSON.parse(line) as ReadyLine;
-      run.monitor.nodeName = ready['name'];
+      instance.monitor.nodeName = ready['name'];
       return ready;
     }
     await this.killProcess();
-    const output = this.output.slice(Math.max(0, this.output.length - (this.lineCount - run.firstLine)));
-    throw notStartedError(`output:\n${output.join('\n')}`, run.spawnError);
+    const output = this.output.slice(Math.max(0, this.output.length - (this.lineCount - instance.firstLine)));
+    throw notStartedError(`output:\n${output.join('\n')}`, instance.spawnError);
   }
 
   /**
@@ -133,7 +133,7 @@ export class Program implements AsyncDisposable {
   stop(): Promise<void> {
     return this.turns.take(async () => {
       this.isStopped = true;
-      this.run.child.stdin?.destroy();
+      this.instance.child.stdin?.destroy();
       await this.awaitExit();
       await this.killProcess();
       removeDirectory(this.directory);
@@ -143,12 +143,12 @@ export class Program implements AsyncDisposable {
   /** @internal Waits up to 5 seconds for the process to exit. */
   async awaitExit(): Promise<void> {
     this.setReferenced(true);
-    await Promise.race([this.run.exited, delay(STOP_TIMEOUT_MS)]);
+    await Promise.race([this.instance.exited, delay(STOP_TIMEOUT_MS)]);
   }
 
   /** @internal Declares that the client is about to end the process in this way. An earlier exit stays unexpected. */
   allowExit(cause: number | NodeJS.Signals): void {
-    if (this.pid !== undefined) this.run.allowedExits.add(cause);
+    if (this.pid !== undefined) this.instance.allowedExits.add(cause);
   }
 
   /** Sends SIGKILL and waits for the process to exit. Keeps the directory for {@link Program.restart}. */
@@ -168,7 +168,7 @@ export class Program implements AsyncDisposable {
       await this.killProcess();
       // A test may have deleted the temporary directory in which it started a node. `spawn` reports a failure.
       await mkdir(this.cwd, { recursive: true }).catch(() => {});
-      this.run = this.spawn(argv);
+      this.instance = this.spawn(argv);
       return this.ready();
     });
   }
@@ -184,12 +184,12 @@ export class Program implements AsyncDisposable {
     // kill would excuse a SIGKILL that another process has sent during the test's synchronous work.
     await new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
     this.allowExit('SIGKILL');
-    this.run.child.kill('SIGKILL');
+    this.instance.child.kill('SIGKILL');
     requireRealNextTick();
-    await this.run.exited;
+    await this.instance.exited;
   }
 
-  private spawn(argv: readonly string[]): Run {
+  private spawn(argv: readonly string[]): Instance {
     requireRealNextTick();
     requireDirectory(this.cwd); // Otherwise, the error would claim that the executable is missing.
     const [command, ...prefix] = this.command;
@@ -214,18 +214,25 @@ export class Program implements AsyncDisposable {
       for (const stream of [child.stdout, child.stderr]) if (stream) createInterface(stream).on('line', onLine);
     });
     // The program exits with status 0 only on request, for example after SIGTERM or when its standard input closes.
-    const run: Run = { child, readyLine, exited, monitor, firstLine: this.lineCount, allowedExits: new Set([0]) };
-    child.once('error', (error) => this.recordLine((run.spawnError = error).message)); // A `close` event follows.
+    const instance: Instance = {
+      child,
+      readyLine,
+      exited,
+      monitor,
+      firstLine: this.lineCount,
+      allowedExits: new Set([0]),
+    };
+    child.once('error', (error) => this.recordLine((instance.spawnError = error).message)); // A `close` event follows.
     child.once('close', (status, signal) => {
-      if (run.wasReady === true && !run.allowedExits.has(signal ?? status))
+      if (instance.wasReady === true && !instance.allowedExits.has(signal ?? status))
         this.unexpectedExits.push(monitor.describe() as string);
     });
-    return run;
+    return instance;
   }
 
   /** Sets whether the child keeps this process's event loop alive. */
   private setReferenced(isReferenced: boolean): void {
-    const { child } = this.run;
+    const { child } = this.instance;
     const handles = [child, ...child.stdio] as readonly (Pick<Socket, 'ref' | 'unref'> | null)[];
     for (const handle of handles) {
       if (isReferenced) handle?.ref();

@@ -31,7 +31,7 @@ export class SegmentAges {
 
   /**
    * @param segments The catalog's list, which changes as the log grows.
-   * @param stored The last result of `encodeCorrections` in the previous run.
+   * @param stored The last result of `encodeCorrections` before the restart.
    */
   constructor(
     private readonly segments: readonly StoredSegment[],
@@ -41,7 +41,7 @@ export class SegmentAges {
     const corrections = JSON.parse(stored ?? '[]') as Correction[];
     const timeOf = ({ lastAt, end, count }: StoredSegment): number => {
       const ms = corrections.find(([position]) => end <= position)?.[1] ?? 0;
-      // The clock may have been behind in the previous run, so a plausible timestamp is never moved back.
+      // The clock may have been behind before the restart, so a plausible timestamp is never moved back.
       if (lastAt <= wall) return lastAt + Math.max(0, ms);
       // A segment that has grown since its correction can still have the timestamp from before the clock was set back.
       // Compared with that timestamp, the corrected segments would look older by the size of the step.

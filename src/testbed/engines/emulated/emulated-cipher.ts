@@ -18,7 +18,7 @@ import { allocateDatagram } from '../../../wire/slab.js';
 
 const KEYS = [new Uint8Array(CLUSTER_KEY_BYTES)];
 
-/** Returns the encryption options of an emulated node. `random` must differ between the runs of a node. */
+/** Returns the encryption options of an emulated node. `random` must differ between the starts of a node. */
 export function emulateEncryption(random: SecureRandom): EncryptionOptions {
   return {
     keys: KEYS,

@@ -483,8 +483,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     if (!this.node(index).isSettled) await wait(() => this.control(index)?.ready());
     const publish = (): number => this.act(index, (node) => summarize(node.log.at(node.publish(text))).id);
     // Create a control only if the call must wait, because most nodes of a large network never need one.
-    const { hasFullBacklog, isWaitingForDisk, isMissingEarlierRuns } = this.node(index);
-    const control = hasFullBacklog || isWaitingForDisk || isMissingEarlierRuns ? this.control(index) : undefined;
+    const { hasFullBacklog, isWaitingForDisk, isMissingEarlierEpochs } = this.node(index);
+    const control = hasFullBacklog || isWaitingForDisk || isMissingEarlierEpochs ? this.control(index) : undefined;
     const id = control === undefined ? publish() : await wait(() => withBackpressure(control, publish));
     if (this.logDisks !== undefined) await wait(() => this.control(index)?.storage?.saved());
     return id;

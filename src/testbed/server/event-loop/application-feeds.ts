@@ -27,7 +27,10 @@ import { createExternalNodeControl } from '../../external/api/external-node-serv
 
 export type EventPayload = NonNullable<LoopEvent['payload']>;
 
-/** The events of one run of a node: a member snapshot, if any, then changes, messages and one `caughtUp`. */
+/**
+ * The events of a node from its start until it stops: a member snapshot, if any, then changes, messages and one
+ * `caughtUp`.
+ */
 export interface ApplicationFeed {
   /**
    * A feed is `opening` while the node is expected to respond at once, and `unreachable` while it keeps trying in the

@@ -17,7 +17,7 @@ interface Slot {
   readonly node: number;
   readonly factoryId: number;
   startCount: number;
-  /** The feed of the node's current run. It is discarded when the node stops, which also reveals a quick restart. */
+  /** The feed since the node's last start. It is discarded when the node stops, which also reveals a quick restart. */
   feed?: ApplicationFeed | undefined;
   task?: LoopTask | undefined;
 }

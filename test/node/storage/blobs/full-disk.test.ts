@@ -85,7 +85,7 @@ test('a block store keeps every accepted file when the disk fills up at any writ
   expect(fullAt).toBeGreaterThan(8);
 });
 
-test('a partial write from an earlier run does not corrupt files that are stored later', {
+test('a partial write from before a restart does not corrupt files that are stored later', {
   tags: ['slow'],
 }, async () => {
   for (let fullAt = 1; fullAt <= 4; fullAt++) {

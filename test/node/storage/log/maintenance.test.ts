@@ -148,7 +148,7 @@ test.each([
   expect(log.reasons).toEqual(['age']);
 });
 
-test('an age limit deletes messages from the future, even if no run lasts as long as the limit', () => {
+test('an age limit deletes messages from the future, even if no process lasts as long as the limit', () => {
   let log = new MaintainedLog(new TestLogDisk(), AGE_LIMIT, 1e12);
   log.append(3);
   const areKept = [0, 30_000, 60_000, 90_000].map((now) => {
@@ -202,7 +202,7 @@ test.each(Object.entries(INTERFERENCES))('a log fails if %s', async (_, interfer
   await new Promise((resolve) => store.close(resolve));
 });
 
-test('an age limit deletes messages on time after one run with a clock that was never set', () => {
+test('an age limit deletes messages on time after one start with a clock that was never set', () => {
   let log = new MaintainedLog(new TestLogDisk(), AGE_LIMIT, TODAY);
   log.append(3);
   const areKept = [0, TODAY + 30_000, TODAY + 90_000].map((now) => {
@@ -216,7 +216,7 @@ test('an age limit deletes messages on time after one run with a clock that was 
 test.each([
   ['an hour ahead', 0],
   ['an hour ahead and then a year ahead', 365 * 86_400_000],
-])('an age limit keeps messages from a clock that was %s after a run with an unset clock', (_, stepMs) => {
+])('an age limit keeps messages from a clock that was %s after a start with an unset clock', (_, stepMs) => {
   let log = new MaintainedLog(new TestLogDisk(), AGE_LIMIT, TODAY + 3_600_000);
   log.append(3);
   log.wait(1);

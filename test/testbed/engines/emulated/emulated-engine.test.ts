@@ -155,11 +155,11 @@ test('a published message survives a power failure and is reported as accepted a
   const accepted: string[] = [];
   network.observe({ onAccepted: (_at, node, origin, id) => void accepted.push(`${node} ${origin} ${id}`) });
   await network.publish(0, 'hello');
-  const { origin: firstRun } = network.node(0);
+  const { origin: firstOrigin } = network.node(0);
   await network.crash(0);
   accepted.length = 0;
   await network.restart(0, 'lost');
-  expect([network.nextId(0, firstRun), accepted]).toEqual([2, [`0 ${firstRun} 1`]]);
+  expect([network.nextId(0, firstOrigin), accepted]).toEqual([2, [`0 ${firstOrigin} 1`]]);
 });
 
 test('watchers read every message of a sync that exceeds the memory limit of the log', async () => {

@@ -1,11 +1,12 @@
-// Fetches the earlier runs of a node that has no record of them, before the node publishes its first message (T19 in
-// docs/reference/protocol.md). That message can then name its predecessor, which keeps the runs in order at every node.
+// Fetches the earlier epochs of a node that has no record of them, before the node publishes its first message (T19 in
+// docs/reference/protocol.md). That message can then name its predecessor, which keeps the epochs in order at every
+// node.
 //
 // The node polls its peers for its own name as soon as it has peers, so the answers usually precede the first message. A
 // peer's second answer is its *report*. The additional round trip gives a peer that has restarted at the same moment a
-// chance to fetch the runs itself. The first message waits until one peer has reported and the node has all runs that
-// any peer has listed. If no peer has listed a run, the peers that have not answered yet get a short grace period.
-// Availability matters more than the order of the runs, so the wait has time limits.
+// chance to fetch the epochs itself. The first message waits until one peer has reported and the node has all epochs
+// that any peer has listed. If no peer has listed an epoch, the peers that have not answered yet get a short grace
+// period. Availability matters more than the order of the epochs, so the wait has time limits.
 
 import type { NodeComponents } from '../delivery/components.js';
 import { historyRequest, sendHistory } from '../delivery/statuses.js';
@@ -16,8 +17,8 @@ import { MAX_HISTORY_RANGES, type Rumor, type StatusContent, type Want, want } f
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 
-/** Maximum number of runs in an answer. Each run names its predecessor, so the last runs imply the others. */
-export const MAX_LISTED_RUNS = MAX_HISTORY_RANGES;
+/** Maximum number of epochs in an answer. Each epoch names its predecessor, so the last epochs imply the others. */
+export const MAX_LISTED_EPOCHS = MAX_HISTORY_RANGES;
 
 /** Time without progress after which the wait ends, as a multiple of `idRecoveryTimeout`. */
 const IDLE_TIMEOUT_FACTOR = 2.5;
@@ -25,13 +26,13 @@ const IDLE_TIMEOUT_FACTOR = 2.5;
 const MAX_WAIT_FACTOR = 25;
 /** Interval between repeated polls, and length of the grace period, as a multiple of `idRecoveryTimeout`. */
 const RETRY_FACTOR = 0.25;
-/** Time without progress after which the runs are requested again, as a multiple of `idRecoveryTimeout`. */
+/** Time without progress after which the epochs are requested again, as a multiple of `idRecoveryTimeout`. */
 const REFETCH_FACTOR = 0.75;
 /** Maximum number of peers that one round polls. Later rounds poll the other peers. */
 const MAX_POLLED_PEERS = 8;
 
-/** The part of `Broadcast` that `EarlierRuns` uses. */
-export interface EarlierRunsHost {
+/** The part of `Broadcast` that `EarlierEpochs` uses. */
+export interface EarlierEpochsHost {
   readonly membership: { readonly isJoining: boolean } | undefined;
 }
 
@@ -40,18 +41,18 @@ interface Inquiry {
   answerCount: number;
   /** Time of the last poll in monotonic milliseconds, or undefined if the peer has responded since. */
   polledAt: number | undefined;
-  /** The runs in the peer's last answer. */
-  runs: readonly Want[];
+  /** The epochs in the peer's last answer. */
+  epochs: readonly Want[];
 }
 
-/** The search for a node's earlier runs. It exists from the start of the node until the node's first message. */
-export class EarlierRuns implements Timer {
+/** The search for a node's earlier epochs. It exists from the start of the node until the node's first message. */
+export class EarlierEpochs implements Timer {
   /** Whether the first message has yet to arrive, is waiting, or may be published. */
   private state: 'idle' | 'waiting' | 'ended' = 'idle';
   private readonly inquiries = new Map<Peer, Inquiry>();
   /** Time of the first report in monotonic milliseconds, or undefined if no peer has reported. */
   private reportedAt: number | undefined;
-  /** Time of the last request for the runs in monotonic milliseconds, or undefined if there was none. */
+  /** Time of the last request for the epochs in monotonic milliseconds, or undefined if there was none. */
   private requestedAt: number | undefined;
   /** Index of the first peer to poll in the next round. */
   private nextPeer = 0;
@@ -61,7 +62,7 @@ export class EarlierRuns implements Timer {
 
   constructor(
     private readonly parts: NodeComponents,
-    private readonly host: EarlierRunsHost,
+    private readonly host: EarlierEpochsHost,
   ) {
     this.pollRound(parts.settings.startupStatusPeers);
   }
@@ -72,7 +73,7 @@ export class EarlierRuns implements Timer {
     if (this.parts.peers.count === 0) return this.host.membership?.isJoining === true;
     if (this.reportedAt === undefined) return true;
     const inquiries = [...this.inquiries];
-    if (inquiries.some(([, { runs }]) => runs.length > 0))
+    if (inquiries.some(([, { epochs }]) => epochs.length > 0))
       return inquiries.some(([peer]) => this.listMissing(peer).length > 0);
     const isInGracePeriod = this.parts.context.now < this.reportedAt + this.timeoutOf(RETRY_FACTOR);
     return isInGracePeriod && inquiries.some(([, { answerCount }]) => answerCount === 0);
@@ -104,7 +105,7 @@ export class EarlierRuns implements Timer {
     this.parts.context.timers.arm(this, Math.min(now + interval, deadline));
   }
 
-  /** A new peer may have runs that the other peers do not have, so the node waits for another report. */
+  /** A new peer may have epochs that the other peers do not have, so the node waits for another report. */
   onPeerAdded(peer: Peer): void {
     if (this.state === 'ended') return;
     for (const each of this.inquiries.keys()) if (!this.parts.peers.has(each)) this.inquiries.delete(each);
@@ -127,7 +128,7 @@ export class EarlierRuns implements Timer {
     const [first, second, ...listed] = packet.status.want;
     if (first?.identifier !== name || second?.identifier !== origin) return;
     inquiry.polledAt = undefined;
-    inquiry.runs = listed.slice(0, MAX_LISTED_RUNS).filter(({ identifier }) => nodeNameOf(identifier) === name);
+    inquiry.epochs = listed.slice(0, MAX_LISTED_EPOCHS).filter(({ identifier }) => nodeNameOf(identifier) === name);
     if (++inquiry.answerCount <= 2) this.recordProgress();
     if (inquiry.answerCount === 1) return this.poll(from);
     this.reportedAt ??= this.parts.context.now;
@@ -138,7 +139,7 @@ export class EarlierRuns implements Timer {
       this.request('fetch', from);
   }
 
-  /** The earlier runs may be queued behind other backfill, so any rumor from before the start counts as progress. */
+  /** The earlier epochs may be queued behind other backfill, so any rumor from before the start counts as progress. */
   onReceived({ origin, cluster }: Rumor): void {
     if (this.state !== 'waiting' || this.requestedAt === undefined) return;
     const { context, wallStartTime } = this.parts;
@@ -154,16 +155,16 @@ export class EarlierRuns implements Timer {
   /** Polls a peer unless a recent poll is unanswered. Answers to overlapping polls would count as two round trips. */
   private poll(peer: Peer): void {
     const { context, vector } = this.parts;
-    const inquiry = this.inquiries.get(peer) ?? { answerCount: 0, polledAt: undefined, runs: [] };
+    const inquiry = this.inquiries.get(peer) ?? { answerCount: 0, polledAt: undefined, epochs: [] };
     if (inquiry.polledAt !== undefined && context.now < inquiry.polledAt + this.timeoutOf(RETRY_FACTOR)) return;
     inquiry.polledAt = context.now;
     this.inquiries.set(peer, inquiry);
-    // The reply repeats this run's origin, which distinguishes it from a late reply to the previous run.
+    // The reply repeats this node's current origin, which distinguishes it from a late reply to the previous epoch.
     const status = vector.withEntries([want(context.name, 1), want(context.origin, 1)]);
     context.outbox.send({ kind: 'poll', status }, peer);
   }
 
-  /** Asks a peer to send the missing runs ahead of the rest of its history. */
+  /** Asks a peer to send the missing epochs ahead of the rest of its history. */
   private request(kind: 'query' | 'fetch', peer: Peer): void {
     const { context, rumors } = this.parts;
     const ranges = this.listMissing(peer).map(({ identifier }) =>
@@ -174,8 +175,8 @@ export class EarlierRuns implements Timer {
   }
 
   private listMissing(peer: Peer): readonly Want[] {
-    const { runs = [] } = this.inquiries.get(peer) ?? {};
-    return runs.filter(({ identifier, nextId }) => countWanted(this.parts.rumors, identifier, nextId, peer) > 0);
+    const { epochs = [] } = this.inquiries.get(peer) ?? {};
+    return epochs.filter(({ identifier, nextId }) => countWanted(this.parts.rumors, identifier, nextId, peer) > 0);
   }
 
   private recordProgress(): void {
@@ -189,6 +190,6 @@ export class EarlierRuns implements Timer {
   checkInvariants(): void {
     const { state } = this;
     const isArmed = Number.isFinite(this.parts.context.timers.deadlineOf(this));
-    invariant(isArmed === (state === 'waiting'), 'the wait for earlier runs has a timeout', { state, isArmed });
+    invariant(isArmed === (state === 'waiting'), 'the wait for earlier epochs has a timeout', { state, isArmed });
   }
 }

@@ -108,7 +108,7 @@ describe('a node that restarts without a disk', () => {
     expect(network.node(0).log.end).toBeLessThan(500);
   });
 
-  test("fetches a partly evicted run although its downtime has filled its neighbor's congestion window", async () => {
+  test("fetches a partly evicted epoch although its downtime has filled its neighbor's congestion window", async () => {
     const settings = { ...DEFAULT_SETTINGS, maxLogEntries: 100 };
     const { network, run } = openRing({ links: linksBetween(4, [0, 1]), settings });
     const { origin } = network.node(0);
@@ -178,7 +178,7 @@ describe('a node that restarts without a disk', () => {
   });
 });
 
-describe('the wait for earlier runs', () => {
+describe('the wait for earlier epochs', () => {
   test('ends after half a second without an answer, and only the first message waits', async () => {
     const { isolate, restart, send } = openRing();
     isolate();
