@@ -50,8 +50,8 @@ function readConstant(file, name) {
  */
 function memoryRows(limits) {
   const behindRecords =
-    readConstant('core/delivery/link/course-link.ts', 'MAX_UNRESTRICTED_LINKS') *
-    readConstant('core/delivery/link/course-link.ts', 'MAX_BEHIND_ORIGINS');
+    readConstant('core/delivery/sender/course-sender.ts', 'MAX_UNRESTRICTED_SENDERS') *
+    readConstant('core/delivery/sender/course-sender.ts', 'MAX_BEHIND_ORIGINS');
   const missing =
     readConstant('core/dissemination/tree/missing-rumors.ts', 'MAX_MISSING_ORIGINS') *
     readConstant('core/dissemination/tree/missing-rumors.ts', 'MAX_HOLDERS');
@@ -61,7 +61,7 @@ function memoryRows(limits) {
     ['Origins, with their routes and tree state', 'core/rumors/rumor-store.ts', limits.origins, 2_200],
     ['Buffered out-of-order rumors', 'core/rumors/rumor-store.ts', limits.bufferedRumors, 1_000],
     ['Payloads of buffered rumors', 'core/rumors/rumor-store.ts', limits.bufferedRumorBytes, 2],
-    ['Discovered peers, with their links', 'core/peers/peers.ts', limits.discoveredPeers, 16_000],
+    ['Discovered peers, with their senders', 'core/peers/peers.ts', limits.discoveredPeers, 16_000],
     ['Queue entries for origins on which a peer is behind', 'core/delivery/delivery.ts', behindRecords, 150],
     [
       'Forwarding preferences of tree neighbors',

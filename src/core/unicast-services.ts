@@ -21,7 +21,7 @@ import type { RoutingTable } from './unicast/routing-table.js';
 
 /** The confirmations without which a node sends its own or relayed private messages again. */
 export interface UnconfirmedPrivateMessages {
-  /** The neighbors whose links have yet to confirm a message. */
+  /** The neighbors whose senders have yet to confirm a message. */
   readonly nextHops: readonly Peer[];
   /** The names of the nodes that have yet to confirm a message from end to end. */
   readonly destinations: readonly string[];

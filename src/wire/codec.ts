@@ -131,7 +131,7 @@ export const PACKET_FIELD_NUMBERS = {
 
 /** Tag of field 21, a StrategyMessage that accompanies a Status. Nodes without this extension skip the field. */
 export const GREETED_TAG = 0xaa;
-/** Tag of field 29, the packet's number in the sequence of its link. */
+/** Tag of field 29, the packet's number in the sequence of its `Sender`. */
 const SEQUENCE_TAG = 0xe8;
 
 /** Bit mask of the known GossipPacket fields. Bit n is set if field n exists. */

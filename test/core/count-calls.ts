@@ -1,5 +1,5 @@
 import { vi } from 'vitest';
-import { Flight } from '../../src/core/delivery/link/link.js';
+import { Flight } from '../../src/core/delivery/sender/sender.js';
 import { CourseMode } from '../../src/core/modes/course-mode.js';
 import { DefaultMode } from '../../src/core/modes/default-mode.js';
 

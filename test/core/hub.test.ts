@@ -18,7 +18,7 @@ function measureCpu(work: () => void): number {
   return user + system;
 }
 
-test('a hub opens and closes each link in constant time', { tags: ['slow'] }, () => {
+test('a hub opens and closes each sender in constant time', { tags: ['slow'] }, () => {
   const costPerPeer = (count: number): number => {
     const spokes = peers(count).filter((each) => each !== SELF);
     const hub = new NodeHarness({ peers: spokes });

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import type { NodeComponents } from '../../src/core/delivery/components.js';
-import { RumorQueue } from '../../src/core/delivery/link/rumor-queue.js';
+import { RumorQueue } from '../../src/core/delivery/sender/rumor-queue.js';
 import {
   type Checkpoint,
   historyPacket,

@@ -201,7 +201,7 @@ describe('holding packets', () => {
   test('a node reports a private message that it gives up on, and then stays silent', () => {
     const node = relay();
     node.run(({ services }) => services.sendPrivate('hi', 'Bob'));
-    // The later attempts find the first copy still in the care of the link.
+    // The later attempts find the first copy still in the care of the sender.
     expect(node.wait(30_000).takePackets('private')).toHaveLength(1);
     expect(node.takeEvents('route-repair').map(({ step }) => step)).not.toContain('undelivered');
     expect(node.wait(10_000).takeEvents('route-repair')).toMatchObject([{ step: 'undelivered' }]);

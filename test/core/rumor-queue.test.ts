@@ -1,10 +1,10 @@
-// Tests which origins of a link's queue get a cursor, and which rumors may overtake backfill (L14 in
+// Tests which origins of a sender's queue get a cursor, and which rumors may overtake backfill (L14 in
 // docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import type { NodeComponents } from '../../src/core/delivery/components.js';
-import type { SendCause } from '../../src/core/delivery/link/cursor.js';
-import { RumorQueue } from '../../src/core/delivery/link/rumor-queue.js';
+import type { SendCause } from '../../src/core/delivery/sender/cursor.js';
+import { RumorQueue } from '../../src/core/delivery/sender/rumor-queue.js';
 import { INITIAL_WINDOW_BYTES } from '../../src/core/peers/congestion.js';
 import { joinOrigin } from '../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';

@@ -36,7 +36,7 @@ function nodeWithRumors({ Harness, rumorFrom }: TestMode): NodeHarness {
 describe.each(MODES)('comparing version vectors in the $name mode', (mode) => {
   const { Harness, originOf, vector } = mode;
 
-  /** Returns the sent packets, except for the empty Status with which a link announces the node's capabilities. */
+  /** Returns the sent packets, except for the empty Status with which a sender announces the node's capabilities. */
   function withoutAnnouncements(node: NodeHarness) {
     return node.takeSent().filter(({ packet }) => !isStatusPacket(packet) || statusOf(packet).want.length > 0);
   }

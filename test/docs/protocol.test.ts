@@ -3,7 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { MAX_REDUNDANT_RUMORS_PER_SECOND } from '../../src/core/delivery/link/neighbor-links.js';
+import { MAX_REDUNDANT_RUMORS_PER_SECOND } from '../../src/core/delivery/sender/neighbor-senders.js';
 import {
   INITIAL_BLOCK_TIMEOUT_MS,
   MAX_BLOCK_TIMEOUT_MS,

@@ -47,7 +47,7 @@ class DepartureScenario {
     network.conditions = { ...network.conditions, loss: 0, duplication: 0 };
     // Without anti-entropy, only traffic reveals that a peer was killed.
     this.checkBroadcast('after the publishers', leaves);
-    // A link with queued rumors gives up on a killed peer after 30 s.
+    // A sender with queued rumors gives up on a killed peer after 30 s.
     network.run(40_000 + 10 * this.antiEntropy);
     this.checkCost();
     const returned = this.checkReturns();

@@ -89,7 +89,7 @@ describe('searches in the default mode', () => {
 
 test('private messages are acknowledged over a long path with packet loss', { tags: ['slow'] }, () => {
   const random = new Random(1);
-  // A datagram that no link repeats has a chance of 23% to pass all links toward the sender.
+  // A datagram that no hop repeats has a chance of 23% to pass all links toward the sender.
   const network = open('line', 15, (from, to) => (from > to && random.chance(0.1) ? DROP : 5));
   expect(findRoute(network, 'n15')).toBe(true);
   for (let count = 0; count < 10; count++) {

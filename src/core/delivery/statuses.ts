@@ -67,7 +67,7 @@ export function covers({ firstId, nextId }: HistoryRange, id: number): boolean {
   return firstId <= id && id < nextId;
 }
 
-/** Returns whether an offer shows what its sender has from `id` on. The answer for another ID may omit a range. */
+/** Returns whether an offer shows what the neighbor has from `id` on. The answer for another ID may omit a range. */
 export function describes({ wantedId, firstId, nextId }: HistoryRange, id: number): boolean {
   return wantedId === undefined || wantedId === id || (Math.min(wantedId, firstId) <= id && id < nextId);
 }
@@ -91,7 +91,7 @@ export function historyRequest(origin: string, id: number): HistoryRange {
   return { origin, firstId: id, nextId: id, publishedAt: undefined };
 }
 
-/** Sends ranges in as many packets as necessary. Answers use the link's window. */
+/** Sends ranges in as many packets as necessary. Answers use the sender's window. */
 export function sendHistory(
   { context, queues, vector }: NodeComponents,
   kind: HistoryMessage['kind'],
@@ -169,6 +169,7 @@ const STATUS_HEADER_BYTES = 16;
 
 /**
  * Minimum interval between the batches of tree entries to one neighbor (IHAVE messages in Plumtree). A shorter interval
- * would reveal a broken tree sooner, at the cost of more packets. Links allow for it when they await an acknowledgment.
+ * would reveal a broken tree sooner, at the cost of more packets. Senders allow for it when they await an
+ * acknowledgment.
  */
 export const TREE_UPDATE_INTERVAL_MS = 250;

@@ -11,7 +11,7 @@ import { infoOf } from './records.js';
 
 /** Space for records in one packet, in bytes. The rest is for the packet's framing and sequence number. */
 const MAX_RECORDS_BYTES = SAFE_PACKET_BYTES - 16;
-/** Number of packets in the link's queue at which further records stay in the set, where they can still be replaced. */
+/** Number of packets in the send queue at which further records stay in the set, where they can still be replaced. */
 const MAX_PENDING_PACKETS = 8;
 
 /** The state of flooding and repair on one link. */
@@ -38,7 +38,7 @@ export class RecordSender {
     return this.queue.size === 0 && this.countPending() === 0;
   }
 
-  /** Passes queued records to the link. */
+  /** Passes queued records to the neighbor's `Sender`. */
   sendQueued(): void {
     for (let room = MAX_PENDING_PACKETS - this.countPending(); room > 0 && this.queue.size > 0; room--)
       this.send(memberUpdate(this.takeRecords(), []));

@@ -134,7 +134,7 @@ export class EarlierEpochs implements Timer {
     this.reportedAt ??= this.parts.context.now;
     // Each request makes the peer send a window of rumors, so only one peer gets a request.
     if (this.requestedAt === undefined) this.request('query', from);
-    // On a new link, the peer would retransmit a lost rumor only after the wait has ended. A fetch makes it start over.
+    // With a new `Sender`, the peer would retransmit a lost rumor only after the wait. A fetch makes it start over.
     else if (this.parts.context.now - Math.max(this.requestedAt, this.progressedAt) >= this.timeoutOf(REFETCH_FACTOR))
       this.request('fetch', from);
   }

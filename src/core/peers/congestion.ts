@@ -116,7 +116,7 @@ export class CongestionController {
     this.reducedAt = now;
   }
 
-  /** Starts over like a new link after a long silence, because the path may have changed (RFC 9002, section 7.6). */
+  /** Starts over like a new sender after a long silence, because the path may have changed (RFC 9002, section 7.6). */
   onPersistentCongestion(now: number): void {
     this.congestionWindow = Math.min(this.congestionWindow, INITIAL_WINDOW_BYTES);
     this.slowStartThreshold = Number.POSITIVE_INFINITY;

@@ -1,8 +1,9 @@
 // The record that a node keeps for each neighbor.
 //
-// The record is created at the first exchange. A neighbor pays for further state only while it uses it: a `Link` in the
-// `NeighborLinks` while rumors or acknowledgments are outstanding, and the `TreeLink` once the neighbor has joined a
-// broadcast tree. State per neighbor and origin is stored in arrays of plain values that are indexed by `Origin.slot`.
+// The record is created at the first exchange. A neighbor pays for further state only while it uses it: a `Sender` in
+// the `NeighborSenders` while rumors or acknowledgments are outstanding, and the `TreeLink` once the neighbor has
+// joined a broadcast tree. State per neighbor and origin is stored in arrays of plain values that are indexed by
+// `Origin.slot`.
 
 import type { Dialect } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
@@ -47,7 +48,7 @@ export class Neighbor {
   respondedAt = 0;
   /** Rate of the peer's unsolicited Statuses, in the encoding of reachability.ts. */
   statusRate = 0;
-  /** The round-trip estimate of a link that has queued traffic. A member's estimate outlives its `Link`. */
+  /** The round-trip estimate of a sender that has queued traffic. A member's estimate outlives its `Sender`. */
   rtt: RoundTripTime | undefined;
   /** The probe timeout and the time of the peer's last checkpoint. */
   stream: { readonly probeTimeout: number; readonly at: number } | undefined;

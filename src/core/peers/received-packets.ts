@@ -1,9 +1,9 @@
-// The receiving end of a link's numbered packets (see delivery/link/packet-sequence.ts): a sliding bitmap, as in RFC
-// 4303, section 3.4.3. A number far outside the window means that the neighbor has started a new sequence.
+// The receiving end of a sender's numbered packets (see delivery/sender/packet-sequence.ts): a sliding bitmap, as in
+// RFC 4303, section 3.4.3. A number far outside the window means that the neighbor has started a new sequence.
 
 import { type IdRange, MAX_CHECKPOINT_RANGES } from '../protocol/packet.js';
 
-/** Maximum number of consecutive sequence numbers that may be in use on one link. */
+/** Maximum number of consecutive sequence numbers that one sender may have in use. */
 export const SEQUENCE_WINDOW = 1_024;
 
 /** The sequence numbers that have recently arrived from one neighbor. */

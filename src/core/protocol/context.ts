@@ -52,17 +52,17 @@ export interface GuardedOutbox extends Outbox {
   send(packet: Packet, to: Peer): boolean;
 }
 
-/** A packet that has been passed to the link to a neighbor. */
+/** A packet that has been passed to the sender for a neighbor. */
 export interface QueuedPacket {
-  /** Whether the link is still responsible for the packet, which is either waiting or in flight. */
+  /** Whether the sender is still responsible for the packet, which is either waiting or in flight. */
   readonly isPending: boolean;
   /** Monotonic time of the neighbor's last report while the packet was pending, in milliseconds, or -Infinity. */
   readonly activeAt: number;
 }
 
-/** The links' bounded queues for packets that are not rumors. */
+/** The senders' bounded queues for packets that are not rumors. */
 export interface PacketQueues {
-  /** Passes a packet to a neighbor's link. Returns undefined if the queue or the amplification limit has no room. */
+  /** Passes a packet to a neighbor's sender. Returns undefined if the queue or the amplification limit has no room. */
   enqueue(packet: BulkPacket, to: Peer): QueuedPacket | undefined;
 }
 

@@ -9,7 +9,7 @@ export interface Timer {
 
 /**
  * Minimum time by which a timer must be late for the node to conclude that it was paused, in milliseconds. Shorter
- * delays are typical of overload, and should slow the node's links down like any other delay.
+ * delays are typical of overload, and should slow the node's senders down like any other delay.
  */
 const MIN_PAUSE_MS = 1_000;
 

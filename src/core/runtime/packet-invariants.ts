@@ -38,7 +38,7 @@ function checkClaim(statement: string, origin: string, claimedNextId: number, ru
   invariant(claimedNextId <= nextId, statement, { origin, claimedNextId, nextId });
 }
 
-/** A rumor need not be retained, because a link or a strategy may still refer to a rumor that the log has evicted. */
+/** A rumor need not be retained, because a sender or a strategy may still refer to a rumor that the log has evicted. */
 function checkRumor({ origin, id }: Rumor, rumors: RumorStore): void {
   if (rumors.findEarly(origin, id) === undefined)
     checkClaim('a node sends only rumors that it has stored', origin, id + 1, rumors);

@@ -100,7 +100,7 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   peers!: Peers;
   rumors!: RumorStore;
   vector!: LocalVersionVector;
-  /** `Node` sets this field, because the links depend on the runtime. */
+  /** `Node` sets this field, because the senders depend on the runtime. */
   queues!: PacketQueues;
   readonly stalls: StallDetector | undefined;
   readonly capabilitiesOf: NodeComponents['capabilitiesOf'];

@@ -13,7 +13,7 @@ import {
   type UnicastPacket,
 } from '../protocol/packet.js';
 
-/** The packet's entry in the queue of its link, or the reason why the packet was dropped. */
+/** The packet's entry in the queue of its `Sender`, or the reason why the packet was dropped. */
 export type SendResult = QueuedPacket | Extract<DropReason, 'hop-limit' | 'no-route' | 'busy'>;
 
 interface PeerCapabilities {
@@ -22,7 +22,7 @@ interface PeerCapabilities {
 }
 
 /**
- * Forwards packets to the next hop. Every sender decrements the hop limit, including the origin
+ * Forwards packets to the next hop. Every node decrements the hop limit, including the origin
  * (docs/reference/protocol.md, M2), so a direct neighbor receives 9 if the initial limit is 10.
  */
 export class Router {
@@ -37,8 +37,8 @@ export class Router {
   ) {}
 
   /**
-   * Passes a packet to the link to its next hop. `ackId` and `path` are the fields of the packet's `RouteHeader`, which
-   * is omitted if both are 0.
+   * Passes a packet to the sender for its next hop. `ackId` and `path` are the fields of the packet's `RouteHeader`,
+   * which is omitted if both are 0.
    */
   send(packet: UnicastPacket, nextHop: Peer | undefined, ackId = 0, path = 0): SendResult {
     if (packet.hopLimit <= 0) return 'hop-limit';

@@ -1,6 +1,6 @@
 // A network of member tables in virtual time. The test sets the links, so no overlay hides a fault of the table.
 
-import { acceptRecords } from '../../../src/core/delivery/link/packet-sequence.js';
+import { acceptRecords } from '../../../src/core/delivery/sender/packet-sequence.js';
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
 import type { MembershipContext } from '../../../src/core/membership/link-state.js';
 import { MemberTable } from '../../../src/core/membership/member-table.js';

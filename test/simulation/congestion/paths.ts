@@ -131,7 +131,7 @@ export function limitsOf(scenario: PathScenario, elapsedMs = 0): { maxMs: number
   // Downloads and private messages also have an end-to-end window.
   const maxCount = { file: DEFAULT_SETTINGS.downloadWindow, 'private messages': 256 }[kind as string] ?? Infinity;
   const renoBytes = DATAGRAM_BYTES * Math.sqrt(1.5 / path.loss); // Mathis et al. 1997.
-  // The link counts a private message as at least 1,024 bytes, and its slow start may end once the queue is full.
+  // The sender counts a private message as at least 1,024 bytes, and its slow start may end once the queue is full.
   const charge = kind === 'private messages' ? Math.max(1, 1_024 / unitBytes) : 1;
   const windowBytes = Math.min(Math.min(renoBytes, 32 * path.queueBytes) / charge, (maxCount * unitBytes) / hops);
   const rate = Math.min(bytesPerMs, windowBytes / roundTripMs);

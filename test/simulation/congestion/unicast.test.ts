@@ -115,7 +115,7 @@ describe('bursts of private messages', () => {
     expect(network.repairs).toEqual([]);
   });
 
-  test('each link repairs its own losses', () => {
+  test('each hop repairs its own losses', () => {
     const network = new Network(LINE);
     network.conditions = { ...network.conditions, loss: 0.1, duplication: 0.05 };
     network.burst(0, 3, 300);
@@ -163,7 +163,7 @@ describe('bursts of private messages', () => {
     expect(network.countSent(2)).toBe(300);
   });
 
-  test('a link stops sending a message that its path cannot carry', () => {
+  test('a sender stops sending a message that its path cannot carry', () => {
     const network = new Network(['01']);
     network.rules.add((_from, _to, bytes) => (bytes > 500 ? DROP : PASS));
     network.burst(0, 1, 1);

@@ -1,5 +1,5 @@
-// Decides which origin a `PeersterLink` sends next. The rumors stay in the log, so the queue holds only ranges of IDs.
-// See "Terms" in docs/design/link.md.
+// Decides which origin a `PeersterSender` sends next. The rumors stay in the log, so the queue holds only ranges of
+// IDs. See "Terms" in docs/design/sender.md.
 //
 // A cursor that may send is in `fresh` or `background`, so finding the next rumor takes constant time. All cursors are
 // scanned only when a slice of the log is exhausted or must move back, when further origins may be admitted, or when a
@@ -18,8 +18,8 @@ import { type IdRange } from '../../protocol/packet.js';
 import { type Origin } from '../../rumors/origin.js';
 import { type NodeComponents } from '../components.js';
 import { Cursor, type SendCause } from './cursor.js';
-import { rumorSize } from './link.js';
 import { LogOrder, MAX_SHORT_RANGE_IDS } from './log-order.js';
+import { rumorSize } from './sender.js';
 
 /** Maximum number of origins that wait for a cursor. Further origins are added after the neighbor's next Status. */
 const MAX_WAITING_ORIGINS = 4_096;
@@ -53,7 +53,7 @@ export class RumorQueue {
 
   constructor(
     private readonly parts: NodeComponents,
-    private readonly link: { readonly ackTimeout: number },
+    private readonly sender: { readonly ackTimeout: number },
     /** Removes a cursor, whose rumors may still be in flight. */
     private readonly discard: (origin: Origin) => void,
   ) {
@@ -135,7 +135,7 @@ export class RumorQueue {
       cursor.isBackfill = cause !== 'push';
     } else if (cause !== 'repair' && !cursor.hasUnsent) cursor.next = Math.max(cursor.next, from);
     if (cause === 'push' && cursor.pauses === 0 && !cursor.isBackfill)
-      cursor.grantedUntil = Math.max(cursor.grantedUntil, context.now + this.link.ackTimeout);
+      cursor.grantedUntil = Math.max(cursor.grantedUntil, context.now + this.sender.ackTimeout);
     cursor.isStream = true;
     cursor.end = Math.max(cursor.end, to);
     this.refresh(cursor);
@@ -270,8 +270,8 @@ export class RumorQueue {
   }
 
   /**
-   * Moves the log order to the oldest unsent rumor. If the link is not currently sending any origin, it also waits for
-   * the origins that another node is supplying, so that it does not get far ahead of that node.
+   * Moves the log order to the oldest unsent rumor. If the sender is not currently sending any origin, it also waits
+   * for the origins that another node is supplying, so that it does not get far ahead of that node.
    */
   private advanceOrder(): void {
     const { context } = this.parts;
@@ -279,7 +279,7 @@ export class RumorQueue {
     const isActive = ({ pauses, grantedUntil }: Cursor): boolean => pauses === 0 || context.now < grantedUntil;
     const isBusy = unsent.some((cursor) => cursor.hasSent && isActive(cursor));
     const positions = unsent
-      .filter((cursor) => isActive(cursor) || (!isBusy && context.now - cursor.progressAt < 2 * this.link.ackTimeout))
+      .filter((cursor) => isActive(cursor) || (!isBusy && context.now - cursor.progressAt < 2 * this.sender.ackTimeout))
       .map((cursor) => (isActive(cursor) ? cursor.position : this.order.leadOver(cursor.position)));
     // An origin without a free cursor must not hold the order back, because it waits for other cursors to finish.
     for (const [origin, { position }] of this.waiting) if (this.hasFreeCursor(origin)) positions.push(position);

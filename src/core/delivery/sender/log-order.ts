@@ -1,11 +1,11 @@
-// Decides which part of the backfill a neighbor receives next. See "Terms" in docs/design/link.md.
+// Decides which part of the backfill a neighbor receives next. See "Terms" in docs/design/sender.md.
 //
 // Sending backfill origin by origin would read each page of the log once per origin, and a neighbor with a small log
 // would end up with old messages. Backfill therefore goes out in slices of the log that fit in the cache. Within a
 // slice, each origin's rumors stay together, because rumor batches are cheaper to acknowledge and to store.
 //
 // A new message can be delivered only after the earlier rumors of its origin. If these rumors are few, they overtake the
-// backfill of other origins. Each of them may cost a page read, so all origins of a link share one budget.
+// backfill of other origins. Each of them may cost a page read, so all origins of a sender share one budget.
 
 import { lowerBound } from '../../collections.js';
 import type { IdRange } from '../../protocol/packet.js';

@@ -1,8 +1,9 @@
-// The link to a node of the EPFL course (CS-438), or to a neighbor that has not announced its capabilities yet.
+// The sender for a node of the EPFL course (CS-438), or for a neighbor that has not announced its capabilities yet.
 //
 // At most `sendWindow` rumors are in flight, or twice as many to fill a missing range. The origins of further rumors
-// wait in a queue. A Status is the only feedback. If none arrives while rumors are queued or the link is busy, the
-// first rumor in flight is sent again. See "Terms" in docs/design/link.md.
+// wait in a queue. A Status is the only feedback. If none arrives while rumors are queued or the sender is busy, the
+// first rumor
+// in flight is sent again. See "Terms" in docs/design/sender.md.
 
 import { RttEstimator } from '../../peers/meters.js';
 import { invariant } from '../../protocol/invariant.js';
@@ -17,10 +18,10 @@ import {
   sendableRange,
 } from '../statuses.js';
 import { type VectorComparison } from '../vector-comparison.js';
-import { type Flight, Link, type MissingRangeFilter, type ProgressQuery } from './link.js';
+import { type Flight, type MissingRangeFilter, type ProgressQuery, Sender } from './sender.js';
 
 /** Sends rumors with a fixed window, using only the packets of the course. */
-export class CourseLink extends Link {
+export class CourseSender extends Sender {
   /** The origins whose rumors the peer is missing. */
   private queue: Flight[] = [];
   private readonly rtt = new RttEstimator();
@@ -71,7 +72,7 @@ export class CourseLink extends Link {
   private enqueueMissingRanges(comparison: VectorComparison, filter: MissingRangeFilter | undefined): void {
     const { listed, behind, unlistedFrom } = comparison;
     const { peers, context } = this.parts;
-    const isRestricted = this.host.size > MAX_UNRESTRICTED_LINKS || peers.isUnvalidated(this.peer);
+    const isRestricted = this.host.size > MAX_UNRESTRICTED_SENDERS || peers.isUnvalidated(this.peer);
     const capacity = isRestricted ? MAX_BEHIND_ORIGINS_RESTRICTED : MAX_BEHIND_ORIGINS;
     const enqueue = ({ origin, from }: MissingRange): void => {
       if (filter?.isServed(origin, this.peer)) return;
@@ -360,7 +361,7 @@ export class CourseLink extends Link {
     for (const { isQueued } of flights.values()) if (isQueued) count++;
     invariant(
       count === queue.length && queue.every((flight) => flight.isQueued && flights.get(flight.origin) === flight),
-      'the queue of a course link has exactly the queued flights',
+      'the queue of a course sender has exactly the queued flights',
       { peer, count, length: queue.length },
     );
   }
@@ -396,14 +397,14 @@ const SUSPENSION_FACTOR = 3;
 const MAX_BEHIND_ORIGINS = 4_096;
 
 /**
- * Reduced size limit of the send queue, which applies to unvalidated peers and when the node has many links. Without
+ * Reduced size limit of the send queue, which applies to unvalidated peers and when the node has many senders. Without
  * it, an attacker could exhaust memory by requesting all origins from many addresses.
  */
 const MAX_BEHIND_ORIGINS_RESTRICTED = 64;
-const MAX_UNRESTRICTED_LINKS = 128;
+const MAX_UNRESTRICTED_SENDERS = 128;
 
 /**
- * Number of entries at which a Status may have been truncated to fit a datagram. Its sender may then already have some
- * of the omitted origins. This node therefore starts at a random origin when it sends their rumors.
+ * Number of entries at which a Status may have been truncated to fit a datagram. The neighbor may then already have
+ * some of the omitted origins. This node therefore starts at a random origin when it sends their rumors.
  */
 const MIN_TRUNCATED_ENTRIES = 128;

@@ -1,6 +1,6 @@
-// The numbered packets of a link, with one bounded queue per kind. See "Terms" in docs/design/link.md.
+// The numbered packets of a sender, with one bounded queue per kind. See "Terms" in docs/design/sender.md.
 //
-// A packet gets its number when it first enters the link's congestion window. Every checkpoint asks about all numbers
+// A packet gets its number when it first enters the sender's congestion window. Every checkpoint asks about all numbers
 // in flight, and its report lists the received ones (peers/received-packets.ts). A lost packet is sent again under the
 // same number if it `isRepeatable`, until it has been lost `MAX_LOSSES` times. The neighbor processes packets as they
 // arrive, without waiting for lost ones.
@@ -43,7 +43,7 @@ const MIN_BEST_EFFORT_BYTES = 200;
 /** Limits on the best-effort messages that wait for the window. They absorb a burst, but do not outlast an outage. */
 const MAX_BEST_EFFORT_WAIT_MS = 250;
 const MAX_WAITING_BEST_EFFORT = 256;
-/** Number of losses after which the link gives up on a packet, because the path does not seem to carry it. */
+/** Number of losses after which the sender gives up on a packet, because the path does not seem to carry it. */
 const MAX_LOSSES = 10;
 /** Number of earlier packets that the report for member records also covers, in case their reports were lost. */
 const REPORTED_PREDECESSORS = 8;
@@ -51,7 +51,7 @@ const REPORTED_PREDECESSORS = 8;
 const MAX_FIRST_NUMBER = 2 ** 31;
 const MAX_NUMBER = 2 ** 32 - 2;
 
-/** The state that the sequences of all links of a node share. */
+/** The state that the sequences of all senders of a node share. */
 export interface SequencePool {
   readonly random: SecureRandom;
   queuedBytes: number;
@@ -83,7 +83,7 @@ class Entry implements QueuedPacket {
   losses = 0;
   /** Whether a report could answer more than one transmission. */
   isRepeated = false;
-  /** The final value of `activeAt`, which is set when the packet leaves the link. */
+  /** The final value of `activeAt`, which is set when the packet leaves the sender. */
   endedAt: number | undefined;
 
   constructor(
@@ -95,7 +95,7 @@ class Entry implements QueuedPacket {
   ) {}
 
   /**
-   * Whether the link sends the packet again after a loss. A reply with several blocks is too large for a lossy path,
+   * Whether the packet is sent again after a loss. A reply with several blocks is too large for a lossy path,
    * and an answer about history would be out of date. Their requesters ask again.
    */
   get isRepeatable(): boolean {
@@ -118,7 +118,7 @@ class Entry implements QueuedPacket {
   }
 }
 
-/** The numbered packets of one link, which decides when to call `sendTurn`. Times are monotonic milliseconds. */
+/** The numbered packets of one sender, which decides when to call `sendTurn`. Times are monotonic milliseconds. */
 export class PacketSequence {
   /** Time of the neighbor's last report. */
   reportedAt = Number.NEGATIVE_INFINITY;
@@ -282,7 +282,7 @@ export class PacketSequence {
     }
   }
 
-  /** Drops all packets, because the link is discarding its window. */
+  /** Drops all packets, because the sender is discarding its window. */
   close(): void {
     this.dropBestEffort(Number.POSITIVE_INFINITY);
     const unsent = [...this.queues.values()].flatMap((queue) => queue.unsent);

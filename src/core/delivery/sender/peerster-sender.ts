@@ -1,10 +1,11 @@
-// The link to a Peerster neighbor. See "Terms" in docs/design/link.md, and "Streams" in docs/reference/protocol.md.
-// delivery/stream-receiver.ts is the other end.
+// The sender for a Peerster neighbor. See "Terms" in docs/design/sender.md, and "Streams" in
+// docs/reference/protocol.md. delivery/stream-receiver.ts is the other end.
 //
-// A few rumors are sent at once and acknowledged by a Status (see link.ts). Other rumors wait in a `RumorSequence`, and
-// numbered packets pass through a `PacketSequence`. `sendNext` decides which waiting data enters the `SendWindow` next.
+// A few rumors are sent at once and acknowledged by a Status (see sender.ts). Other rumors wait in a `RumorSequence`,
+// and numbered packets pass through a `PacketSequence`. `sendNext` decides which waiting data enters the `SendWindow`
+// next.
 //
-// The link follows queued or overdue data with checkpoints, which the neighbor answers immediately, as with POLL and
+// The sender follows queued or overdue data with checkpoints, which the neighbor answers immediately, as with POLL and
 // STAT in SSCOP (ITU-T Q.2110). A report repeats the number of its checkpoint, so it yields an exact round-trip time. A
 // lost checkpoint or report is repaired by another checkpoint.
 //
@@ -34,16 +35,16 @@ import type { Origin } from '../../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../../rumors/version-vector.js';
 import { MAX_CHEAP_STATUS_BYTES, type MissingRange, sendableRange, TREE_UPDATE_INTERVAL_MS } from '../statuses.js';
 import type { VectorComparison } from '../vector-comparison.js';
-import { Link, type MissingRangeFilter, type ProgressQuery, rumorSize } from './link.js';
 import { isRecordReport, PacketSequence, queueKindOf } from './packet-sequence.js';
 import { type RumorListing, RumorSequence } from './rumor-sequence.js';
 import { SendWindow } from './send-window.js';
+import { type MissingRangeFilter, type ProgressQuery, rumorSize, Sender } from './sender.js';
 
 /** Interval at which a rumor that is being read from disk is requested again, in milliseconds. */
 const DISK_RETRY_MS = 2;
-/** Time without traffic after which the link releases its queues and its window, as a multiple of `ackTimeout`. */
+/** Time without traffic after which the sender releases its queues and its window, as a multiple of `ackTimeout`. */
 const IDLE_TIMEOUT_FACTOR = 5;
-/** Bound on the number of a link's first checkpoint, which keeps the numbers short on the wire. */
+/** Bound on the number of a sender's first checkpoint, which keeps the numbers short on the wire. */
 const MAX_FIRST_CHECKPOINT = 2 ** 20;
 /** Maximum number of bytes in flight for which a Status alone justifies a retransmission: four full datagrams. */
 const MAX_BLINDLY_RESENT_BYTES = 4_800;
@@ -81,7 +82,7 @@ interface UnansweredCheckpoint {
   readonly snapshot: SendSnapshot | undefined;
 }
 
-/** The state that a link needs only while it has queued traffic. Most links of a large network never do. */
+/** The state that a sender needs only while it has queued traffic. Most senders of a large network never do. */
 interface Traffic {
   readonly window: SendWindow;
   readonly rumors: RumorSequence;
@@ -102,11 +103,11 @@ interface Traffic {
 }
 
 /** Sends to one Peerster neighbor under congestion control. */
-export class PeersterLink extends Link implements Timer {
+export class PeersterSender extends Sender implements Timer {
   private traffic: Traffic | undefined;
   /** The event-loop iteration of the last rumor. The rumors of one iteration share datagrams. */
   private chargedIteration = -1;
-  /** Number of the next checkpoint. It differs between links, so that a late report cannot match. */
+  /** Number of the next checkpoint. It differs between senders, so that a late report cannot match. */
   private nextNumber = 1 + (Math.floor(this.parts.context.now) % MAX_FIRST_CHECKPOINT);
 
   override get isIdle(): boolean {
@@ -162,7 +163,7 @@ export class PeersterLink extends Link implements Timer {
     this.parts.context.timers.disarm(this);
     this.traffic = undefined;
     packets.close();
-    // The path may change before the link is used again. Only keepalives would correct an estimate that is too long.
+    // The path may change before the sender is used again. Only keepalives would correct an estimate that is too long.
     window.rtt.restart();
     if (window.rtt.probeTimeout > this.parts.settings.ackTimeout) this.forgetEstimate();
   }
@@ -389,13 +390,15 @@ export class PeersterLink extends Link implements Timer {
     timers.arm(this, Math.max(Math.min(this.findReleaseTime(traffic), sendAt, askAt), Math.floor(now) + 1));
   }
 
-  /** Returns the time at which an idle link releases its queues, or at which a busy link gives up on its neighbor. */
+  /**
+   * Returns the time at which an idle sender releases its queues, or at which a busy sender gives up on its neighbor.
+   */
   private findReleaseTime({ activeAt, unanswered, window, isBlocked }: Traffic): number {
     const isWaiting = unanswered.length > 0 || window.congestion.bytesInFlight > 0 || isBlocked;
     return activeAt + (isWaiting ? this.stallTimeout : IDLE_TIMEOUT_FACTOR * this.parts.settings.ackTimeout);
   }
 
-  /** The path may have become much slower since it was last measured, so a link never gives up quickly. */
+  /** The path may have become much slower since it was last measured, so a sender never gives up quickly. */
   get stallTimeout(): number {
     return Math.max(MAX_RESPONSE_DELAY_MS, IDLE_TIMEOUT_FACTOR * this.ackTimeout);
   }
@@ -406,7 +409,7 @@ export class PeersterLink extends Link implements Timer {
     return Math.max(super.ackTimeout, rtt !== undefined && rtt.hasSample ? rtt.probeTimeout : 0);
   }
 
-  /** Sends until the window, the disk or `MAX_FLUSH_BYTES` stops the link. Returns the time at which to continue. */
+  /** Sends until the window, the disk or `MAX_FLUSH_BYTES` stops the sender. Returns the time at which to continue. */
   private fillWindow(traffic: Traffic): number {
     const { now } = this.parts.context;
     const { window, rumors } = traffic;
@@ -598,7 +601,7 @@ export class PeersterLink extends Link implements Timer {
 
   // Invariants.
 
-  /** The link's share of `SequencePool.queuedBytes`. */
+  /** The sender's share of `SequencePool.queuedBytes`. */
   get queuedBytes(): number {
     return this.traffic?.packets.queuedBytes ?? 0;
   }
@@ -618,7 +621,7 @@ export class PeersterLink extends Link implements Timer {
 
     const timerAt = this.parts.context.timers.deadlineOf(this);
     const dueAt = Math.max(Math.min(window.checkpointAt, rumors.queue.reportDueAt), this.parts.context.now + 1);
-    invariant(Number.isFinite(timerAt) && timerAt <= dueAt, 'a link with traffic wakes up in time', {
+    invariant(Number.isFinite(timerAt) && timerAt <= dueAt, 'a sender with traffic wakes up in time', {
       peer,
       timerAt,
       dueAt,

@@ -1,4 +1,4 @@
-// The window of a `PeersterLink`, which its rumors and numbered packets share. See "Terms" in docs/design/link.md.
+// The window of a `PeersterSender`, which its rumors and numbered packets share. See "Terms" in docs/design/sender.md.
 
 import { CongestionController } from '../../peers/congestion.js';
 import type { SendSnapshot } from '../../peers/queue-limit.js';
@@ -18,7 +18,7 @@ interface WindowOwner {
   sendCheckpoint(): void;
 }
 
-/** Decides when a link may send, and when a checkpoint must follow. Times are monotonic milliseconds. */
+/** Decides when a sender may send, and when a checkpoint must follow. Times are monotonic milliseconds. */
 export class SendWindow {
   readonly congestion: CongestionController;
   /** Time at which the next checkpoint is due, or Infinity. */
@@ -30,18 +30,18 @@ export class SendWindow {
   constructor(
     private readonly context: Context,
     readonly rtt: RoundTripTime,
-    private readonly link: WindowOwner,
+    private readonly sender: WindowOwner,
   ) {
     this.congestion = new CongestionController(rtt);
   }
 
   get usedBytes(): number {
-    return this.link.flightBytes + this.congestion.bytesInFlight;
+    return this.sender.flightBytes + this.congestion.bytesInFlight;
   }
 
   /** Earliest time at which more may be sent, or Infinity while the window is full. */
   get readyAt(): number {
-    return this.congestion.readyAt(this.link.flightBytes);
+    return this.congestion.readyAt(this.sender.flightBytes);
   }
 
   get isOpen(): boolean {
@@ -58,7 +58,7 @@ export class SendWindow {
     const isDue = this.unlistedBytes >= Math.max(Math.min(MIN_CHECKPOINT_BYTES, window / 2), window / 4);
     this.requestCheckpoint(isDue ? now : now + Math.max(CHECKPOINT_DELAY_MS, this.rtt.smoothed / 2));
     // One checkpoint per flush is cheaper, but a lossy path needs finer feedback.
-    if (isDue && !this.rtt.isLossless(now)) this.link.sendCheckpoint();
+    if (isDue && !this.rtt.isLossless(now)) this.sender.sendCheckpoint();
   }
 
   /** Makes a checkpoint due at `time` or earlier. */

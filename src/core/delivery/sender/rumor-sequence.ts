@@ -1,4 +1,4 @@
-// The stream of a `PeersterLink`. See "Terms" in docs/design/link.md.
+// The stream of a `PeersterSender`. See "Terms" in docs/design/sender.md.
 //
 // Rumors need no sequence numbers besides their IDs. Only the IDs that a report lists as missing are sent again. A
 // report also grants or refuses each origin (see `SendCause`).
@@ -20,9 +20,9 @@ import type { Origin } from '../../rumors/origin.js';
 import type { NodeComponents } from '../components.js';
 import { offerHistory, sendableRange } from '../statuses.js';
 import { Cursor, mergeRanges, type Span } from './cursor.js';
-import { type Flight, rumorSize } from './link.js';
 import { RumorQueue } from './rumor-queue.js';
 import { CHECKPOINT_DELAY_MS, type SendWindow, TURN_BYTES } from './send-window.js';
+import { type Flight, rumorSize } from './sender.js';
 
 /** Maximum number of IDs in one span, so that a checkpoint has room for several spans. */
 const MAX_SPAN_IDS = MAX_CHECKPOINT_IDS / 4;
@@ -42,7 +42,7 @@ const MAX_RUMOR_BATCH_BYTES = 65_536;
 /** Number of bytes of new rumors that may overtake each byte of waiting backfill. */
 const FRESH_WEIGHT = 3;
 /** Number of origins of one priority that may wait for the disk before a flush stops trying others. */
-const MAX_LOADING_SENDERS = 16;
+const MAX_LOADING_ORIGINS = 16;
 
 /** The rumors that one checkpoint asks about. Each entry belongs to the cursor with the same index. */
 export interface RumorListing {
@@ -58,8 +58,8 @@ interface RumorRequest {
   bytes: number;
 }
 
-/** The parts of the link that the sequence uses. */
-interface RumorLink {
+/** The parts of the sender that the sequence uses. */
+interface RumorSender {
   readonly peer: Peer;
   readonly flights: ReadonlyMap<Origin, Flight>;
   /** Time without progress after which an origin is abandoned, in milliseconds. */
@@ -73,10 +73,10 @@ interface RumorLink {
   onReported(origin: Origin, nextId: number, last: Rumor | undefined): void;
 }
 
-/** Sends the queued rumors of one link and repairs their losses. The link decides when to call `sendTurn`. */
+/** Sends the queued rumors of one sender and repairs their losses. The sender decides when to call `sendTurn`. */
 export class RumorSequence {
   readonly queue: RumorQueue;
-  /** The senders whose next rumor is being read from disk. The link clears the set before each flush. */
+  /** The cursors and requests whose next rumor is being read from disk. The sender clears the set before each flush. */
   readonly loading = new Set<Cursor | RumorRequest>();
   private readonly requests = new Map<Origin, RumorRequest>();
   /** Number of bytes by which backfill has fallen short of its share of the window. */
@@ -86,10 +86,10 @@ export class RumorSequence {
 
   constructor(
     private readonly parts: NodeComponents,
-    private readonly link: RumorLink,
+    private readonly sender: RumorSender,
     private readonly window: SendWindow,
   ) {
-    this.queue = new RumorQueue(parts, link, (origin) => this.removeCursor(origin));
+    this.queue = new RumorQueue(parts, sender, (origin) => this.removeCursor(origin));
   }
 
   /** Queues an origin's rumors from `id` on, whatever the neighbor's next ID is. */
@@ -133,7 +133,7 @@ export class RumorSequence {
   private sendGranted(cursor: Cursor): boolean {
     const { queue, window } = this;
     const { origin } = cursor;
-    const flight = this.link.flights.get(origin);
+    const flight = this.sender.flights.get(origin);
     const limit = window.usedBytes + TURN_BYTES;
     let isLoading = false;
     while (window.isOpen && window.usedBytes < limit && queue.maySend(cursor)) {
@@ -154,7 +154,7 @@ export class RumorSequence {
   /** Sends the next rumor of a request, or queues the rest. Returns false if the rumor is being read from disk. */
   private sendRequested(request: RumorRequest): boolean {
     const { origin, id } = request;
-    const { from, to } = sendableRange(this.parts, origin, id, this.link.peer);
+    const { from, to } = sendableRange(this.parts, origin, id, this.sender.peer);
     const isAvailable = from <= id && id < to;
     if (!isAvailable || request.bytes <= 0) {
       this.requests.delete(origin);
@@ -163,7 +163,7 @@ export class RumorSequence {
     }
     const rumor = origin.get(id);
     if (rumor === undefined) return false;
-    this.link.sendUngranted(origin, rumor);
+    this.sender.sendUngranted(origin, rumor);
     request.id++;
     request.bytes -= rumorSize(this.parts, rumor);
     return true;
@@ -171,9 +171,9 @@ export class RumorSequence {
 
   private transmit(cursor: Cursor, rumor: Rumor): void {
     const { now, outbox } = this.parts.context;
-    const { peer } = this.link;
-    const bytes = this.link.charge(rumor);
-    if (cursor.lost.length > 0) this.link.onRetransmitted();
+    const { peer } = this.sender;
+    const bytes = this.sender.charge(rumor);
+    if (cursor.lost.length > 0) this.sender.onRetransmitted();
     cursor.advance();
     cursor.hasSent = true;
     cursor.rumorBatchBytes += bytes;
@@ -308,37 +308,37 @@ export class RumorSequence {
     const { now } = this.parts.context;
     const { origin, peerNextId } = cursor;
     if (nextId !== peerNextId || this.queue.isAhead(cursor)) cursor.progressAt = now;
-    // The neighbor is missing more than the rumors that this link has just sent.
+    // The neighbor is missing more than the rumors that this sender has just sent.
     if (nextId < peerNextId - (cursor.isStream ? 0 : MAX_UNGRANTED_IDS)) cursor.isBackfill = cursor.isStream = true;
     if (nextId > peerNextId) cursor.failures = 0;
     if (nextId > peerNextId && !isRefused) cursor.pauses = 0;
     cursor.peerNextId = nextId;
     cursor.askAt = now + CHECKPOINT_DELAY_MS;
     cursor.next = Math.max(cursor.next, nextId);
-    const sendable = sendableRange(this.parts, origin, nextId, this.link.peer);
+    const sendable = sendableRange(this.parts, origin, nextId, this.sender.peer);
     cursor.end = Math.min(cursor.end, sendable.to);
     cursor.lost = cursor.lost
       .map(({ from, to }) => ({ from: Math.max(from, nextId), to: Math.min(to, origin.nextId) }))
       .filter(({ from, to }) => from < to);
-    if (nextId < sendable.from) offerHistory(this.parts, [{ origin, from: nextId }], this.link.peer);
-    if (nextId < sendable.from || (!cursor.isDone && now - cursor.progressAt > this.link.stallTimeout))
+    if (nextId < sendable.from) offerHistory(this.parts, [{ origin, from: nextId }], this.sender.peer);
+    if (nextId < sendable.from || (!cursor.isDone && now - cursor.progressAt > this.sender.stallTimeout))
       return this.removeCursor(origin);
     // A cursor that has only asked about rumors in flight needed no grant, so a refusal must not delay the next burst.
     const neededGrant = cursor.isBackfill || cursor.hasSent || !cursor.isDone;
     if ((isRefused && neededGrant) || cursor.failures >= MAX_QUICK_RETRIES) this.pause(cursor);
     else if (!isRefused) {
-      cursor.grantedUntil = now + this.link.ackTimeout + this.parts.peers.lagOf(this.link.peer);
+      cursor.grantedUntil = now + this.sender.ackTimeout + this.parts.peers.lagOf(this.sender.peer);
       if (nextId < cursor.next) this.askAboutMissing(cursor);
     }
     this.queue.refresh(cursor);
     const hasFinished = !isRefused && nextId > peerNextId && cursor.isDone && cursor.hasSent;
     if (cursor.isDone) cursor.hasSent = false;
-    this.link.onReported(origin, nextId, hasFinished ? origin.get(cursor.end - 1, 'cached') : undefined);
+    this.sender.onReported(origin, nextId, hasFinished ? origin.get(cursor.end - 1, 'cached') : undefined);
   }
 
   /**
    * Asks about the neighbor's first missing rumors if nothing else accounts for them. Such rumors were not passed to
-   * this link, or the neighbor has dropped them from its buffer.
+   * this sender, or the neighbor has dropped them from its buffer.
    */
   private askAboutMissing(cursor: Cursor): void {
     const { now } = this.parts.context;
@@ -368,7 +368,7 @@ export class RumorSequence {
 
   /** @param listings The listings of the unanswered checkpoints. */
   checkInvariants(listings: readonly RumorListing[]): void {
-    const { peer } = this.link;
+    const { peer } = this.sender;
     this.queue.checkInvariants();
     for (const cursor of this.queue.cursors.values()) {
       if (cursor.isDone) continue;
@@ -385,12 +385,12 @@ export class RumorSequence {
   }
 }
 
-/** Returns the first sender that is not waiting for the disk. Gives up after a few, because the disk is then busy. */
-function findReady<T>(senders: Iterable<T>, loading: ReadonlySet<unknown>): T | undefined {
+/** Returns the first candidate not waiting for the disk. Gives up after a few, because the disk is then busy. */
+function findReady<T>(candidates: Iterable<T>, loading: ReadonlySet<unknown>): T | undefined {
   let skipped = 0;
-  for (const sender of senders) {
-    if (!loading.has(sender)) return sender;
-    if (++skipped >= MAX_LOADING_SENDERS) break;
+  for (const candidate of candidates) {
+    if (!loading.has(candidate)) return candidate;
+    if (++skipped >= MAX_LOADING_ORIGINS) break;
   }
   return undefined;
 }

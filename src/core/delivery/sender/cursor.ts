@@ -1,4 +1,4 @@
-// The cursors and spans of a `PeersterLink`. See "Terms" in docs/design/link.md.
+// The cursors and spans of a `PeersterSender`. See "Terms" in docs/design/sender.md.
 
 import { LIMITS } from '../../protocol/limits.js';
 import { type IdRange } from '../../protocol/packet.js';

@@ -1,12 +1,12 @@
-// The base class of both kinds of link. See "Terms" in docs/design/link.md, and "Sending under load" in
+// The base class of both kinds of sender. See "Terms" in docs/design/sender.md, and "Sending under load" in
 // docs/reference/protocol.md.
 //
 // A rumor that finds room in the window is sent at once, and stays in its origin's `Flight` until a Status, a tree
 // entry or a report acknowledges it, or `ackTimeout` expires. The strategy learns of either outcome, which drives rumor
-// mongering. `CourseLink` and `PeersterLink` decide how large the window is, where the other rumors wait, and how
+// mongering. `CourseSender` and `PeersterSender` decide how large the window is, where the other rumors wait, and how
 // losses are repaired.
 //
-// Invariant: an origin has a `Flight` exactly while that flight has rumors or is in the queue of a `CourseLink`.
+// Invariant: an origin has a `Flight` exactly while that flight has rumors or is in the queue of a `CourseSender`.
 
 import { append, lowerBound } from '../../collections.js';
 import type { Pacer } from '../../peers/meters.js';
@@ -24,7 +24,7 @@ import type { SequencePool } from './packet-sequence.js';
 /** Time of an event that has not happened. It is earlier than any other time. */
 const NEVER = Number.NEGATIVE_INFINITY;
 
-/** Number of unacknowledged rumors at which a link counts as busy. */
+/** Number of unacknowledged rumors at which a sender counts as busy. */
 const BUSY_THRESHOLD = 4;
 
 /**
@@ -45,11 +45,11 @@ interface InFlight {
   sentAt: number;
 }
 
-/** One origin's flight. A `CourseLink` also uses it as the origin's entry in the send queue. */
+/** One origin's flight. A `CourseSender` also uses it as the origin's entry in the send queue. */
 export class Flight {
   /** The rumors in flight, in ascending order of ID. */
   inFlight: InFlight[] = [];
-  /** Whether the origin is in the send queue of a `CourseLink`. */
+  /** Whether the origin is in the send queue of a `CourseSender`. */
   isQueued = false;
   /** Number of times that the peer's first missing rumor has been retransmitted since `retriedSince`. */
   retries = 0;
@@ -85,12 +85,12 @@ export interface DeliveryListener {
   ackDelayOf?(peer: Peer): number;
 }
 
-/** The state and services that all links of a node share. */
-export interface LinkHost {
+/** The state and services that all senders of a node share. */
+export interface SenderHost {
   readonly listener: DeliveryListener;
   /** Number of the current event-loop iteration. */
   readonly iteration: number;
-  /** Number of open links. */
+  /** Number of open senders. */
   readonly size: number;
   /** Whether this node is currently accepting rumors at a high rate. */
   readonly isLoaded: boolean;
@@ -101,10 +101,10 @@ export interface LinkHost {
   retransmissionCount: number;
   /** Returns whether the rate limit allows sending a rumor that the peer already has, and consumes one unit if so. */
   allowsRedundant(): boolean;
-  /** Calls `Link.onTimer` no later than `time`. */
+  /** Calls `Sender.onTimer` no later than `time`. */
   armBy(time: number): void;
-  /** Flushes a link at the end of this event-loop iteration. */
-  wake(link: { flush(): void }): void;
+  /** Flushes a sender at the end of this event-loop iteration. */
+  wake(sender: { flush(): void }): void;
 }
 
 /** A question about what the neighbor has received of `origins`, and which of the `ranges` it has saved (X26). */
@@ -114,7 +114,7 @@ export interface ProgressQuery {
   readonly ranges: readonly MessageRange[];
 }
 
-/** Selects the missing ranges that a link repairs. */
+/** Selects the missing ranges that a sender repairs. */
 export interface MissingRangeFilter {
   /**
    * Returns whether the strategy delivers the rumors of `origin` to the peer in another way. If so, the missing rumors
@@ -138,7 +138,7 @@ export interface PendingAck {
 }
 
 /** The rumors and acknowledgments that are outstanding with one neighbor. Times are monotonic milliseconds. */
-export abstract class Link {
+export abstract class Sender {
   /** Time of the last activity in either direction. */
   usedAt = 0;
   /** Whether the peer has not responded for `ackTimeout`. */
@@ -161,7 +161,7 @@ export abstract class Link {
   /** Time at which `inFlightCount` last rose from zero. */
   protected inFlightSince = 0;
   /**
-   * Whether the link has ever had `BUSY_THRESHOLD` rumors in flight. A busy link retransmits after a timeout that
+   * Whether the sender has ever had `BUSY_THRESHOLD` rumors in flight. A busy sender retransmits after a timeout that
    * is based on the round-trip time, instead of waiting for `ackTimeout`.
    */
   protected isBusy = false;
@@ -174,7 +174,7 @@ export abstract class Link {
 
   constructor(
     protected readonly parts: NodeComponents,
-    protected readonly host: LinkHost,
+    protected readonly host: SenderHost,
     readonly peer: Peer,
   ) {}
 
@@ -217,7 +217,7 @@ export abstract class Link {
     return this.flights.size === 0;
   }
 
-  /** Whether the link records nothing that is still useful, such as heavy traffic, silence or a rate limit. */
+  /** Whether the sender records nothing that is still useful, such as heavy traffic, silence or a rate limit. */
   get isDisposable(): boolean {
     if (!this.isIdle || this.pendingAck !== undefined || this.isBusy || this.isSilent || this.host.isLoaded)
       return false;
@@ -225,8 +225,8 @@ export abstract class Link {
     return context.now - (this.requestedAt ?? NEVER) >= settings.minStatusReplyInterval;
   }
 
-  /** Continues the work of the other kind of link, after the peer's capabilities have changed. */
-  takeOver(previous: Link): void {
+  /** Continues the work of the other kind of sender, after the peer's capabilities have changed. */
+  takeOver(previous: Sender): void {
     const { isSilent, pendingAck, requestedAt, nextIds, heardAt, unansweredSince } = previous;
     for (const { origin, inFlight } of previous.flights.values())
       for (const { rumor, sentAt } of inFlight) this.onSent(origin, rumor, sentAt);
@@ -235,7 +235,7 @@ export abstract class Link {
     previous.close();
   }
 
-  /** Stops all activity of the link. */
+  /** Stops all activity of the sender. */
   close(): void {
     this.pendingAck = undefined;
   }
@@ -285,7 +285,7 @@ export abstract class Link {
     return false;
   }
 
-  /** Whether the link may still send or resend a private message. */
+  /** Whether the sender may still send or resend a private message. */
   get hasUnconfirmedMessages(): boolean {
     return false;
   }
@@ -378,12 +378,12 @@ export abstract class Link {
     this.nextIds[origin.slot] = Math.max(this.nextIdOf(origin), nextId);
   }
 
-  /** Returns whether the link is waiting for a Status that lists an origin. */
+  /** Returns whether the sender is waiting for a Status that lists an origin. */
   awaits(origin: Origin): boolean {
     return this.flights.has(origin);
   }
 
-  /** Updates the link from a Status and returns the rumors that the Status acknowledges. */
+  /** Updates the sender from a Status and returns the rumors that the Status acknowledges. */
   onStatus({ listed, nextIds }: VectorComparison): readonly Rumor[] {
     this.onHeard(this.parts.context.now);
     const acknowledged: Rumor[] = [];
@@ -460,7 +460,7 @@ export abstract class Link {
 
   /**
    * Abandons rumors that have been in flight for `ackTimeout`. If the peer has not responded in that time, marks the
-   * link as silent and abandons all rumors in flight.
+   * sender as silent and abandons all rumors in flight.
    */
   private expire(now: number): void {
     const cutoff = now - this.ackTimeout;
@@ -530,7 +530,7 @@ export abstract class Link {
       for (const sent of inFlight) bytes += sent.bytes;
     }
     const values = { peer, inFlightCount, count, flightBytes, bytes };
-    invariant(inFlightCount === count && flightBytes === bytes, 'a link counts exactly its rumors in flight', values);
+    invariant(inFlightCount === count && flightBytes === bytes, 'a sender counts exactly its rumors in flight', values);
   }
 }
 
