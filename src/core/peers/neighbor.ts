@@ -1,7 +1,7 @@
 // The record that a node keeps for each neighbor.
 //
 // The record is created at the first exchange. A neighbor pays for further state only while it uses it: a `Sender` in
-// the `NeighborSenders` while rumors or acknowledgments are outstanding, and the `TreeLink` once the neighbor has
+// the `NeighborSenders` while rumors or acknowledgments are outstanding, and the `TreePeer` once the neighbor has
 // joined a broadcast tree. State per neighbor and origin is stored in arrays of plain values that are indexed by
 // `Origin.slot`.
 
@@ -52,7 +52,7 @@ export class Neighbor {
   rtt: RoundTripTime | undefined;
   /** The probe timeout and the time of the peer's last checkpoint. */
   stream: { readonly probeTimeout: number; readonly at: number } | undefined;
-  tree: TreeLink | undefined;
+  tree: TreePeer | undefined;
   /** Exists once this node tracks the peer's progress. */
   progress: Progress | undefined;
   /** Exists once the peer has sent a numbered packet. */
@@ -86,7 +86,7 @@ export class Neighbor {
 }
 
 /** A neighbor's part in this node's broadcast trees (see dissemination/tree.ts). */
-export class TreeLink {
+export class TreePeer {
   /**
    * For each origin slot, whether the neighbor wants this node to push the origin's rumors to it. Undefined if the
    * neighbor has stated no preference. The array starts with one slot (see `append` in collections.ts).

@@ -3,20 +3,20 @@
 
 import type { NodeComponents } from '../../delivery/components.js';
 import { TREE_UPDATE_INTERVAL_MS } from '../../delivery/statuses.js';
-import type { TreeLink } from '../../peers/neighbor.js';
+import type { TreePeer } from '../../peers/neighbor.js';
 import { type TreeEntry, treeStatus, want } from '../../protocol/packet.js';
 import type { Timer } from '../../protocol/timers.js';
 
 interface EntryBuilder {
   /** Builds the current tree entry about an origin for one neighbor. */
-  describe(origin: string, link: TreeLink): TreeEntry;
+  describe(origin: string, treePeer: TreePeer): TreeEntry;
 }
 
 /** Batches tree entries for each neighbor. A batch is sent after a delay or together with the next rumor. */
 export class Announcements implements Timer {
-  /** The links that have a scheduled batch. This list stays short even if the node has thousands of neighbors. */
-  private waiting: TreeLink[] = [];
-  /** Earliest `dueAt` of any link, in milliseconds, or undefined if nothing is scheduled. */
+  /** The tree peers that have a scheduled batch. This list stays short even if the node has thousands of neighbors. */
+  private waiting: TreePeer[] = [];
+  /** Earliest `dueAt` of any tree peer, in milliseconds, or undefined if nothing is scheduled. */
   private nextDueAt: number | undefined;
 
   constructor(
@@ -28,34 +28,37 @@ export class Announcements implements Timer {
    * Queues a tree entry about an origin. Set `isAwaited` if the neighbor is waiting for the entry, for example because
    * it acknowledges a rumor. `cancel` does not remove such entries.
    */
-  add(link: TreeLink, origin: string, isAwaited: boolean): void {
-    link.batch ??= new Map();
-    if (isAwaited || !link.batch.has(origin)) link.batch.set(origin, isAwaited);
-    this.sendBy(link, Math.max(this.parts.context.now + TREE_ACK_DELAY_MS, link.sentAt + TREE_UPDATE_INTERVAL_MS));
+  add(treePeer: TreePeer, origin: string, isAwaited: boolean): void {
+    treePeer.batch ??= new Map();
+    if (isAwaited || !treePeer.batch.has(origin)) treePeer.batch.set(origin, isAwaited);
+    this.sendBy(
+      treePeer,
+      Math.max(this.parts.context.now + TREE_ACK_DELAY_MS, treePeer.sentAt + TREE_UPDATE_INTERVAL_MS),
+    );
   }
 
   /** Queues a tree entry and sends the neighbor's whole batch at the end of this event-loop iteration. */
-  addUrgent(link: TreeLink, origin: string): void {
-    (link.batch ??= new Map()).set(origin, true);
-    this.sendBy(link, this.parts.context.now);
+  addUrgent(treePeer: TreePeer, origin: string): void {
+    (treePeer.batch ??= new Map()).set(origin, true);
+    this.sendBy(treePeer, this.parts.context.now);
   }
 
   /** Schedules the batch early, because it acknowledges rumors that occupy the neighbor's send window. */
-  acknowledgeSoon(link: TreeLink): void {
-    this.sendBy(link, this.parts.context.now + TREE_ACK_DELAY_MS);
+  acknowledgeSoon(treePeer: TreePeer): void {
+    this.sendBy(treePeer, this.parts.context.now + TREE_ACK_DELAY_MS);
   }
 
   /**
    * Piggybacks the batch on rumors that are sent to the neighbor in this event-loop iteration, unless a batch was sent
    * recently. Attaching entries to every rumor would make dissemination about a third slower.
    */
-  piggyback(link: TreeLink): void {
+  piggyback(treePeer: TreePeer): void {
     const { now } = this.parts.context;
-    if (link.batch !== undefined && now - link.sentAt >= MIN_PIGGYBACK_INTERVAL_MS) this.sendBy(link, now);
+    if (treePeer.batch !== undefined && now - treePeer.sentAt >= MIN_PIGGYBACK_INTERVAL_MS) this.sendBy(treePeer, now);
   }
 
   /** Removes a queued entry because the neighbor is up to date, unless the neighbor is waiting for the entry. */
-  cancel({ batch }: TreeLink, origin: string): void {
+  cancel({ batch }: TreePeer, origin: string): void {
     if (batch?.get(origin) === false) batch.delete(origin);
   }
 
@@ -77,11 +80,11 @@ export class Announcements implements Timer {
       const { waiting } = this;
       this.waiting = [];
       this.nextDueAt = undefined;
-      for (const link of waiting) {
-        const dueAt = Math.max(link.dueAt as number, link.sentAt + this.parts.peers.lagOf(link.peer));
-        link.dueAt = undefined;
-        if (dueAt <= now) this.send(link);
-        else this.sendBy(link, dueAt);
+      for (const treePeer of waiting) {
+        const dueAt = Math.max(treePeer.dueAt as number, treePeer.sentAt + this.parts.peers.lagOf(treePeer.peer));
+        treePeer.dueAt = undefined;
+        if (dueAt <= now) this.send(treePeer);
+        else this.sendBy(treePeer, dueAt);
       }
     }
     const deadline = this.nextDueAt ?? Number.POSITIVE_INFINITY;
@@ -91,22 +94,22 @@ export class Announcements implements Timer {
   /** Does nothing. The timer only wakes the node, and `endIteration` then sends the batches that are due. */
   fire(): void {}
 
-  private sendBy(link: TreeLink, time: number): void {
-    if (link.dueAt === undefined) this.waiting.push(link);
-    link.dueAt = Math.min(link.dueAt ?? time, time);
+  private sendBy(treePeer: TreePeer, time: number): void {
+    if (treePeer.dueAt === undefined) this.waiting.push(treePeer);
+    treePeer.dueAt = Math.min(treePeer.dueAt ?? time, time);
     this.nextDueAt = Math.min(this.nextDueAt ?? time, time);
   }
 
-  private send(link: TreeLink): void {
+  private send(treePeer: TreePeer): void {
     const { now, outbox } = this.parts.context;
-    const { batch } = link;
-    link.batch = undefined;
+    const { batch } = treePeer;
+    treePeer.batch = undefined;
     if (batch === undefined || batch.size === 0) return;
-    link.sentAt = now;
+    treePeer.sentAt = now;
     const entries: TreeEntry[] = [];
-    for (const origin of batch.keys()) entries.push(this.builder.describe(origin, link));
+    for (const origin of batch.keys()) entries.push(this.builder.describe(origin, treePeer));
     for (let from = 0; from < entries.length; from += MAX_ENTRIES_PER_PACKET)
-      outbox.send(treeStatus(entries.slice(from, from + MAX_ENTRIES_PER_PACKET)), link.peer);
+      outbox.send(treeStatus(entries.slice(from, from + MAX_ENTRIES_PER_PACKET)), treePeer.peer);
   }
 }
 
