@@ -99,7 +99,7 @@ const (
 
 // Member states, for the State field of a Member and the States field of a MemberFilter.
 const (
-	// MemberAlive is the state of a member to which a path of working links leads.
+	// MemberAlive is the state of a member to which a path of working member links leads.
 	MemberAlive = pb.MemberState_MEMBER_STATE_ALIVE
 	// MemberFailed is the state of a member that has crashed or is on the other side of a partition.
 	MemberFailed = pb.MemberState_MEMBER_STATE_FAILED
@@ -117,7 +117,7 @@ const (
 	ReasonRestarted = pb.MemberChangeReason_MEMBER_CHANGE_REASON_RESTARTED
 	// ReasonUpdated means that the member's tags or address changed.
 	ReasonUpdated = pb.MemberChangeReason_MEMBER_CHANGE_REASON_UPDATED
-	// ReasonUnreachable means that the member failed because no path of working links leads to it.
+	// ReasonUnreachable means that the member failed because no path of working member links leads to it.
 	ReasonUnreachable = pb.MemberChangeReason_MEMBER_CHANGE_REASON_UNREACHABLE
 	// ReasonLeft means that the member shut down gracefully.
 	ReasonLeft = pb.MemberChangeReason_MEMBER_CHANGE_REASON_LEFT

@@ -123,8 +123,8 @@ export class PathLayer {
     const { node } = this;
     if (!node.settings.extensions) return 'unknown-kind';
     if (packet.kind === 'pathProbe') return this.onProbe(packet, from);
-    // On a slow path, one packet can take longer than a member's link timeout.
-    if (node.peers.isLinked(from)) node.peers.onHeard(from);
+    // On a slow path, one packet can take longer than `linkTimeout`.
+    if (node.peers.hasMemberLink(from)) node.peers.onHeard(from);
     const bytes = (node.peers.isValidated(from) ? this.validated : this.unvalidated).add(
       packet,
       from,

@@ -50,14 +50,14 @@ test('a search dials the next member if the best member has discarded more rumor
   expect(conclude(20, [1, 2])).toBe(true);
 });
 
-test('a search dials the best member again if its link has closed', () => {
+test('a search dials the best member again if its member link has closed', () => {
   const { dialed, sweep, conclude } = startSearch();
   sweep();
   expect(conclude(10, [1, 5])).toBe(true);
   expect([conclude(50, [5]), dialed]).toEqual([false, [1]]);
 });
 
-test('a search does not dial a member again that has discarded more rumors, even if its link has closed', () => {
+test('a search does not dial a member again that has discarded more rumors, even if its member link has closed', () => {
   const { context, dialed, sweep, conclude } = startSearch();
   sweep();
   conclude(500, [1]);

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { findRedundantLink } from '../../src/core/membership/shedding.js';
 import type { Peer } from '../../src/core/protocol/context.js';
+import { type MemberRecord, memberUpdate } from '../../src/core/protocol/member.js';
 import {
   type Handshake,
   HandshakeFlag,
@@ -11,8 +12,7 @@ import {
   keepalive,
   MIN_STAMP,
   SHORT_STAMP_RANGE,
-} from '../../src/core/protocol/link-packet.js';
-import { type MemberRecord, memberUpdate } from '../../src/core/protocol/member.js';
+} from '../../src/core/protocol/member-link-packet.js';
 import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { settings } from '../../src/core/protocol/settings.js';
@@ -324,7 +324,7 @@ describe('a link', () => {
 
   test('leaves a configured peer in the list, and dials it again', () => {
     const node = linked({ peers: [a] }).wait(2_500);
-    expect([node.node.neighbors, node.node.peers.isLinked(a), dialedPorts(node)]).toEqual([[a], false, [1]]);
+    expect([node.node.neighbors, node.node.peers.hasMemberLink(a), dialedPorts(node)]).toEqual([[a], false, [1]]);
   });
 });
 

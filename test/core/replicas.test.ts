@@ -213,7 +213,7 @@ describe('ReplicaTracker', () => {
     const replicas = request();
     node.receive(a, report('Bob'));
     expect([replicas.count(), node.node.backlogCount]).toEqual([1, 0]);
-    node.run(({ peers }) => (peers as Peers).link(a, 'Bob', DEFAULT_CAPABILITIES));
+    node.run(({ peers }) => (peers as Peers).addMemberLink(a, 'Bob', DEFAULT_CAPABILITIES));
     expect([replicas.count(), node.node.backlogCount]).toEqual([0, 3]);
   });
 

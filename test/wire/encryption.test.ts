@@ -214,7 +214,7 @@ describe('EncryptionLayer', () => {
     }
   });
 
-  test('reaches a restarted peer before a link times out, and resends what the peer could not decrypt', () => {
+  test('reaches a restarted peer before a member link times out, and resends what the peer could not decrypt', () => {
     const { network, a, b } = connected();
     exchange(network, a, b, 3, 1_000);
     const restarted = new Station(network, 1);

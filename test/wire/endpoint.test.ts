@@ -207,7 +207,7 @@ test.each([
   ({ roundTripMs, lossAgeMs, datagrams }) => {
     const member = peer(1);
     const { node } = new NodeHarness({ peers: [member] });
-    (node.peers as Peers).link(member, 'Bob', STANDARD_CAPABILITIES);
+    (node.peers as Peers).addMemberLink(member, 'Bob', STANDARD_CAPABILITIES);
     const rtt = node.peers.find(member)?.rtt as RoundTripTime;
     rtt.addSample(roundTripMs);
     new CongestionController(rtt).onLost(0, 0, node.context.now - lossAgeMs);
@@ -231,7 +231,7 @@ test.each([
 ])('bundles exceed maxBundleBytes only on a loopback path without recent losses (%o)', (path) => {
   const member = peer(1);
   const { node } = new NodeHarness({ peers: [member] });
-  (node.peers as Peers).link(member, 'Bob', STANDARD_CAPABILITIES);
+  (node.peers as Peers).addMemberLink(member, 'Bob', STANDARD_CAPABILITIES);
   const rtt = node.peers.find(member)?.rtt as RoundTripTime;
   rtt.addSample(1);
   rtt.lostAt = node.context.now - path.lossAgeMs;

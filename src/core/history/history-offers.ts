@@ -1,7 +1,8 @@
 // Remembers which neighbors have offered rumors that this node is missing (H3 in docs/reference/protocol.md).
 //
-// An overloaded neighbor answers late and may lose its link, so an offer has no timeout. It stands until the neighbor
-// replaces it or is no longer alive. `History` also disregards the offer of a non-member that ignores its queries.
+// An overloaded neighbor answers late and may lose its member link, so an offer has no timeout. It stands until the
+// neighbor replaces it or is no longer alive. `History` also disregards the offer of a non-member that ignores its
+// queries.
 
 import type { NodeComponents } from '../delivery/components.js';
 import type { Overlay } from '../membership/overlay.js';

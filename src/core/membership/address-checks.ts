@@ -8,7 +8,7 @@
 // Invariant: a link whose source address equals the neighbor's published address causes no address checks.
 
 import type { Peer } from '../protocol/context.js';
-import { type Handshake, HandshakeFlag, HandshakeType } from '../protocol/link-packet.js';
+import { type Handshake, HandshakeFlag, HandshakeType } from '../protocol/member-link-packet.js';
 import { type Contact, contactAt, Dialer, type DialerHost, type DialPlan } from './dialer.js';
 import type { LinkState, MembershipContext } from './link-state.js';
 import type { MemberLink, MemberLinks } from './links.js';

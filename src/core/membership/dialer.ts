@@ -9,7 +9,7 @@
 
 import { LONG_ROUND_TRIP_MS } from '../peers/neighbor.js';
 import type { Peer } from '../protocol/context.js';
-import { type Handshake, HandshakeFlag, HandshakeType, handshake } from '../protocol/link-packet.js';
+import { type Handshake, HandshakeFlag, HandshakeType, handshake } from '../protocol/member-link-packet.js';
 import type { MembershipContext } from './link-state.js';
 import type { Stamps } from './stamps.js';
 

@@ -15,7 +15,7 @@ import { LONG_ROUND_TRIP_MS } from '../peers/neighbor.js';
 import type { Peers } from '../peers/peers.js';
 import type { Peer } from '../protocol/context.js';
 import { invariant } from '../protocol/invariant.js';
-import { type Keepalive, KeepaliveType, keepalive, SHORT_STAMP_RANGE } from '../protocol/link-packet.js';
+import { type Keepalive, KeepaliveType, keepalive, SHORT_STAMP_RANGE } from '../protocol/member-link-packet.js';
 import type { LinkedMember, LinkState, MembershipContext } from './link-state.js';
 import { STAMP_TICK_MS, type Stamps } from './stamps.js';
 

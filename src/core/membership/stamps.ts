@@ -6,7 +6,7 @@
 
 import { sha256 } from '../hashing/sha256.js';
 import type { Connections, Context, Peer } from '../protocol/context.js';
-import { MIN_STAMP } from '../protocol/link-packet.js';
+import { MIN_STAMP } from '../protocol/member-link-packet.js';
 
 /** Resolution of stamps, in milliseconds. The short stamps of keepalives wrap around after almost six hours. */
 export const STAMP_TICK_MS = 10;

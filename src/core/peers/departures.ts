@@ -90,7 +90,7 @@ export class Departures implements Timer {
     this.depart(watch);
   }
 
-  /** Stops watching a peer that has been removed, configured or linked. */
+  /** Stops watching a peer that has been removed or configured, or that now has a member link. */
   delete(peer: Peer): void {
     this.watches.delete(peer);
     this.queue.delete(peer);

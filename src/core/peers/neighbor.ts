@@ -23,8 +23,8 @@ export const NeighborFlag = {
   gossiping: 8,
   /** The peer is waiting for this node's name. */
   wantsName: 16,
-  /** The peer is the other end of a link between members. */
-  linked: 32,
+  /** The peer is the other end of a member link. */
+  memberLink: 32,
 } as const;
 
 /**

@@ -82,11 +82,11 @@ export class PeerTable {
 
   /** Returns whether the user or the membership protocol has chosen the peer, as opposed to the peer's own packets. */
   isChosen(peer: Peer): boolean {
-    return this.isConfigured(peer) || this.isLinked(peer);
+    return this.isConfigured(peer) || this.hasMemberLink(peer);
   }
 
-  isLinked(peer: Peer): boolean {
-    return this.find(peer)?.is(NeighborFlag.linked) === true;
+  hasMemberLink(peer: Peer): boolean {
+    return this.find(peer)?.is(NeighborFlag.memberLink) === true;
   }
 
   has(peer: Peer): boolean {

@@ -67,7 +67,7 @@ export interface MemberRecord {
   readonly sequence: number;
   readonly address: string;
   readonly tags: Tags;
-  /** Epochs of the members to which this member has a link, in ascending order. Empty if the member has left. */
+  /** Epochs of the members to which this member has a member link, in ascending order. Empty if the member has left. */
   readonly neighbors: readonly string[];
   /** Whether the member chooses its own neighbors. If false, it has fixed peers only and must not be dialed. */
   readonly choosesNeighbors: boolean;
@@ -89,7 +89,7 @@ export interface RejoinAddress {
 /** Number of equal ranges into which a summary divides the epochs. Must divide 256. */
 export const SUMMARY_RANGES = 128;
 
-/** The packet with which the two ends of a link synchronize their member tables. */
+/** The packet with which the two ends of a member link synchronize their member tables. */
 export interface MemberUpdate {
   readonly kind: 'members';
   readonly records: readonly MemberRecord[];

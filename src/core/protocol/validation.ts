@@ -12,6 +12,7 @@ import { epochOf, hasEpoch, isEpoch } from './epoch.js';
 import { invalidRequest, limitError, PeersterError } from './errors.js';
 import type { DropReason } from './events.js';
 import { LIMITS } from './limits.js';
+import { SUMMARY_RANGES } from './member.js';
 import {
   type Handshake,
   HandshakeType,
@@ -21,8 +22,7 @@ import {
   MAX_STAMP,
   MIN_STAMP,
   SHORT_STAMP_RANGE,
-} from './link-packet.js';
-import { SUMMARY_RANGES } from './member.js';
+} from './member-link-packet.js';
 import { escapeInvisibleCharacters } from './names.js';
 import {
   type Checkpoint,

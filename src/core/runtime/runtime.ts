@@ -23,7 +23,7 @@ import type {
 } from '../protocol/context.js';
 import type { EventKind, NodeEvent } from '../protocol/events.js';
 import type { LimitName } from '../protocol/limits.js';
-import { isLinkPacket } from '../protocol/link-packet.js';
+import { isMemberLinkPacket } from '../protocol/member-link-packet.js';
 import { memoryLimits } from '../protocol/memory-limits.js';
 import type { NodeMode } from '../protocol/node-mode.js';
 import { Capability, isStatusPacket, type Packet, STANDARD_CAPABILITIES } from '../protocol/packet.js';
@@ -180,7 +180,7 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
 
   send(outgoing: Packet, to: Peer): boolean {
     const packet = isStatusPacket(outgoing) ? this.peers.withName(outgoing, to) : outgoing;
-    const isAllowed = isLinkPacket(packet) || this.peers.charge(packet, to) || isOwnRequest(this.name, packet);
+    const isAllowed = isMemberLinkPacket(packet) || this.peers.charge(packet, to) || isOwnRequest(this.name, packet);
     if (isAllowed) this.sendDirectly(packet, to);
     if (isAllowed) this.peers.onSent(packet, to);
     return isAllowed;

@@ -1,13 +1,13 @@
 // Checks the seed addresses that no member publishes (J16 in docs/reference/protocol.md). Such an address may belong to
 // a load balancer, which can introduce the nodes to each other in groups that never meet.
 //
-// Connection tracking sends all datagrams of a flow to one backend, and the keepalives of a link never let the flow
-// expire. Each address check therefore uses a new socket, and so a new source port.
+// Connection tracking sends all datagrams of a flow to one backend, and the keepalives of a member link never let the
+// flow expire. Each address check therefore uses a new socket, and so a new source port.
 
 import { createSocket, type Socket } from 'node:dgram';
 import type { Node } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
-import { type Handshake, HandshakeFlag } from '../../core/protocol/link-packet.js';
+import { type Handshake, HandshakeFlag } from '../../core/protocol/member-link-packet.js';
 import { escapeName } from '../../text/escape-name.js';
 import type { NodeControl } from '../control/node-control.js';
 import type { DiagnosticReporter } from '../logging/logger.js';

@@ -1,4 +1,4 @@
-// A drawing of the links between the members of a cluster.
+// A drawing of the member links of a cluster.
 //
 // The layout is a pure function of the member list, so the drawing stays still between polls. A small cluster is drawn
 // on one circle. A large cluster is drawn on rings around the local node, with one ring per hop, and an outer ring for
@@ -18,7 +18,7 @@ type Point = readonly [x: number, y: number];
 
 interface MemberGraphProps {
   readonly members: readonly Member[];
-  /** The member whose links are highlighted. */
+  /** The member whose member links are highlighted. */
   readonly selected: Member | undefined;
   readonly onSelect: (name: string) => void;
 }

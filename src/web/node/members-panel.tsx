@@ -50,7 +50,7 @@ export function MembersSummary({ status, onOpen }: { readonly status: NodeStatus
 /** Number of rows that the table displays initially, and adds with each click on "Show more". */
 const PAGE_ROWS = 50;
 
-/** The Members tab. Selecting a member in the table or in the graph highlights its links. */
+/** The Members tab. Selecting a member in the table or in the graph highlights its member links. */
 export function MembersPanel({ status }: { readonly status: NodeStatus }) {
   const { members } = status;
   const [filter, length] = [useSignal(''), useSignal(PAGE_ROWS)];

@@ -132,7 +132,7 @@ export class TableNetwork {
   link(a: TableNode, b: TableNode): void {
     for (const [node, peer] of bothEnds(a, b)) {
       node.links.add(peer);
-      runtimeOf(node).peers.link(peer, peer.table.self.name, STANDARD_CAPABILITIES);
+      runtimeOf(node).peers.addMemberLink(peer, peer.table.self.name, STANDARD_CAPABILITIES);
       node.table.onLinkUp({ ...peer.table.self, peer });
     }
   }

@@ -44,7 +44,7 @@ describe('congestion control', () => {
     expect((await measureTransfer(transfer, 30_000)).failureReports).toBe(0);
   });
 
-  test('fragments keep a member alive while one message takes longer than the link timeout', async () => {
+  test('fragments keep a member alive while one message takes longer than linkTimeout', async () => {
     const transfer: Transfer = { kind: 'burst', messageBytes: 8_000, megabitsPerSecond: 0.0192, delayMs: 50 };
     expect((await measureTransfer(transfer, 30_000)).failureReports).toBe(0);
   });

@@ -2,7 +2,7 @@
 
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
-import { handshake, MIN_STAMP } from '../../../src/core/protocol/link-packet.js';
+import { handshake, MIN_STAMP } from '../../../src/core/protocol/member-link-packet.js';
 import { clusterMode, type NodeMode } from '../../../src/core/protocol/node-mode.js';
 import {
   Capability,
@@ -175,7 +175,9 @@ export class PacketFuzzer {
     return this.random.chance(0.1) ? mutate(bytes, this.random) : bytes;
   }
 
-  /** Returns a step of a link handshake. Independently generated stamps would almost never be in the valid range. */
+  /**
+   * Returns a step of a member link handshake. Independently generated stamps would almost never be in the valid range.
+   */
   private handshake(): Uint8Array {
     const stamp = (): number => MIN_STAMP + this.random.next();
     const name = this.nameFor('name');

@@ -70,7 +70,7 @@ test('a joiner catches up quickly after retention has overtaken its supplier', {
   expect(network.vector(2)).toEqual(network.vector(0));
 });
 
-test('members keep their links while the round-trip time grows beyond the link timeout', () => {
+test('member links stay open while the round-trip time grows beyond linkTimeout', () => {
   const cluster = new EmulatedCluster({ seed: 1, nodes: 3 });
   for (let step = 0; step < 2; step++) {
     cluster.run(5_000);

@@ -156,7 +156,7 @@ class MemberState(_StrEnum):
 
     UNSPECIFIED = "unspecified"
     ALIVE = "alive"
-    """A path of working links connects the node to the member."""
+    """A path of working member links connects the node to the member."""
     FAILED = "failed"
     """The member has crashed or is on the other side of a partition."""
     LEFT = "left"
@@ -181,7 +181,7 @@ class MemberChangeReason(_StrEnum):
     UPDATED = "updated"
     """The member's tags or address changed."""
     UNREACHABLE = "unreachable"
-    """The member failed because no path of working links leads to it any more."""
+    """The member failed because no path of working member links leads to it any more."""
     LEFT = "left"
     """The member shut down gracefully."""
     NAME_CONFLICT = "name_conflict"

@@ -172,7 +172,7 @@ class Member:
         reason: Reason for the last change of the member's state or epoch.
         change_time: Time at which the node saw that change.
         tags: The member's tags.
-        neighbors: Names of the members to which this member has a link. Empty unless the member is alive.
+        neighbors: Names of the members to which this member has a member link. Empty unless the member is alive.
         local: True if the member is the node that was asked.
     """
 
@@ -224,7 +224,7 @@ class MembershipSummary:
         alive_count: Number of members that are alive.
         failed_count: Number of members that have failed and have not been forgotten yet.
         left_count: Number of members that have left and have not been forgotten yet.
-        neighbor_count: Number of members to which the node has a working link.
+        neighbor_count: Number of members to which the node has a working member link.
         tags: The node's own tags.
     """
 

@@ -170,7 +170,7 @@ export class PeersterSender extends Sender implements Timer {
 
   private forgetEstimate(): void {
     const neighbor = this.parts.peers.find(this.peer);
-    if (neighbor?.rtt !== undefined && !neighbor.is(NeighborFlag.linked)) neighbor.rtt = undefined;
+    if (neighbor?.rtt !== undefined && !neighbor.is(NeighborFlag.memberLink)) neighbor.rtt = undefined;
   }
 
   // The rumors to send.
@@ -199,7 +199,7 @@ export class PeersterSender extends Sender implements Timer {
 
   /** A member that is short of CPU time pays per datagram, so a window must not have room for a hundred tiny ones. */
   override charge(rumor: Rumor): number {
-    const startsDatagram = this.chargedIteration !== this.host.iteration && this.neighbor.is(NeighborFlag.linked);
+    const startsDatagram = this.chargedIteration !== this.host.iteration && this.neighbor.is(NeighborFlag.memberLink);
     this.chargedIteration = this.host.iteration;
     return Math.max(super.charge(rumor), startsDatagram ? MIN_DATAGRAM_CHARGE_BYTES : 0);
   }
@@ -477,7 +477,7 @@ export class PeersterSender extends Sender implements Timer {
   protected solicitAckAt(sentAt: number): number {
     if (this.flightBytes === 0 || !this.isValidated) return Number.POSITIVE_INFINITY;
     const mayBeSlow = !this.isSilent && (this.hasTimedOut || this.flightBytes > STANDARD_BUNDLE_BYTES);
-    if (!(this.isBusy || mayBeSlow || this.neighbor.is(NeighborFlag.linked))) return Number.POSITIVE_INFINITY;
+    if (!(this.isBusy || mayBeSlow || this.neighbor.is(NeighborFlag.memberLink))) return Number.POSITIVE_INFINITY;
     const ackDelay = this.host.listener.ackDelayOf?.(this.peer) ?? 0;
     // Without load, a tree entry also waits for the neighbor's next batch.
     const batchDelay = ackDelay > 0 && !this.host.isLoaded ? TREE_UPDATE_INTERVAL_MS : 0;
@@ -524,7 +524,7 @@ export class PeersterSender extends Sender implements Timer {
     if (traffic.probeTimeoutCount >= SILENCE_PROBE_TIMEOUTS) traffic.silenceEndedAt = this.parts.context.now;
     traffic.probeTimeoutCount = 0;
     traffic.activeAt = this.parts.context.now;
-    // The neighbor's record loses its estimate if a member's link ends.
+    // The neighbor's record loses its estimate if its member link ends.
     this.neighbor.rtt = traffic.window.rtt;
     this.host.wake(this);
   }

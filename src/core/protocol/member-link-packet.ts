@@ -1,4 +1,4 @@
-// The packets that open, monitor and close the links between members (section J of docs/reference/protocol.md).
+// The packets that open, monitor and close member links (section J of docs/reference/protocol.md).
 
 /** The values of `Handshake.type`. */
 export const HandshakeType = {
@@ -19,11 +19,11 @@ export const HandshakeFlag = {
   fixed: 1,
   /** The sender has no other way to reach the recipient's part of the cluster, so it must not be redirected. */
   essential: 2,
-  /** The sender has never had a link. */
+  /** The sender has never had a member link. */
   joining: 4,
-  /** In a refusal: the sender has the name itself, or has a link to the member that has the name. */
+  /** In a refusal: the sender has the name itself, or has a member link to the node that has the name. */
   firsthand: 8,
-  /** The request only asks which member is at an address. The reply has this flag too, and no link is opened. */
+  /** The request only asks which member is at an address. The reply has this flag too, and no member link is opened. */
   addressCheck: 16,
   /** In an address check from a neighbor: the recipient's advertised address does not lead to the recipient. */
   unreachable: 32,
@@ -31,7 +31,9 @@ export const HandshakeFlag = {
   local: 64,
 } as const;
 
-/** One step of opening a link. A hello, a challenge and a `disabled` reply have only a type and the two stamps. */
+/**
+ * One step of opening a member link. A hello, a challenge and a `disabled` reply have only a type and the two stamps.
+ */
 export interface Handshake {
   readonly kind: 'handshake';
   readonly type: number;
@@ -54,11 +56,13 @@ export interface Handshake {
 /** The values of `Keepalive.type`. A keepalive ping requests an immediate keepalive. */
 export const KeepaliveType = { plain: 0, ping: 1, close: 2 } as const;
 
-/** Shows that a link works in both directions, or closes it. The stamps are reduced modulo `SHORT_STAMP_RANGE`. */
+/**
+ * Shows that a member link works in both directions, or closes it. The stamps are reduced modulo `SHORT_STAMP_RANGE`.
+ */
 export interface Keepalive {
   readonly kind: 'keepalive';
   readonly stamp: number;
-  /** The latest stamp that the sender has received on this link. */
+  /** The latest stamp that the sender has received on this member link. */
   readonly echo: number;
   /** Hash of the sender's member table. */
   readonly hash: number;
@@ -69,7 +73,7 @@ export interface Keepalive {
   readonly echoDelay: number;
 }
 
-export type LinkPacket = Handshake | Keepalive;
+export type MemberLinkPacket = Handshake | Keepalive;
 
 /** The bounds of a handshake's stamps. Every stamp takes seven bytes, so a challenge is no larger than its hello. */
 export const MIN_STAMP = 2 ** 42;
@@ -103,12 +107,15 @@ export function keepalive(
   return { kind: 'keepalive', stamp, echo, hash, type, time, echoDelay };
 }
 
-export function isLinkPacket(packet: { readonly kind: string }): packet is LinkPacket {
+export function isMemberLinkPacket(packet: { readonly kind: string }): packet is MemberLinkPacket {
   return packet.kind === 'keepalive' || packet.kind === 'handshake';
 }
 
-/** Returns the reply of a node that has no link to the sender and will not open one. It is never the larger packet. */
-export function declineLink(packet: LinkPacket): LinkPacket | undefined {
+/**
+ * Returns the reply of a node that has no member link to the sender and will not open one. It is never the larger
+ * packet.
+ */
+export function declineMemberLink(packet: MemberLinkPacket): MemberLinkPacket | undefined {
   if (packet.kind === 'keepalive')
     return packet.type === KeepaliveType.close ? undefined : keepalive(0, packet.stamp, 0, KeepaliveType.close);
   return packet.type === HandshakeType.hello
