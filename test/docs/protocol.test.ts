@@ -55,7 +55,10 @@ describe('docs/reference/protocol.md', () => {
 
   test('every scalar field in gossip.proto is optional, so generated code can encode zero values (W18)', () => {
     const packets = readFileSync(new URL('../../proto/peerster/v1/gossip.proto', import.meta.url), 'utf8');
-    expect(packets.match(/^ {2}(?:string|bytes|bool|u?int(?:32|64)) .*$/gm)).toBeNull();
+    const enums = packets.match(/(?<=^enum )\w+/gm) ?? [];
+    expect(
+      packets.match(new RegExp(`^ {2}(?:string|bytes|bool|u?int(?:32|64)|${enums.join('|')}) .*$`, 'gm')),
+    ).toBeNull();
   });
 
   test('the specification lists every reason for dropping a datagram', () => {

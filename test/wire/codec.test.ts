@@ -35,7 +35,7 @@ describe('encode', () => {
     forAllPackets((packet, form) => expect(decode(encode(packet, form), form)).toEqual(packet));
   });
 
-  test('decode ignores the reserved field 4 of a list request, which builds before 1.0 send', () => {
+  test('decode ignores field 4 of a list request, which builds before 1.0 send', () => {
     const list = (after: string) => historyPacket('list', [], 0x69, after);
     // Shortening `after` by two bytes makes room for the field.
     const hex = toHex(encode(list('abc'), 'course')).replace('1a03616263', '1a01612064');

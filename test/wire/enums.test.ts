@@ -1,0 +1,36 @@
+// Compares the enums of gossip.proto with the constants that the core and the codec use, which are written by hand.
+
+import { describe, expect, test } from 'vitest';
+import { HandshakeFlag, HandshakeType, KeepaliveType, keepalive } from '../../src/core/protocol/link-packet.js';
+import { Capability, FloodState, RouteOutcome, routeAck } from '../../src/core/protocol/packet.js';
+import * as generated from '../../src/gen/peerster/v1/gossip.js';
+import { decode, encode } from '../../src/wire/codec.js';
+import { HISTORY_KINDS } from '../../src/wire/history-message.js';
+import { DEPARTURES } from '../../src/wire/member-message.js';
+
+/** Returns the positive values of an enum in ascending order. Some constants have no name for 0. */
+function valuesOf(constants: object): number[] {
+  return Object.values(constants)
+    .filter((value) => typeof value === 'number' && value > 0)
+    .toSorted((a, b) => a - b);
+}
+
+describe('the enums of gossip.proto', () => {
+  test.each([
+    ['Capability', { ...Capability, strategyMask: 0x7f_ff00 }],
+    ['Departure', [...DEPARTURES.keys()]],
+    ['FloodState', FloodState],
+    ['HandshakeFlag', HandshakeFlag],
+    ['HandshakeType', HandshakeType],
+    ['HistoryKind', [...HISTORY_KINDS.keys()]],
+    ['KeepaliveType', KeepaliveType],
+    ['RouteOutcome', RouteOutcome],
+  ] as const)('the enum %s lists the values that nodes use', (name, constants) => {
+    expect(valuesOf(generated[name])).toEqual(valuesOf(constants));
+  });
+
+  test('decode preserves an unknown enum value up to 2^32 - 1', () => {
+    for (const packet of [routeAck(1, 2 ** 32 - 1), keepalive(1, 2, 3, 2 ** 32 - 1)])
+      expect(decode(encode(packet, 'course'), 'course')).toEqual(packet);
+  });
+});
