@@ -138,7 +138,7 @@ function createClickHandlers(session: NetworkSession, runner: LessonRunner | und
       describeNodeClick: () => 'Select to see its actions',
       describeLinkClick: (link) => `Select to ${linkAction(link)} this link`,
     };
-  const isGuessing = runner?.lesson.historyMs !== undefined;
+  const isGuessing = runner?.lesson.initialTraceMs !== undefined;
   const act = (command: Promise<void>): void =>
     void command.catch((error: unknown) => (statusText.value = describeError(error)));
   const handlers: GraphClickHandlers = {

@@ -82,18 +82,18 @@ async function record(network: NetworkUnderTest, random: Random): Promise<readon
 
 async function replay(network: NetworkUnderTest, steps: readonly Step[], hint: string): Promise<void> {
   await network.snapshot();
-  let history = hint;
+  let commandLog = hint;
   for (const { call, outcome, state } of steps) {
-    history += `\n  ${call.label}`;
-    expect(await outcomeOf(call, network), history).toEqual(outcome);
-    expect(await settle(network, state), history).toEqual(state);
+    commandLog += `\n  ${call.label}`;
+    expect(await outcomeOf(call, network), commandLog).toEqual(outcome);
+    expect(await settle(network, state), commandLog).toEqual(state);
   }
   const { result } = await network.api.getReport({ network: network.network });
   // A1 is exempt because a busy machine delays Status packets by several of these short anti-entropy periods.
   const violations = result?.violations.filter(({ requirement }) => requirement !== 'A1');
   expect(
     violations?.map(({ node, requirement }) => `${node} violated ${requirement}`),
-    history,
+    commandLog,
   ).toEqual([]);
 }
 

@@ -7,7 +7,7 @@ The test shares no code with the recorder. Derive its expected values from the r
 | `generator` | Generates the network file of a seed. |
 | `program` | Runs the command line and a network server, and reads their outputs. |
 | `evidence`, `capture` | Collect the nodes' own events and logs, and the captured packets. |
-| `history` | Replays the events into deliveries and possession. |
+| `run_trace` | Replays the events into deliveries and possession. |
 | `definitions`, `costs`, `membership`, `topology` | Compute the figures of one run. |
 | `summaries` | Computes the figures of several runs and of a sweep. |
 | `timeline` | Checks the plots of the HTML report. |

@@ -9,7 +9,7 @@ import networkx
 from .capture import HEADER_BYTES, Packet
 from .comparison import Between
 from .evidence import STOPS, Evidence, Link, to_ms
-from .history import History
+from .run_trace import RunTrace
 from .stats import distribution
 
 _STRATEGY_KINDS = {"rumor", "bundle", "tree", "strategy_message"}
@@ -93,21 +93,21 @@ def _count_lost(evidence: Evidence) -> Between:
     return Between(lost, lost + doomed)
 
 
-def expected_lower_bounds(evidence: Evidence, history: History, time_to_100: float) -> dict[str, Any]:
+def expected_lower_bounds(evidence: Evidence, trace: RunTrace, time_to_100: float) -> dict[str, Any]:
     graph = networkx.Graph()
     graph.add_nodes_from(evidence.names)
     graph.add_edges_from(tuple(link) for link in evidence.initial_links)
     link_changes = [(event.node, event.link.peer) for _, event in evidence.events if event.HasField("link")]
     graph.add_edges_from(link_changes)
-    last_messages = {publication.node: message for message, publication in history.publications.items()}
+    last_messages = {publication.node: message for message, publication in trace.publications.items()}
     to_reached, to_running = [0], [0]
     for publisher, message in last_messages.items():
         for node, distance in networkx.shortest_path_length(graph, publisher).items():
-            to_reached += [distance] if (message, node) in history.deliveries else []
+            to_reached += [distance] if (message, node) in trace.deliveries else []
             to_running += [distance] if node in evidence.running else []
     # A bound need not be tight, but on fixed links it must at least allow for the minimum delay of each hop.
     min_delay = float(evidence.network.keys["links"]["delay"].removesuffix(" ms").split("-")[0])
-    publishers = [publication.node for publication in history.publications.values()]
+    publishers = [publication.node for publication in trace.publications.values()]
     return {
         "ms": Between(0 if link_changes else min_delay * max(to_running), time_to_100),
         "hops": max(to_reached),

@@ -10,58 +10,58 @@ from .comparison import Between
 from .costs import expected_costs, expected_lower_bounds
 from .evidence import Evidence
 from .generator import ANY_ORDER, METERED, METRIC
-from .history import History
 from .membership import Membership
+from .run_trace import RunTrace
 from .stats import distribution, mean, percentile
 
 CURVE_ENTRIES = 60
 
 
-def expected_report(evidence: Evidence, history: History, membership: Membership | None, metric_step: int) -> Any:
+def expected_report(evidence: Evidence, trace: RunTrace, membership: Membership | None, metric_step: int) -> Any:
     """Returns the `report` of a run without its `graph`.
 
     Args:
         metric_step: Time between the samples of a custom metric, which the report may choose.
     """
     keys = evidence.network.keys
-    latencies = _latencies(evidence, history)
+    latencies = _latencies(evidence, trace)
     return {
         "engine": "emulated",
         "seed": keys["seed"],
         "order": "any" if keys["strategy"] == ANY_ORDER else None,
-        **_counts(evidence, history),
+        **_counts(evidence, trace),
         **latencies,
-        **expected_costs(evidence, len(history.deliveries)),
-        "lowerBounds": expected_lower_bounds(evidence, history, time_to_100=latencies["coverage"][-1]["ms"]),
+        **expected_costs(evidence, len(trace.deliveries)),
+        "lowerBounds": expected_lower_bounds(evidence, trace, time_to_100=latencies["coverage"][-1]["ms"]),
         "membership": membership and membership.figures(),
-        "customMetrics": _custom_metrics(evidence, history, metric_step),
+        "customMetrics": _custom_metrics(evidence, trace, metric_step),
     }
 
 
-def _counts(evidence: Evidence, history: History) -> dict[str, Any]:
-    lacks = [message not in history.possessions[node] for message in history.publications for node in evidence.running]
+def _counts(evidence: Evidence, trace: RunTrace) -> dict[str, Any]:
+    lacks = [message not in trace.possessions[node] for message in trace.publications for node in evidence.running]
     return {
         "durationMs": evidence.network.duration_ms,
         "nodes": len(evidence.running),
-        "rumors": len(history.publications),
-        "deliveries": len(history.deliveries),
+        "rumors": len(trace.publications),
+        "deliveries": len(trace.deliveries),
         "residue": mean(lacks) if lacks else 0,
         # Peerster nodes accept each message once and in order, whatever their strategy is.
         "outOfOrder": {"count": 0, "examples": []},
     }
 
 
-def _latencies(evidence: Evidence, history: History) -> dict[str, Any]:
-    by_message: dict[str, list[float]] = {message: [] for message in history.publications}
-    for (message, _), delivery in history.deliveries.items():
+def _latencies(evidence: Evidence, trace: RunTrace) -> dict[str, Any]:
+    by_message: dict[str, list[float]] = {message: [] for message in trace.publications}
+    for (message, _), delivery in trace.deliveries.items():
         by_message[message].append(delivery.latency)
-    for message, publication in history.publications.items():
+    for message, publication in trace.publications.items():
         receivers = set(evidence.running) - {publication.node}
-        by_message[message] += [math.inf for node in receivers if (message, node) not in history.deliveries]
+        by_message[message] += [math.inf for node in receivers if (message, node) not in trace.deliveries]
     expected = [latency for latencies in by_message.values() for latency in latencies]
     highest = [max(latencies, default=0) for latencies in by_message.values()]
-    deliveries = history.deliveries.values()
-    first_publication = min((publication.at for publication in history.publications.values()), default=0)
+    deliveries = trace.deliveries.values()
+    first_publication = min((publication.at for publication in trace.publications.values()), default=0)
     last_delivery = max((delivery.at - first_publication for delivery in deliveries), default=math.inf)
     return {
         "coverage": [{"fraction": p / 100, "ms": percentile(expected, p)} for p in (10, 50, 90, 95, 99, 100)],
@@ -89,9 +89,9 @@ def _coverage_curve(latencies: list[float]) -> dict[str, Any]:
     return {"step": step, "fractions": [*fractions, len(finite) / len(latencies)]}
 
 
-def _custom_metrics(evidence: Evidence, history: History, step: int) -> dict[str, Any]:
+def _custom_metrics(evidence: Evidence, trace: RunTrace, step: int) -> dict[str, Any]:
     network = evidence.network
-    if network.keys["strategy"] != METERED or not history.publications:
+    if network.keys["strategy"] != METERED or not trace.publications:
         return {}
     changes = [(at, e) for at, e in evidence.events if e.HasField("change") or e.trace.text]
 
@@ -100,7 +100,7 @@ def _custom_metrics(evidence: Evidence, history: History, step: int) -> dict[str
         down: set[str] = set()
         for event in (event for at, event in changes if at <= time):
             if event.trace.accepted or event.trace.kind == node_pb2.EVENT_KIND_CLIENT:
-                values[event.node] = history.identities[event.trace.text].id
+                values[event.node] = trace.identities[event.trace.text].id
             elif event.change in (network_pb2.NODE_CHANGE_CRASHED, network_pb2.NODE_CHANGE_REMOVED):
                 down.add(event.node)
             elif event.change == network_pb2.NODE_CHANGE_RESTARTED:
@@ -115,24 +115,24 @@ def _custom_metrics(evidence: Evidence, history: History, step: int) -> dict[str
     return {METRIC: {"values": values_at(network.end_ms), "curve": curve}}
 
 
-def expected_delivery_rows(evidence: Evidence, history: History, strategy: str) -> list[dict[str, Any]]:
+def expected_delivery_rows(evidence: Evidence, trace: RunTrace, strategy: str) -> list[dict[str, Any]]:
     rows = []
-    for message, (published_at, publisher) in history.publications.items():
-        origin, epoch, rumor_id = history.identities[message]
+    for message, (published_at, publisher) in trace.publications.items():
+        origin, epoch, rumor_id = trace.identities[message]
         shared = {"seed": evidence.network.keys["seed"], "engine": "emulated", "strategy": strategy}
         shared |= {"origin": origin, "epoch": epoch or None, "id": rumor_id, "published_ms": published_at}
         own = {"from": None, "accepted_ms": published_at, "latency_ms": None, "hops": 0}
         rows.append({**shared, "node": publisher, **own})
         for node in evidence.names:
-            if delivery := history.deliveries.get((message, node)):
+            if delivery := trace.deliveries.get((message, node)):
                 cells = {"from": delivery.sender, "accepted_ms": delivery.at, "latency_ms": delivery.latency}
                 rows.append({**shared, "node": node, **cells, "hops": delivery.hops})
     return rows
 
 
-def expected_counters(evidence: Evidence, history: History, node: str) -> dict[str, int]:
+def expected_counters(evidence: Evidence, trace: RunTrace, node: str) -> dict[str, int]:
     """Returns the sums of the packet counters of GetNode, which start again if a node loses its memory."""
-    index, since = evidence.names.index(node), history.reset_at.get(node, -1)
+    index, since = evidence.names.index(node), trace.reset_at.get(node, -1)
     # Within one instant, packets arrive before a node restarts.
     sent = [packet for packet in evidence.sent if packet.sender == index and packet.at >= since]
     received = [packet for packet in evidence.received if packet.receiver == index and packet.at > since]

@@ -109,7 +109,7 @@ def _choose_strategy(rng: random.Random, features: set[str]) -> str:
     built_in = ["tree", "mongering"]
     if features & {"course", "membership"}:
         return rng.choice(built_in)
-    # A log does not show which messages arrived out of order, so `History` could not tell which ones a disk has kept.
+    # A log does not show which messages arrived out of order, so `RunTrace` could not tell which ones a disk has kept.
     has_disk = features & {"churn-disk", "disk-retention"}
     return rng.choice([*built_in, *built_in, FLOOD, PLUMTREE, *([] if has_disk else [ANY_ORDER])])
 

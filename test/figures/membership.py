@@ -11,7 +11,7 @@ from peerster.v1alpha import network_pb2
 
 from .comparison import Between, OneOf
 from .evidence import STOPS, Evidence
-from .history import Series
+from .run_trace import Series
 from .stats import mean
 
 # An observing node and a member.

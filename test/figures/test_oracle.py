@@ -13,9 +13,9 @@ from .comparison import Between, assert_figures, differences
 from .definitions import expected_counters, expected_delivery_rows, expected_report, expected_report_message
 from .evidence import Evidence, collect, to_ms
 from .generator import METERED, METRIC, STRATEGIES, Network, generate
-from .history import History
 from .membership import Membership
 from .program import Server, read_csv, run_command, run_to_json
+from .run_trace import RunTrace
 from .summaries import expected_median_row, expected_output, expected_run_row, metrics_of
 from .timeline import expected_plots, read_plots
 from .topology import expected_graph
@@ -50,14 +50,14 @@ def test_a_run_reports_the_figures_of_its_evidence(server: Server, tmp_path: Pat
     [run] = output["runs"]
     evidence, response = collect(server, network, tmp_path)
     assert response.digest == run["digest"], "the command and the server ran different runs"
-    history = History(evidence)
+    trace = RunTrace(evidence)
     membership = Membership(evidence) if "membership" in network.keys else None
     samples = run["report"]["customMetrics"].get(METRIC, {}).get("curve")
-    report = expected_report(evidence, history, membership, metric_step=samples[1]["ms"] if samples else 0)
+    report = expected_report(evidence, trace, membership, metric_step=samples[1]["ms"] if samples else 0)
     report["graph"] = expected_graph(evidence)
     served = json.loads(response.json)
     strategy = reported_name(network.keys["strategy"], tmp_path)
-    rows = expected_delivery_rows(evidence, history, strategy)
+    rows = expected_delivery_rows(evidence, trace, strategy)
 
     # Each output is paired with its expected value.
     outputs = {
@@ -69,11 +69,11 @@ def test_a_run_reports_the_figures_of_its_evidence(server: Server, tmp_path: Pat
         "--deliveries": (sort_rows(read_csv(tmp_path / "deliveries.csv")), sort_rows(rows)),
         "--html": (
             read_plots((tmp_path / "report.html").read_text(encoding="utf-8")),
-            expected_plots(network, history, membership),
+            expected_plots(network, trace, membership),
         ),
         "GetNode": (
             {node: sum_counters(evidence, node) for node in evidence.running},
-            {node: expected_counters(evidence, history, node) for node in evidence.running},
+            {node: expected_counters(evidence, trace, node) for node in evidence.running},
         ),
     }
     assert_figures(*({name: pair[side] for name, pair in outputs.items()} for side in (0, 1)))

@@ -6,8 +6,8 @@ from typing import Any
 
 from .comparison import Between
 from .generator import Network
-from .history import History, Series
 from .membership import Membership
+from .run_trace import RunTrace, Series
 
 # The plots are 1,000 units wide and 100 units high, and the test reads them at these positions.
 _POSITIONS = range(5, 1000, 10)
@@ -29,12 +29,12 @@ def read_plots(html: str) -> dict[str, Any]:
     return plots
 
 
-def expected_plots(network: Network, history: History, membership: Membership | None) -> dict[str, Any]:
+def expected_plots(network: Network, trace: RunTrace, membership: Membership | None) -> dict[str, Any]:
     plots = {}
-    if history.publications:
-        completed = [(delivery.at, count) for count, delivery in enumerate(history.deliveries.values(), 1)]
+    if trace.publications:
+        completed = [(delivery.at, count) for count, delivery in enumerate(trace.deliveries.values(), 1)]
         plots["Completed deliveries"] = {"label": [len(completed)], "counts": _counts(network, completed)}
-        plots["Pending deliveries"] = _backlog(network, history.pending)
+        plots["Pending deliveries"] = _backlog(network, trace.pending)
     if membership:
         plots["Undetected failures"] = _backlog(network, membership.undetected)
     return plots

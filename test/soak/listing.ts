@@ -1,6 +1,6 @@
 // Checks what a node of the soak test returns from ListMessages, and what its retention has deleted.
 
-import type { HistoryChecker, WatchEvent } from '../support/history-checker.js';
+import type { TraceChecker, WatchEvent } from '../support/trace-checker.js';
 import type { SoakNode } from './soak-node.js';
 
 /** Time by which deletion may lag, as a fraction of the age limit. A segment spans about an eighth of the limit. */
@@ -14,15 +14,15 @@ const MAX_AGE_EXCESS = 0.5;
  */
 export async function checkListing(
   node: SoakNode,
-  checker: HistoryChecker,
+  checker: TraceChecker,
   ageOf: (text: string) => number,
 ): Promise<void> {
   const { bytes, ageMs = Number.POSITIVE_INFINITY } = node.retention;
-  const watched = [...node.history.events];
+  const watched = [...node.trace.events];
   const { entries, isTruncated } = await node.list();
   const name = `${node.name} (listing)`;
   const fail = (problem: string): void => void checker.failures.add(`${name} ${problem}`);
-  checker.checkHistories([{ name, events: entries, isPartial: isTruncated }]);
+  checker.checkTraces([{ name, events: entries, isPartial: isTruncated }]);
 
   const listed = new Map(entries.map((entry) => [entry.offset, entry]));
   const firstOffset = isTruncated ? (entries[0]?.offset ?? Number.POSITIVE_INFINITY) : 1;

@@ -77,7 +77,7 @@ export class MembershipMonitor implements NetworkObserver {
   private readonly outages: Map<number, number>[] = [];
   private components: Components = new Int32Array();
   /** The earlier values of `components` that were current within the last `marginMs`. */
-  private history: { readonly until: number; readonly components: Components }[] = [];
+  private componentTrace: { readonly until: number; readonly components: Components }[] = [];
   private readonly marginMs: number;
   /** Time of the last change to a member list, a node, a fixed link or a fault, in milliseconds. */
   private changedAt = 0;
@@ -196,7 +196,11 @@ export class MembershipMonitor implements NetworkObserver {
       return;
     }
     if (!hasFailed || areApart(this.components, node, member)) return;
-    if (this.history.some(({ until, components }) => at - until <= this.marginMs && areApart(components, node, member)))
+    if (
+      this.componentTrace.some(
+        ({ until, components }) => at - until <= this.marginMs && areApart(components, node, member),
+      )
+    )
       return;
     if (++totals.falseFailures <= MAX_EXAMPLES)
       totals.examples.push({ at: roundToMicroseconds(at - totals.startedAt), ...this.namesOf(node, member) });
@@ -228,8 +232,8 @@ export class MembershipMonitor implements NetworkObserver {
     const groups = groupBy(after.keys(), (node) => `${before[node]} ${after[node]}`);
     const changed = [...groups.values()].filter(([first]) => before[first] !== after[first]);
     if (changed.length === 0) return;
-    this.history = this.history.filter(({ until }) => at - until <= this.marginMs);
-    this.history.push({ until: at, components: before });
+    this.componentTrace = this.componentTrace.filter(({ until }) => at - until <= this.marginMs);
+    this.componentTrace.push({ until: at, components: before });
     this.components = after;
     for (const nodes of changed)
       for (const others of groups.values()) {

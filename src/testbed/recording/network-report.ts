@@ -7,7 +7,7 @@ import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { GraphMeasures } from '../scenario/topology/measures.js';
 import type { CustomMetricReport } from './custom-metrics.js';
-import type { LinkHistory, MinDelays } from './link-history.js';
+import type { LinkTrace, MinDelays } from './link-trace.js';
 import type { MembershipReport } from './membership-monitor.js';
 import type { RecordedAction, Recorder, RumorRecord } from './recorder.js';
 import { type Distribution, distribution, percentile } from './statistics.js';
@@ -117,7 +117,7 @@ export interface ReportContext {
   readonly upNodes: readonly number[];
   /** The node of each message that an external node has accepted but not sent. These messages count as missing. */
   readonly unsentSources?: readonly number[];
-  readonly linkHistory: LinkHistory;
+  readonly linkTrace: LinkTrace;
   readonly minDelays: MinDelays;
   readonly warmUpTraffic?: NetworkReport['warmUpTraffic'];
   readonly membership?: MembershipReport | undefined;
@@ -308,17 +308,17 @@ function maxHops(rumor: RumorRecord): number {
 /** Computes the lower bounds. Any subset of the rumors gives valid bounds, so paths use one rumor per publisher. */
 function computeLowerBounds(
   recorder: Recorder,
-  { upNodes, linkHistory, minDelays, clockError = 0 }: ReportContext,
+  { upNodes, linkTrace, minDelays, clockError = 0 }: ReportContext,
 ): LowerBounds {
   const { published } = recorder.deliveryTable;
   const up = new Set(upNodes);
   const bySource = new Map(published.map((rumor) => [rumor.source, rumor]));
-  const sources = Math.max(1, Math.min(MAX_SOURCES, Math.floor(MAX_SEARCH_STEPS / linkHistory.size)));
+  const sources = Math.max(1, Math.min(MAX_SOURCES, Math.floor(MAX_SEARCH_STEPS / linkTrace.size)));
   let [hops, ms] = [0, 0];
   for (const rumor of [...bySource.values()].slice(0, sources)) {
     const { source, publishedAt } = rumor;
-    const distances = linkHistory.hopsFrom(source);
-    linkHistory.arrivalsFrom(source, publishedAt, minDelays).forEach((arrival, node) => {
+    const distances = linkTrace.hopsFrom(source);
+    linkTrace.arrivalsFrom(source, publishedAt, minDelays).forEach((arrival, node) => {
       const isDelivered = rumor.firstAcceptedAt(node) !== Infinity;
       if (arrival === Infinity || !(isDelivered || up.has(node))) return;
       if (isDelivered) hops = Math.max(hops, distances[node] as number);

@@ -382,7 +382,7 @@ export interface Possession {
  * The successive copies of one rumor at the nodes that have restarted without their memory. A copy is an index into
  * parallel arrays, because an object per copy would take three times the space, and churn produces millions of copies.
  */
-class CopyHistory {
+class CopyTrace {
   /** The latest copy at each node. */
   private readonly latest = new Map<number, number>();
   /** The fields of `Possession` for each copy. */
@@ -401,13 +401,13 @@ class CopyHistory {
     this.hops.push(hops);
   }
 
-  /** Returns a field of the latest copy at a node, or undefined if the node has no copy in this history. */
+  /** Returns a field of the latest copy at a node, or undefined if the node has no copy in this trace. */
   get(node: number, field: 'since' | 'until' | 'hops'): number | undefined {
     const copy = this.latest.get(node);
     return copy === undefined ? undefined : this[field][copy];
   }
 
-  /** Sets the end of the latest copy at a node. Returns false if the node has no copy in this history. */
+  /** Sets the end of the latest copy at a node. Returns false if the node has no copy in this trace. */
   setUntil(node: number, until: number): boolean {
     const copy = this.latest.get(node);
     if (copy !== undefined) this.until[copy] = until;
@@ -440,7 +440,7 @@ export class RumorRecord {
   /** NaN if a node on the path had not reported the rumor yet. */
   private readonly hopCounts: number[];
   /** A node without an entry has had the rumor since its first acceptance, if there was one. */
-  private copies: CopyHistory | undefined = undefined;
+  private copies: CopyTrace | undefined = undefined;
 
   constructor(
     readonly origin: string,
@@ -481,11 +481,11 @@ export class RumorRecord {
   /** Ends a node's possession of the rumor, if the node has it. */
   lose(node: number, at: number): void {
     if (!this.isStoredAt(node)) return;
-    const copies = (this.copies ??= new CopyHistory());
+    const copies = (this.copies ??= new CopyTrace());
     if (!copies.setUntil(node, at)) copies.add(node, this.firstAcceptedAt(node), at, this.hopCounts[node] as number);
   }
 
-  /** Number of entries in the history of copies. */
+  /** Number of entries in the trace of copies. */
   get copyCount(): number {
     return this.copies?.size ?? 0;
   }

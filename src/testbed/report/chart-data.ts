@@ -1,14 +1,14 @@
 // Collects the per-node data that the charts of an HTML report need and that a `NetworkReport` does not contain.
 
 import { NO_NODE, type RumorRecord } from '../recording/recorder.js';
-import type { RunHistory } from '../recording/run-history.js';
+import type { RunTrace } from '../recording/run-trace.js';
 import { type Infection, MAX_MAP_NODES, MAX_TREE_NODES, type MapVertex } from './charts/graphs.js';
 import type { ReportSource } from './results.js';
 
 /** Input for the charts of one run. The data must be collected before the network is closed. */
 export interface ChartData {
-  /** Input for the timeline. Undefined if the history was not recorded, or if the run ended during the warm-up. */
-  readonly history: RunHistory | undefined;
+  /** Input for the timeline. Undefined if the trace was not recorded, or if the run ended during the warm-up. */
+  readonly trace: RunTrace | undefined;
   /** Propagation tree of the first rumor. Undefined if there is no such tree or if it is too large to draw. */
   readonly infection: { readonly rumor: string; readonly tree: readonly Infection[] } | undefined;
   /** The running nodes and their links, as pairs of indexes into `nodes`. Undefined if there are too many nodes. */
@@ -27,7 +27,7 @@ export function collectChartData(network: ReportSource): ChartData {
   const rumors = recorder.deliveryTable.published;
   const [first] = rumors;
   return {
-    history: network.history?.snapshot(network.scenario.timeline),
+    trace: network.trace?.snapshot(network.scenario.timeline),
     infection: first === undefined ? undefined : buildPropagationTree(first, network),
     map: upNodes.length > MAX_MAP_NODES ? undefined : buildMap(network, upNodes),
     hops: rumors.flatMap((rumor) => rumor.hops().filter((hops) => hops > 0)),

@@ -13,7 +13,7 @@ import type { Engine } from '../engines/engine.js';
 import type { MembershipReport } from '../recording/membership-monitor.js';
 import { type Cost, costPerDelivery, type NetworkReport } from '../recording/network-report.js';
 import type { Recorder } from '../recording/recorder.js';
-import type { HistoryRecorder } from '../recording/run-history.js';
+import type { RunTraceRecorder } from '../recording/run-trace.js';
 import { type Distribution, distribution, mean } from '../recording/statistics.js';
 import { isEncryptedTraffic, isStrategyTraffic, type Traffic } from '../recording/traffic-load.js';
 import type { AssertionResult } from '../scenario/assertion.js';
@@ -54,7 +54,7 @@ export interface ReportSource {
   readonly scenario: Scenario;
   readonly engine: Engine;
   readonly recorder: Recorder;
-  readonly history?: HistoryRecorder | undefined;
+  readonly trace?: RunTraceRecorder | undefined;
 }
 
 /** The fraction of runs that passed, with its confidence interval. */

@@ -25,8 +25,8 @@ interface RunAllOptions {
   readonly invariants?: boolean;
   /** Whether the reports include the metrics of the topology, which are slow to compute. */
   readonly shouldMeasureGraph?: boolean;
-  /** Whether the first run records its history, for the timeline of the HTML report. */
-  readonly shouldRecordHistory?: boolean;
+  /** Whether the first run records its trace, for the timeline of the HTML report. */
+  readonly shouldRecordTrace?: boolean;
   readonly signal?: AbortSignal;
   /** Called with the progress of a run's setup. */
   readonly onSetUpProgress?: (run: number, progress: BuildProgress) => void;
@@ -105,7 +105,7 @@ async function runOne(
     observers,
     setUp,
   });
-  network.recordsHistory = options.shouldRecordHistory === true && number === 0;
+  network.recordsTrace = options.shouldRecordTrace === true && number === 0;
   try {
     const outcome = await network.run(
       signal,

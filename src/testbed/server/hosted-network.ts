@@ -1,5 +1,5 @@
 // `HostedNetwork`, the server's state for one running network, and its three helpers: `NodeRoutes` connects API calls
-// to nodes, `TimedFaults` heals faults when their duration expires, and `CommandHistory` records commands for replays.
+// to nodes, `TimedFaults` heals faults when their duration expires, and `CommandLog` records commands for replays.
 
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
@@ -114,7 +114,7 @@ export class HostedNetwork {
   readonly digest: Digest | undefined;
   /** The dissemination strategy of nodes that do not specify their own. */
   readonly strategy: string;
-  readonly commands: CommandHistory;
+  readonly commands: CommandLog;
   readonly request: CreateNetworkRequest | undefined;
   /** Source of randomness for requests that select random nodes. */
   readonly random: Random;
@@ -143,7 +143,7 @@ export class HostedNetwork {
     // Nodes on real sockets do not run in slices, so their memory is measured whenever they send a packet.
     if (!engine.time.isVirtual) engine.observe({ onPacket: () => this.memory.measure() });
     this.eventLog = new NetworkEventLog(engine);
-    this.commands = new CommandHistory(engine.time);
+    this.commands = new CommandLog(engine.time);
     this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));
     faults.onChange((fault, active) =>
       this.eventLog.recordFault(engine.time.now, { id: fault.id, active, description: describeLinkFault(fault) }),
@@ -223,7 +223,7 @@ class NodeRoutes {
 
   constructor(
     private readonly engine: Engine,
-    private readonly commands: CommandHistory,
+    private readonly commands: CommandLog,
     private readonly mode: NodeMode,
     /** See `RunEvidence.failedNodes`. */
     private readonly failedNodes: ReadonlyMap<number, string>,
@@ -438,7 +438,7 @@ type Moment = Pick<RecordedCommand, 'at' | 'rounds'>;
 const SETTLE: TimelineCommand = { $case: 'settle', value: true };
 
 /** Records the commands that an emulated network has received, from which GetReplay builds a replay. */
-class CommandHistory {
+class CommandLog {
   private request: CreateNetworkRequest | undefined;
   private readonly commands: RecordedCommand[] = [];
   private readonly omittedCommands = new Set<string>();
@@ -537,7 +537,7 @@ interface RecordedNode {
 /** Creates a node's service, wrapped so that its commands are recorded for a replay. */
 function recordCommands(
   { name: node, isMissingEarlierEpochs }: RecordedNode,
-  history: CommandHistory,
+  commandLog: CommandLog,
   mode: NodeMode,
   createService: (onPublish: PublishListener) => NodeService,
 ): NodeService {
@@ -548,10 +548,10 @@ function recordCommands(
   const service = createService(({ messages, destination, minReplicas, requestId }) => {
     if (destination !== '' || minReplicas > 1) return;
     // The request ID travels with the rumor, so the replay's packets differ without it.
-    if (requestId !== '' && mode.kind !== 'course') history.omit(`the request ID of a message from ${node}`);
+    if (requestId !== '' && mode.kind !== 'course') commandLog.omit(`the request ID of a message from ${node}`);
     if (messages.every(isPlainText))
-      for (const { payload: text } of messages) history.add({ $case: 'publish', value: { node, text } }, waitStart);
-    else history.omit(`a message with a topic or a binary payload from ${node}`);
+      for (const { payload: text } of messages) commandLog.add({ $case: 'publish', value: { node, text } }, waitStart);
+    else commandLog.omit(`a message with a topic or a binary payload from ${node}`);
     waitStart = undefined;
   });
   return {
@@ -568,14 +568,14 @@ function recordCommands(
     ): unknown => {
       // A replay cannot reproduce `min_replicas`, which makes the node send extra packets even before it publishes the
       // message.
-      if (request.minReplicas > 1) history.omit(`a message with min_replicas from ${node}`);
+      if (request.minReplicas > 1) commandLog.omit(`a message with min_replicas from ${node}`);
       // Even a private message that fails sends packets, because the node searches for a route.
-      if (request.destination) history.omit(`a private message from ${node}`);
+      if (request.destination) commandLog.omit(`a private message from ${node}`);
       const beginsWait = !request.destination && !request.bestEffort && waitStart === undefined;
       if (!beginsWait || isMissingEarlierEpochs?.() !== true) return service[name](request as never, call);
-      const start = (waitStart = history.now);
+      const start = (waitStart = commandLog.now);
       return Promise.resolve<unknown>(service[name](request as never, call)).finally(() => {
-        if (waitStart === start && history.now.at > start.at) history.omit(`a failed message from ${node}`);
+        if (waitStart === start && commandLog.now.at > start.at) commandLog.omit(`a failed message from ${node}`);
         waitStart = undefined;
       });
     };
@@ -583,7 +583,7 @@ function recordCommands(
 
   function omitted(name: (typeof UNREPLAYABLE_METHODS)[number]) {
     return (request: never, call: CallContext): unknown => {
-      history.omit(`a call to ${name} on ${node}`);
+      commandLog.omit(`a call to ${name} on ${node}`);
       return service[name](request, call);
     };
   }

@@ -18,8 +18,8 @@ export function LessonCard({ runner }: { readonly runner: LessonRunner }) {
   // If this fails, the next network status update triggers a retry.
   useEffect(() => void runner.start().catch(() => {}), [runner, model.info.value]);
   useEffect(() => void (session.mentionedWords.value = `${caption} ${text}`.split(/\W+/)), [session, caption, text]);
-  const hasHistory = model.isWatched && model.lastEventAt >= (lesson.historyMs ?? Number.POSITIVE_INFINITY);
-  const needsExample = hasHistory && session.textComparison.value === undefined;
+  const hasInitialTrace = model.isWatched && model.lastEventAt >= (lesson.initialTraceMs ?? Number.POSITIVE_INFINITY);
+  const needsExample = hasInitialTrace && session.textComparison.value === undefined;
   // Errors are ignored because the connection banner reports a lost connection, and reconnecting triggers a retry.
   useEffect(() => void (needsExample && runner.showNextAlteredRumor().catch(() => {})), [runner, needsExample]);
   useEffect(() => {

@@ -29,7 +29,7 @@ export interface Lesson {
    * Network time to simulate before the lesson starts, in milliseconds. If set, the lesson shows the rumors that were
    * altered during that time, and the user clicks a node to guess which node altered them.
    */
-  readonly historyMs?: number;
+  readonly initialTraceMs?: number;
   /** Returns the contents of the lesson's network file. */
   networkFile(seed: number): string;
 }
@@ -72,7 +72,7 @@ export interface TrialResult {
 
 /** Tracks the user's progress through a lesson. Steps advance based on the state of the network, not on timers. */
 export class LessonRunner {
-  /** The user's answer to the open question. In a lesson with a history, the answer is the name of a node. */
+  /** The user's answer to the open question. In a lesson with an initial trace, the answer is the name of a node. */
   readonly choice = signal<string | undefined>(undefined);
   /** The conclusion of the previous step or of a wrong guess. The answer is undefined after a page reload. */
   readonly feedback = signal<{ answer: string | undefined; isRight: boolean; text: string } | undefined>(undefined);
@@ -144,9 +144,9 @@ export class LessonRunner {
    */
   async start(): Promise<void> {
     const { api, name: network, model } = this.session;
-    const { speed, historyMs } = this.lesson;
+    const { speed, initialTraceMs } = this.lesson;
     if (model.info.value?.speed !== 0 || fromDuration(model.info.value.time) !== 0) return;
-    if (historyMs !== undefined) await api.networks.advance({ network, duration: toDuration(historyMs) });
+    if (initialTraceMs !== undefined) await api.networks.advance({ network, duration: toDuration(initialTraceMs) });
     await api.networks.setSpeed({ network, speed });
   }
 

@@ -237,7 +237,7 @@ const lyingNodeLesson: Lesson = {
   title: 'Find the lying node',
   summary: 'One node corrupts the messages that it forwards. Follow the altered copies to find it.',
   speed: 0.4,
-  historyMs: 8_000,
+  initialTraceMs: 8_000,
   networkFile: (seed) => `
 nodes: [${NAMES.join(', ')}]
 topology: ring

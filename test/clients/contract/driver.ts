@@ -70,9 +70,9 @@ export async function runScenario(
   replayCommand: string,
 ): Promise<void> {
   const driver = new Driver(setup, runner, server);
-  const history: string[] = [];
+  const commandLog: string[] = [];
   const attempt = (description: string, action: () => Promise<unknown>, duration = 0) => {
-    history.push(`  ${description}`);
+    commandLog.push(`  ${description}`);
     return driver.limit(action, duration);
   };
   try {
@@ -81,7 +81,7 @@ export async function runScenario(
       await attempt(describe(step), () => driver.execute(step), step.do === 'time-out' ? step.takes?.[0] : 0);
     await attempt('check that nothing remains', () => driver.finish());
   } catch (error) {
-    const lines = [(error as Error).message, 'The last of these steps failed:', ...history];
+    const lines = [(error as Error).message, 'The last of these steps failed:', ...commandLog];
     throw new Error(`${lines.join('\n')}\n${runner.errorOutput}Replay with: ${replayCommand}`, { cause: error });
   } finally {
     await driver.dispose();

@@ -6,7 +6,7 @@
 // strictly as with epochs.
 
 import type { IdRange } from '../../../src/core/protocol/packet.js';
-import type { Identity } from '../../support/history-checker.js';
+import type { Identity } from '../../support/trace-checker.js';
 
 /** The IDs of one node. */
 interface Sequence {

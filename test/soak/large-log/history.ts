@@ -36,7 +36,7 @@ function createPayload(origin: string, id: number): string {
 }
 
 /** Checks that a reader receives a log from its beginning, in order, without gaps, duplicates or altered payloads. */
-export class ReadHistory {
+export class ReadTrace {
   resumeToken = '';
   generatedCount = 0;
   /** The payloads of the messages that clients have published during the check. */

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../../../scripts/lib/free-ports.mjs';
 import { MemberState } from '../../../src/gen/peerster/v1/node.js';
-import { generateLog, MESSAGE_BYTES, ReadHistory } from './history.js';
+import { generateLog, MESSAGE_BYTES, ReadTrace } from './history.js';
 import { Member } from './member.js';
 
 const NAMES = ['alice', 'bob', 'carol'];
@@ -38,7 +38,7 @@ class Cluster {
   peakMiB = 0;
   private readonly members = new Map<string, Member>();
   /** What the paced reader of each member has received. The reader resumes after a restart. */
-  private readonly histories = new Map<string, ReadHistory>();
+  private readonly traces = new Map<string, ReadTrace>();
   private readonly acknowledged: string[] = [];
   private readonly generatedCount: number;
   private isPublishing = true;
@@ -86,11 +86,11 @@ class Cluster {
   async checkLogs(): Promise<void> {
     this.isPublishing = false;
     for (const member of this.members.values()) {
-      const history = new ReadHistory();
-      this.runClient(member, 'reader', this.read(member, history, 0));
+      const trace = new ReadTrace();
+      this.runClient(member, 'reader', this.read(member, trace, 0));
       await waitUntilResolved(member.name, async () => {
-        const unread = this.acknowledged.filter((text) => !history.published.has(text)).length;
-        const missing = this.generatedCount - history.generatedCount + unread;
+        const unread = this.acknowledged.filter((text) => !trace.published.has(text)).length;
+        const missing = this.generatedCount - trace.generatedCount + unread;
         return missing === 0 ? undefined : `${missing} messages are unread`;
       });
       print(`${member.name} has all ${this.generatedCount} old and ${this.acknowledged.length} new messages`);
@@ -104,7 +104,7 @@ class Cluster {
 
   /** Number of bytes that the members have read, less the generated payloads that their clients have received. */
   private get readBytes(): number {
-    const delivered = [...this.histories.values()].reduce((sum, { generatedCount }) => sum + generatedCount, 0);
+    const delivered = [...this.traces.values()].reduce((sum, { generatedCount }) => sum + generatedCount, 0);
     return [...this.members.values()].reduce((sum, { readBytes }) => sum + readBytes, 0) - delivered * MESSAGE_BYTES;
   }
 
@@ -120,9 +120,9 @@ class Cluster {
     await waitUntilResolved(name, () => member.findReadinessProblem());
     const ready = performance.now() - startedAt;
     print(`${name} served calls after ${serving.toFixed(0)} ms and was ready after ${ready.toFixed(0)} ms`);
-    const history = this.histories.get(name) ?? new ReadHistory();
-    this.histories.set(name, history);
-    this.runClient(member, 'reader', this.read(member, history, READ_PACE_MS));
+    const trace = this.traces.get(name) ?? new ReadTrace();
+    this.traces.set(name, trace);
+    this.runClient(member, 'reader', this.read(member, trace, READ_PACE_MS));
     this.runClient(member, 'publisher', this.publish(member));
     return { serving, ready };
   }
@@ -137,7 +137,7 @@ class Cluster {
 
   private wipe(name: string): void {
     rmSync(join(this.directory, name), { recursive: true });
-    this.histories.delete(name);
+    this.traces.delete(name);
   }
 
   private runClient(member: Member, role: string, client: Promise<void>): void {
@@ -157,13 +157,13 @@ class Cluster {
   }
 
   /** Reads until the member stops. The raw RPC is used, because the client library hides duplicates. */
-  private async read(member: Member, history: ReadHistory, paceMs: number): Promise<void> {
-    const start = { resumeToken: history.resumeToken, fromBeginning: true };
+  private async read(member: Member, trace: ReadTrace, paceMs: number): Promise<void> {
+    const start = { resumeToken: trace.resumeToken, fromBeginning: true };
     for await (const { event, resumeToken } of member.connection.node.watchRumors(start)) {
       if (member.isStopping) return;
       const messages = event?.$case === 'batch' ? event.value.messages : [];
-      for (const message of messages) history.add(message);
-      history.resumeToken = resumeToken;
+      for (const message of messages) trace.add(message);
+      trace.resumeToken = resumeToken;
       if (paceMs > 0) await sleep(paceMs * messages.length);
     }
   }

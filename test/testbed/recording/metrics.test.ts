@@ -1,7 +1,7 @@
-// Tests run reports, the delivery table and the shortest paths that LinkHistory computes.
+// Tests run reports, the delivery table and the shortest paths that LinkTrace computes.
 
 import { describe, expect, test } from 'vitest';
-import { LinkHistory } from '../../../src/testbed/recording/link-history.js';
+import { LinkTrace } from '../../../src/testbed/recording/link-trace.js';
 import {
   buildReport,
   coverageCurve,
@@ -24,7 +24,7 @@ function contextWith(upNodes: readonly number[], more: Partial<ReportContext> = 
     seed: 1,
     ms: 1_000,
     upNodes,
-    linkHistory: new LinkHistory(LINKS),
+    linkTrace: new LinkTrace(LINKS),
     minDelays: delays(20),
     ...more,
   };
@@ -304,65 +304,65 @@ describe('DeliveryTable', () => {
   });
 });
 
-test('LinkHistory returns shortest-path hops and arrival times for a static topology', () => {
-  const history = new LinkHistory(linksBetween(5, [0, 1, 1, 2, 2, 3]));
-  expect([...history.hopsFrom(0)]).toEqual([0, 1, 2, 3, Number.POSITIVE_INFINITY]);
-  expect([...history.arrivalsFrom(0, 100, delays(20))]).toEqual([100, 120, 140, 160, Number.POSITIVE_INFINITY]);
+test('LinkTrace returns shortest-path hops and arrival times for a static topology', () => {
+  const trace = new LinkTrace(linksBetween(5, [0, 1, 1, 2, 2, 3]));
+  expect([...trace.hopsFrom(0)]).toEqual([0, 1, 2, 3, Number.POSITIVE_INFINITY]);
+  expect([...trace.arrivalsFrom(0, 100, delays(20))]).toEqual([100, 120, 140, 160, Number.POSITIVE_INFINITY]);
 });
 
-test('LinkHistory waits for links that come up later and avoids links that are down', () => {
-  const history = new LinkHistory(linksBetween(3, [0, 1]));
-  history.onLinkChange(500, 1, 2, true);
-  history.onLinkChange(600, 1, 2, false);
-  history.onLinkChange(900, 2, 1, true);
-  history.onLinkChange(950, 0, 1, false);
-  expect([...history.arrivalsFrom(0, 100, delays(20))]).toEqual([100, 120, 520]);
-  expect([...history.arrivalsFrom(0, 650, delays(20))]).toEqual([650, 670, 920]);
-  expect([...history.arrivalsFrom(0, 960, delays(20))]).toEqual([
+test('LinkTrace waits for links that come up later and avoids links that are down', () => {
+  const trace = new LinkTrace(linksBetween(3, [0, 1]));
+  trace.onLinkChange(500, 1, 2, true);
+  trace.onLinkChange(600, 1, 2, false);
+  trace.onLinkChange(900, 2, 1, true);
+  trace.onLinkChange(950, 0, 1, false);
+  expect([...trace.arrivalsFrom(0, 100, delays(20))]).toEqual([100, 120, 520]);
+  expect([...trace.arrivalsFrom(0, 650, delays(20))]).toEqual([650, 670, 920]);
+  expect([...trace.arrivalsFrom(0, 960, delays(20))]).toEqual([
     960,
     Number.POSITIVE_INFINITY,
     Number.POSITIVE_INFINITY,
   ]);
-  expect([...history.hopsFrom(0)]).toEqual([0, 1, 2]);
+  expect([...trace.hopsFrom(0)]).toEqual([0, 1, 2]);
 });
 
-test('LinkHistory prefers a longer path that arrives earlier, and includes nodes that join later', () => {
-  const history = new LinkHistory(linksBetween(3, [0, 1, 1, 2]));
-  history.onLinkChange(300, 0, 2, true);
-  history.onLinkChange(400, 2, 3, true);
-  expect([...history.arrivalsFrom(0, 0, delays(10))]).toEqual([0, 10, 20, 410]);
-  expect([...history.hopsFrom(0)]).toEqual([0, 1, 1, 2]);
+test('LinkTrace prefers a longer path that arrives earlier, and includes nodes that join later', () => {
+  const trace = new LinkTrace(linksBetween(3, [0, 1, 1, 2]));
+  trace.onLinkChange(300, 0, 2, true);
+  trace.onLinkChange(400, 2, 3, true);
+  expect([...trace.arrivalsFrom(0, 0, delays(10))]).toEqual([0, 10, 20, 410]);
+  expect([...trace.hopsFrom(0)]).toEqual([0, 1, 1, 2]);
 });
 
-test('LinkHistory finds one-hop paths in a complete graph of 100,000 nodes without visiting every link', () => {
-  const history = new LinkHistory(new CompleteGraph(100_000));
-  expect(history.size).toBe(100_000);
-  expect(Math.max(...history.hopsFrom(7).slice(0, 1_000))).toBe(1);
+test('LinkTrace finds one-hop paths in a complete graph of 100,000 nodes without visiting every link', () => {
+  const trace = new LinkTrace(new CompleteGraph(100_000));
+  expect(trace.size).toBe(100_000);
+  expect(Math.max(...trace.hopsFrom(7).slice(0, 1_000))).toBe(1);
 });
 
-test('LinkHistory uses a link in the instant in which it goes down only if a message has crossed in that instant', () => {
+test('LinkTrace uses a link in the instant in which it goes down only if a message has crossed in that instant', () => {
   const arrivals = [0, 1].map((messages) => {
-    const history = new LinkHistory(linksBetween(2, [0, 1]));
-    history.onPacket(100, 0, 1, 'rumor', 60, 0, messages);
-    history.onLinkChange(100, 0, 1, false);
-    history.onLinkChange(500, 0, 1, true);
-    return history.arrivalsFrom(0, 100, delays(0))[1];
+    const trace = new LinkTrace(linksBetween(2, [0, 1]));
+    trace.onPacket(100, 0, 1, 'rumor', 60, 0, messages);
+    trace.onLinkChange(100, 0, 1, false);
+    trace.onLinkChange(500, 0, 1, true);
+    return trace.arrivalsFrom(0, 100, delays(0))[1];
   });
   expect(arrivals).toEqual([500, 100]);
 });
 
-test('LinkHistory does not search the links of a large complete graph that has changed', () => {
-  const history = new LinkHistory(new CompleteGraph(100_000));
-  history.onLinkChange(5, 0, 1, false);
-  expect(history.arrivalsFrom(0, 10, delays(20))[1]).toBe(30);
+test('LinkTrace does not search the links of a large complete graph that has changed', () => {
+  const trace = new LinkTrace(new CompleteGraph(100_000));
+  trace.onLinkChange(5, 0, 1, false);
+  expect(trace.arrivalsFrom(0, 10, delays(20))[1]).toBe(30);
 });
 
-test('LinkHistory keeps a link that still carries datagrams, and ignores the times of changes unless they are exact', () => {
+test('LinkTrace keeps a link that still carries datagrams, and ignores the times of changes unless they are exact', () => {
   const [exact, inexact] = [true, false].map((hasExactTimes) => {
-    const history = new LinkHistory(linksBetween(3, [0, 1]), hasExactTimes);
-    history.onLinkChange(50, 0, 1, false, true);
-    history.onLinkChange(500, 1, 2, true);
-    return [...history.arrivalsFrom(0, 100, { initial: 20, added: 5 })];
+    const trace = new LinkTrace(linksBetween(3, [0, 1]), hasExactTimes);
+    trace.onLinkChange(50, 0, 1, false, true);
+    trace.onLinkChange(500, 1, 2, true);
+    return [...trace.arrivalsFrom(0, 100, { initial: 20, added: 5 })];
   });
   expect({ exact, inexact }).toEqual({ exact: [100, 120, 505], inexact: [100, 120, 125] });
 });

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { epochOf } from '../../../src/core/protocol/epoch.js';
-import { SeriesBuilder } from '../../../src/testbed/recording/run-history.js';
+import { SeriesBuilder } from '../../../src/testbed/recording/run-trace.js';
 import { mean } from '../../../src/testbed/recording/statistics.js';
 import { type ChartData, collectChartData } from '../../../src/testbed/report/chart-data.js';
 import { compareStrategies, type StrategyRuns } from '../../../src/testbed/report/comparison.js';
@@ -73,7 +73,7 @@ async function runStrategy(
     runs,
     onRunEnd,
     shouldMeasureGraph: true,
-    shouldRecordHistory: true,
+    shouldRecordTrace: true,
   });
   return { title: strategy, scenario, ...results, chartData: gathered[0], samples: [] };
 }
@@ -208,10 +208,10 @@ describe('timeline', () => {
       { at: 2_000, action: { do: 'restart', nodes: ['n2', 'n5'], memory: 'lost' } },
       { at: 3_000, action: { do: 'crash', nodes: ['n5'] } },
     ]);
-    const { step = 0, peaks = [], last } = chartData?.history?.pending ?? {};
+    const { step = 0, peaks = [], last } = chartData?.trace?.pending ?? {};
     expect([0, 1_200, 2_500].map((ms) => peaks[Math.floor(ms / step)])).toEqual([11, 0, 2]);
     expect(last).toEqual({ at: 3_000, value: 1 });
-    expect(chartData?.history?.delivered.last.value).toBe(runs[0].report.deliveries);
+    expect(chartData?.trace?.delivered.last.value).toBe(runs[0].report.deliveries);
   });
 
   test('the timeline of a self-organizing cluster shows when every node has detected a crash', async () => {

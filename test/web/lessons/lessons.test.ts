@@ -70,7 +70,7 @@ class LessonDriver {
     await openLesson(driver.api, lesson, seed);
     driver.model.setSnapshot(await driver.api.networks.getNetwork({ network: driver.name }));
     await driver.advance(1); // Run the actions scheduled at time 0 and start retaining events.
-    if (lesson.historyMs !== undefined) await driver.advance(lesson.historyMs);
+    if (lesson.initialTraceMs !== undefined) await driver.advance(lesson.initialTraceMs);
     return driver;
   }
 
@@ -153,7 +153,7 @@ test('the lesson on random spreading reports that the rumor missed some nodes', 
   expect(driver.text).toBe(text);
 });
 
-test.for(LESSONS.filter(({ historyMs }) => historyMs === undefined))(
+test.for(LESSONS.filter(({ initialTraceMs }) => initialTraceMs === undefined))(
   'the lesson $title draws the same conclusions if its events are late',
   { tags: ['slow'] },
   async (lesson) => {

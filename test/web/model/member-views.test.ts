@@ -28,7 +28,7 @@ function createCluster() {
   return { model, members, changes, report, summarize };
 }
 
-describe('MemberHistory', () => {
+describe('MemberTrace', () => {
   test('reconstructs the formation of a cluster and the detection of a crash', () => {
     const { model, changes, report, summarize } = createCluster();
     changes.add({ kind: 'node', at: 1_000, node: 2, change: 'crashed' });

@@ -20,7 +20,7 @@ import {
 import { Api } from '../../../src/web/api/api.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
 import { NetworkWatcher } from '../../../src/web/network/model/network-watcher.js';
-import { FLOATS_PER_PACKET } from '../../../src/web/network/model/packet-history.js';
+import { FLOATS_PER_PACKET } from '../../../src/web/network/model/packet-trace.js';
 
 type Event = MessageInitShape<typeof NetworkEventSchema>;
 type Response = MessageInitShape<typeof WatchNetworkResponseSchema>;

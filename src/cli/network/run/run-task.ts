@@ -62,7 +62,7 @@ export async function executeRuns(
     seed: sameSeed ? flags.seed : flags.seed + first,
     runs: count,
     shouldMeasureGraph: flags.json === true || flags.html !== undefined,
-    shouldRecordHistory: flags.html !== undefined && first === 0,
+    shouldRecordTrace: flags.html !== undefined && first === 0,
     signal,
     observersOf: (offset) => capturesOf(first + offset),
     onSetUpProgress: (offset, progress) =>

@@ -98,13 +98,13 @@ export class HopLimitCheck extends BaseTrafficCheck implements TrafficCheck {
   sent(seen: ObservedPacket): void {
     const { packet, from, at } = seen;
     if (!isUnicast(packet)) return;
-    const { name, settings, history } = this.state.node(from);
+    const { name, settings, trace } = this.state.node(from);
     const received = this.records.find(from)?.get(packetKeyOf(packet));
     // If a routing loop returns a packet to its source, the source forwards the packet like any other node. The
     // source may also retransmit the packet, which resets the hop limit.
     if (nodeNameOf(packet.origin) === name && (received === undefined || packet.hopLimit >= settings.hopLimit - 1))
       return this.checkSource(seen, packet.hopLimit, settings.hopLimit);
-    if (received === undefined || history.isIncomplete) return;
+    if (received === undefined || trace.isIncomplete) return;
     const evidence = [...received, seen];
     if (packet.destination === name)
       return this.state.violations.add('M6', from, at, 'forwarded a packet that was addressed to itself', evidence);
@@ -156,9 +156,9 @@ export class SearchBudgetCheck extends BaseTrafficCheck implements TrafficCheck 
   sent(seen: ObservedPacket): void {
     const { packet, from, at } = seen;
     if (packet.kind !== 'searchRequest') return;
-    const { name, history } = this.state.node(from);
+    const { name, trace } = this.state.node(from);
     const received = this.records.find(from)?.get(searchKeyOf(packet));
-    if (nodeNameOf(packet.origin) === name || received === undefined || history.isIncomplete) return;
+    if (nodeNameOf(packet.origin) === name || received === undefined || trace.isIncomplete) return;
     if (packet.budget < received.packet.budget) return this.state.violations.countPassed('Q3');
     const what = `forwarded a search request with budget ${packet.budget} after receiving it with budget ${received.packet.budget}`;
     this.state.violations.add('Q3', from, at, what, [received, seen]);

@@ -541,7 +541,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       this.checkOpen();
       const isRestart = slot.instance !== undefined;
       slot.start(instance);
-      // Observers discard the node's history at a restart, so they must be notified before the first packet arrives.
+      // Observers discard the node's trace at a restart, so they must be notified before the first packet arrives.
       if (isRestart) this.reportChange(node, 'restarted-without-state');
       for (const report of held ?? []) report();
       held = undefined;

@@ -9,10 +9,10 @@ import type { NetworkReport } from '../../recording/network-report.js';
 import {
   type Disruption,
   type DisruptionKind,
-  type RunHistory,
+  type RunTrace,
   type Series,
   SeriesBuilder,
-} from '../../recording/run-history.js';
+} from '../../recording/run-trace.js';
 import { formatNames } from '../../scenario/node-patterns.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import type { StrategyRuns } from '../comparison.js';
@@ -58,11 +58,11 @@ export function timelineSection(
   { runs, chartData, scenario }: StrategyRuns,
   endMs = runs[0].report.durationMs,
 ): Section | undefined {
-  const history = chartData?.history;
+  const trace = chartData?.trace;
   const [{ report, seed }] = runs;
-  if (history === undefined) return undefined;
-  const faults = mergeSimultaneous(history.disruptions);
-  if (faults.length === 0 && report.rumors === 0 && history.undetected === undefined) return undefined;
+  if (trace === undefined) return undefined;
+  const faults = mergeSimultaneous(trace.disruptions);
+  if (faults.length === 0 && report.rumors === 0 && trace.undetected === undefined) return undefined;
 
   const axis = new TimeAxis(Math.max(1, endMs));
   const lanes = assignLanes(faults);
@@ -76,7 +76,7 @@ export function timelineSection(
     .join('');
   const rows = [
     ...lanes.map((lane) => (lane.length === 1 ? faultLane(lane[0], axis) : sharedLane(lane, axis))),
-    ...listPlots(history, report, publishesFiles(scenario)).map((plot) => plotLane(plot, shades, axis)),
+    ...listPlots(trace, report, publishesFiles(scenario)).map((plot) => plotLane(plot, shades, axis)),
     falseFailureLane(report, axis),
     laneMarkup('axis', '', scenario.warmUp > 0 ? 'Time since the end of the warm-up' : 'Time', axis.labels()),
   ];
@@ -86,8 +86,8 @@ export function timelineSection(
     failed !== undefined && failed.seed !== seed && `To see a failed run, use <code>--seed ${failed.seed}</code>.`,
     faults.length === 0 && 'No faults were injected during the run.',
     report.rumors === 0 && 'No messages were published.',
-    history.conditions.length > 0 && `Active from the start: ${escapeMarkup(formatNames(history.conditions))}.`,
-    history.omitted > 0 && `The last ${formatCount(history.omitted, 'fault')} exceeded the recording limit.`,
+    trace.conditions.length > 0 && `Active from the start: ${escapeMarkup(formatNames(trace.conditions))}.`,
+    trace.omitted > 0 && `The last ${formatCount(trace.omitted, 'fault')} exceeded the recording limit.`,
   ];
   const table = lanes.length < faults.length ? faultTable(faults) : '';
   return {
@@ -256,11 +256,7 @@ interface Plot {
   readonly summary: string;
 }
 
-function listPlots(
-  { delivered, pending, undetected }: RunHistory,
-  { rumors }: NetworkReport,
-  isFiles: boolean,
-): Plot[] {
+function listPlots({ delivered, pending, undetected }: RunTrace, { rumors }: NetworkReport, isFiles: boolean): Plot[] {
   const [title, item] = isFiles ? ['downloads', 'Files'] : ['deliveries', 'Messages'];
   const plots: Plot[] = [];
   if (rumors > 0)

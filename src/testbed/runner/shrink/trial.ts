@@ -1,7 +1,7 @@
 // Runs one trial of the shrinker and classifies the failure, if there is one.
 //
 // The shrinker may accept a smaller scenario only if it fails for the same reason as the original. For a late or
-// missing rumor, the classification therefore includes how long the node was reachable (see `ReachabilityHistory`).
+// missing rumor, the classification therefore includes how long the node was reachable (see `ReachabilityTrace`).
 // Otherwise, the shrinker would converge on a trivial network that fails only because its nodes are disconnected.
 
 import { PeersterError } from '../../../core/protocol/errors.js';
@@ -91,7 +91,7 @@ function isSameCategory(a: TrialFailure, b: TrialFailure): boolean {
 type UntimedFailure = Omit<TrialFailure, 'endedAt'>;
 
 /** Checks an assertion and classifies its failure. Returns undefined if the assertion holds. */
-function failureOf(assertion: Assertion, run: RecordedRun, paths: ReachabilityHistory): UntimedFailure | undefined {
+function failureOf(assertion: Assertion, run: RecordedRun, paths: ReachabilityTrace): UntimedFailure | undefined {
   const { passed, measured, assertion: text } = checkAssertion(assertion, run);
   if (passed) return undefined;
   return { ...classifyFailure(assertion, run, paths), description: `${text} (${measured})`, assertion };
@@ -99,7 +99,7 @@ function failureOf(assertion: Assertion, run: RecordedRun, paths: ReachabilityHi
 
 type Classification = Pick<TrialFailure, 'category' | 'reachableMs'>;
 
-function classifyFailure(assertion: Assertion, run: RecordedRun, paths: ReachabilityHistory): Classification {
+function classifyFailure(assertion: Assertion, run: RecordedRun, paths: ReachabilityTrace): Classification {
   const { isInconclusive } = checkAssertion(assertion, run);
   if (assertion.kind === 'conforms') {
     const isViolated = run.violations.some(({ requirement }) => requirement === assertion.requirement);
@@ -130,11 +130,7 @@ const MAX_LATE_PAIRS = 1_000;
  * Classifies a missed delivery deadline. If several deliveries were late, the one whose node was reachable for the
  * longest time determines the result.
  */
-function classifyLateDelivery(
-  deadline: DeliveryDeadline,
-  run: RecordedRun,
-  paths: ReachabilityHistory,
-): Classification {
+function classifyLateDelivery(deadline: DeliveryDeadline, run: RecordedRun, paths: ReachabilityTrace): Classification {
   const late: ExpectedDelivery[] = [];
   for (const pair of listDeliveries(deadline, run)) if (!isInTime(pair) && late.push(pair) === MAX_LATE_PAIRS) break;
   if (late.every(({ dueAt }) => dueAt > paths.end && Number.isFinite(dueAt)))
@@ -208,7 +204,7 @@ export async function runTrial(
   });
   try {
     onOpen?.(network);
-    const paths = new ReachabilityHistory(network);
+    const paths = new ReachabilityTrace(network);
     const isDecided = makeDecisionCheck(network);
     const hasViolation = (): boolean => stopAtFirstViolation && network.violations.length > 0;
     await network.execute(({ ms }) => !runToEnd && (hasViolation() || isDecided(ms)), signal);
@@ -334,10 +330,10 @@ const MAX_PERIODS = 500;
 const MAX_ADJACENCY_LISTS = 1_000_000;
 
 /**
- * Records which nodes could reach each other at each point of a run. The history shows whether the network or the nodes
+ * Records which nodes could reach each other at each point of a run. The trace shows whether the network or the nodes
  * are responsible for a missing rumor.
  */
-class ReachabilityHistory implements NetworkObserver {
+class ReachabilityTrace implements NetworkObserver {
   private readonly changes: PathChange[] = [];
   private readonly periods = new Map<PathObstacle | undefined, readonly Period[]>();
 

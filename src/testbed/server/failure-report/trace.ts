@@ -14,7 +14,7 @@ import { hashContent } from '../../checker/reused-ids.js';
 import type { Engine } from '../../engines/engine.js';
 import type { NetworkObserver, NodeStateChange } from '../../engines/network-observer.js';
 import { NO_NODE, type Recorder } from '../../recording/recorder.js';
-import { isPartition } from '../../recording/run-history.js';
+import { isPartition } from '../../recording/run-trace.js';
 import type { ActiveFault, ActiveFaults } from '../../scenario/faults/active-faults.js';
 import type { LinkFault } from '../../scenario/faults/fault.js';
 import { describeLinkFault } from '../../scenario/faults/fault.js';

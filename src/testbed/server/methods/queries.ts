@@ -243,8 +243,8 @@ function toReportMessage(report: NetworkReport): api.NetworkReport {
  * Returns the request and commands that reproduce the run so far. Throws UNSUPPORTED or INVALID_STATE if the network
  * cannot be replayed.
  */
-export const getReplay: NetworkHandler<'getReplay'> = ({ engine, commands: history, digest }) => {
-  const { request, commands } = history.read();
+export const getReplay: NetworkHandler<'getReplay'> = ({ engine, commands: commandLog, digest }) => {
+  const { request, commands } = commandLog.read();
   return {
     replay: {
       network: { ...request, seed: BigInt(engine.seed) },
@@ -252,6 +252,6 @@ export const getReplay: NetworkHandler<'getReplay'> = ({ engine, commands: histo
       endTime: toDuration(engine.time.now),
       digest: digest?.hex() ?? '',
     },
-    omitted: [...history.omitted],
+    omitted: [...commandLog.omitted],
   };
 };

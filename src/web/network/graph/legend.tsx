@@ -1,6 +1,6 @@
 import { X } from 'lucide-preact';
 import { dropsAllPackets } from '../command-results.js';
-import { PACKET_COLORS } from '../model/packet-history.js';
+import { PACKET_COLORS } from '../model/packet-trace.js';
 import type { NetworkSession } from '../session.js';
 import { MAX_TRACED_LINKS } from './graph-renderer.js';
 

@@ -6,7 +6,7 @@
 
 import type { NodeLifecycleState } from '../model/changes.js';
 import type { NetworkModel } from '../model/network-model.js';
-import { FLOATS_PER_PACKET, PACKET_COLORS, type PacketHistory } from '../model/packet-history.js';
+import { FLOATS_PER_PACKET, PACKET_COLORS, type PacketTrace } from '../model/packet-trace.js';
 import type { TrackedRumor } from '../model/rumors.js';
 import type { RumorTextComparison } from '../session.js';
 import type { Camera } from './camera.js';
@@ -333,7 +333,7 @@ class DatagramLayer {
 
   constructor(
     private readonly gl: WebGL2RenderingContext,
-    private readonly packets: PacketHistory,
+    private readonly packets: PacketTrace,
   ) {
     this.program = new Program(gl, DATAGRAM_VERTEX, DATAGRAM_FRAGMENT);
     this.attributes = new Attributes(gl, FLOATS_PER_PACKET, false);

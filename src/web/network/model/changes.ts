@@ -1,8 +1,8 @@
-// The topology of a network over time. `ChangeHistory` stores the current snapshot and a log of changes, and
+// The topology of a network over time. `TopologyTrace` stores the current snapshot and a log of changes, and
 // reconstructs an earlier snapshot by undoing changes.
 //
 // The server sends the current snapshot first and replays older events afterward. Changes older than the snapshot are
-// therefore logged but not applied. If events were missed, the history saves the last snapshot before the gap and
+// therefore logged but not applied. If events were missed, the trace saves the last snapshot before the gap and
 // reconstructs earlier times from there.
 
 import { lowerBound } from '../../../core/collections.js';
@@ -77,13 +77,13 @@ export function parseLinkKey(key: string): readonly [number, number] {
 type NodeStep = Extract<TopologyChange, { readonly kind: 'node' }>;
 
 /** The current topology of a network, with the change log needed to reconstruct earlier snapshots. */
-export class ChangeHistory implements TopologySnapshot {
+export class TopologyTrace implements TopologySnapshot {
   states: NodeLifecycleState[] = [];
   links = new Set<string>();
   faults = new Set<string>();
   /** The retained changes, oldest first. */
   readonly changes: TopologyChange[] = [];
-  /** Incremented whenever the history changes. */
+  /** Incremented whenever the trace changes. */
   revision = 0;
   /** Incremented whenever a node or link may have been added or removed. */
   graphRevision = 0;

@@ -1,8 +1,8 @@
-// Each node's view of the cluster membership over time. `MemberHistory` stores the current views and a log of changes,
+// Each node's view of the cluster membership over time. `MemberTrace` stores the current views and a log of changes,
 // and reconstructs earlier views by undoing changes.
 //
 // A cluster of n nodes has n² list entries, so the views are typed arrays and adding an event takes constant time. The
-// server does not retain all events. `MemberHistory.load` fills in the missing entries from a node's member list.
+// server does not retain all events. `MemberTrace.load` fills in the missing entries from a node's member list.
 
 import { lowerBound } from '../../../core/collections.js';
 import { MemberChangeReason as Reason } from '../../../gen/web/peerster/v1/node_pb.js';
@@ -109,7 +109,7 @@ interface LoggedChange {
 }
 
 /** The current member lists of all nodes, with the change log needed to reconstruct earlier lists. */
-export class MemberHistory {
+export class MemberTrace {
   views: (MemberView | undefined)[] = [];
   /** The retained reports, oldest first. */
   readonly reports: MemberReport[] = [];
@@ -148,7 +148,7 @@ export class MemberHistory {
     this.gapAt = at;
   }
 
-  /** Returns the views at the given time. Entries whose history is no longer retained are unlisted. */
+  /** Returns the views at the given time. Entries whose trace is no longer retained are unlisted. */
   at(time: number): MemberViews {
     const { changes } = this;
     const first = lowerBound(0, changes.length, (index) => (changes[index] as LoggedChange).at <= time);

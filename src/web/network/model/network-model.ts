@@ -19,15 +19,15 @@ import {
 } from '../../../gen/web/peerster/v1alpha/network_pb.js';
 import { originOf } from '../../../text/origin.js';
 import {
-  ChangeHistory,
   linkKey,
   type NodeChange,
   type NodeLifecycleState,
   NodeTable,
   type TopologySnapshot,
+  TopologyTrace,
 } from './changes.js';
-import { MemberHistory } from './member-views.js';
-import { type PacketColor, PacketHistory } from './packet-history.js';
+import { MemberTrace } from './member-views.js';
+import { type PacketColor, PacketTrace } from './packet-trace.js';
 import { Playback } from './playback.js';
 import { RumorTracker } from './rumors.js';
 
@@ -80,13 +80,13 @@ const COLORS: Readonly<Record<string, PacketColor>> = {
  */
 const VERSION_INTERVAL_MS = { min: 100, perNode: 1 };
 
-/** The current state and retained history of a network, from which all network views are rendered. */
+/** The current state and retained traces of a network, from which all network views are rendered. */
 export class NetworkModel {
   readonly nodes = new NodeTable();
-  readonly packets = new PacketHistory();
-  readonly changes = new ChangeHistory();
+  readonly packets = new PacketTrace();
+  readonly changes = new TopologyTrace();
   readonly rumors = new RumorTracker();
-  readonly members = new MemberHistory();
+  readonly members = new MemberTrace();
   readonly playback = new Playback();
   /** Network-wide properties such as the engine, time and speed. Undefined until first received. */
   readonly info = signal<Network | undefined>(undefined);

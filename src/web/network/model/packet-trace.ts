@@ -30,7 +30,7 @@ export interface BufferRange {
 }
 
 /** Fixed-size ring buffer of a network's most recent packets, ordered by send time. */
-export class PacketHistory {
+export class PacketTrace {
   readonly data = new Float32Array(CAPACITY * FLOATS_PER_PACKET);
   /** Reference time for the send times in `data`, in milliseconds of network time. */
   epoch = 0;

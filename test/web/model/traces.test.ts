@@ -1,22 +1,22 @@
-// Tests `ChangeHistory` against a simple reference model, and tests the `PacketHistory` ring buffer.
+// Tests `TopologyTrace` against a simple reference model, and tests the `PacketTrace` ring buffer.
 
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
-  ChangeHistory,
   linkKey,
   type NodeChange,
   type NodeLifecycleState,
   type TopologyChange,
   type TopologySnapshot,
+  TopologyTrace,
 } from '../../../src/web/network/model/changes.js';
 import {
   type BufferRange,
   type DisplayedPacket,
   FLOATS_PER_PACKET,
   PACKET_COLORS,
-  PacketHistory,
-} from '../../../src/web/network/model/packet-history.js';
+  PacketTrace,
+} from '../../../src/web/network/model/packet-trace.js';
 
 const NODES = 4;
 const NEXT: Readonly<Record<NodeLifecycleState, Readonly<Partial<Record<NodeChange, NodeLifecycleState>>>>> = {
@@ -82,15 +82,15 @@ const runs = fc.array(fc.nat(), { maxLength: 60 }).map((choice): Run => {
   return { changes, snapshots };
 });
 
-/** Asserts that the history reconstructs each of the reference model's snapshots, except the excluded indexes. */
+/** Asserts that the trace reconstructs each of the reference model's snapshots, except the excluded indexes. */
 function expectSnapshots(
-  history: ChangeHistory,
+  trace: TopologyTrace,
   { snapshots }: Run,
   except: (index: number) => boolean = () => false,
 ): void {
   for (const [index, { states, links, faults }] of snapshots.entries()) {
     if (except(index)) continue;
-    const shown = history.at(index * 10 - 5);
+    const shown = trace.at(index * 10 - 5);
     expect({ ...shown, states: Array.from({ length: NODES }, (_, node) => shown.states[node] ?? 'removed') }).toEqual({
       states,
       links,
@@ -99,61 +99,61 @@ function expectSnapshots(
   }
 }
 
-describe('ChangeHistory.at', () => {
-  test('ChangeHistory reconstructs every past snapshot from a complete change log', () => {
+describe('TopologyTrace.at', () => {
+  test('TopologyTrace reconstructs every past snapshot from a complete change log', () => {
     fc.assert(
       fc.property(runs, (run) => {
-        const history = new ChangeHistory();
-        for (const change of run.changes) history.add(change);
-        expectSnapshots(history, run);
+        const trace = new TopologyTrace();
+        for (const change of run.changes) trace.add(change);
+        expectSnapshots(trace, run);
       }),
     );
   });
 
-  test('ChangeHistory reconstructs past snapshots if the current snapshot arrives before older changes', () => {
+  test('TopologyTrace reconstructs past snapshots if the current snapshot arrives before older changes', () => {
     fc.assert(
       fc.property(runs, fc.nat(), (run, choice) => {
-        const history = new ChangeHistory();
+        const trace = new TopologyTrace();
         const described = choice % run.snapshots.length;
-        history.setSnapshot(described * 10 - 5, run.snapshots[described] as TopologySnapshot);
-        for (const change of run.changes) history.add(change);
-        expectSnapshots(history, run);
+        trace.setSnapshot(described * 10 - 5, run.snapshots[described] as TopologySnapshot);
+        for (const change of run.changes) trace.add(change);
+        expectSnapshots(trace, run);
       }),
     );
   });
 
-  test('ChangeHistory reconstructs the snapshots before and after a gap in the change log', () => {
+  test('TopologyTrace reconstructs the snapshots before and after a gap in the change log', () => {
     fc.assert(
       fc.property(runs, fc.nat(), fc.nat(), (run, one, other) => {
         const [first, end] = [one % run.snapshots.length, other % run.snapshots.length].toSorted((a, b) => a - b) as [
           number,
           number,
         ];
-        const history = new ChangeHistory();
-        for (const change of run.changes.slice(0, first)) history.add(change);
-        history.addGap(first * 10 - 5);
-        history.setSnapshot(end * 10 - 5, run.snapshots[end] as TopologySnapshot);
-        for (const change of run.changes.slice(end)) history.add(change);
-        expectSnapshots(history, run, (index) => index > first && index < end);
+        const trace = new TopologyTrace();
+        for (const change of run.changes.slice(0, first)) trace.add(change);
+        trace.addGap(first * 10 - 5);
+        trace.setSnapshot(end * 10 - 5, run.snapshots[end] as TopologySnapshot);
+        for (const change of run.changes.slice(end)) trace.add(change);
+        expectSnapshots(trace, run, (index) => index > first && index < end);
       }),
     );
   });
 });
 
-test('ChangeHistory does not apply changes that are older than the current snapshot', () => {
-  const history = new ChangeHistory();
-  history.setSnapshot(100, { states: ['up'], links: new Set(['0 1']), faults: new Set() });
-  history.add({ kind: 'node', at: 10, node: 0, change: 'crashed' });
-  history.add({ kind: 'link', at: 20, a: 0, b: 1, isUp: false });
-  expect([history.states, history.links]).toEqual([['up'], new Set(['0 1'])]);
+test('TopologyTrace does not apply changes that are older than the current snapshot', () => {
+  const trace = new TopologyTrace();
+  trace.setSnapshot(100, { states: ['up'], links: new Set(['0 1']), faults: new Set() });
+  trace.add({ kind: 'node', at: 10, node: 0, change: 'crashed' });
+  trace.add({ kind: 'link', at: 20, a: 0, b: 1, isUp: false });
+  expect([trace.states, trace.links]).toEqual([['up'], new Set(['0 1'])]);
 });
 
-test('ChangeHistory retains only the newest 20,000 changes', () => {
-  const history = new ChangeHistory();
-  for (let at = 0; at < 50_000; at++) history.add({ kind: 'link', at, a: 0, b: 1, isUp: at % 2 === 0 });
-  expect(history.changes.length).toBeLessThanOrEqual(20_000);
-  expect(history.at(49_998).links.size).toBe(1);
-  expect(history.at(49_997).links.size).toBe(0);
+test('TopologyTrace retains only the newest 20,000 changes', () => {
+  const trace = new TopologyTrace();
+  for (let at = 0; at < 50_000; at++) trace.add({ kind: 'link', at, a: 0, b: 1, isUp: at % 2 === 0 });
+  expect(trace.changes.length).toBeLessThanOrEqual(20_000);
+  expect(trace.at(49_998).links.size).toBe(1);
+  expect(trace.at(49_997).links.size).toBe(0);
 });
 
 /** A packet count that exceeds the capacity of the ring buffer. */
@@ -170,36 +170,36 @@ const packet = (at: number, more: Partial<DisplayedPacket> = {}): DisplayedPacke
 });
 
 /** Returns the send times of the packets in the given buffer ranges. */
-function timesIn({ data, epoch }: PacketHistory, ranges: readonly BufferRange[]): number[] {
+function timesIn({ data, epoch }: PacketTrace, ranges: readonly BufferRange[]): number[] {
   return ranges.flatMap(({ first, count }) =>
     Array.from({ length: count }, (_, index) => (data[(first + index) * FLOATS_PER_PACKET + 2] as number) + epoch),
   );
 }
 
-function fill(count: number, period: number, more: Partial<DisplayedPacket> = {}): PacketHistory {
-  const history = new PacketHistory();
-  for (let number = 0; number < count; number++) history.add(packet(number * period, more));
-  return history;
+function fill(count: number, period: number, more: Partial<DisplayedPacket> = {}): PacketTrace {
+  const trace = new PacketTrace();
+  for (let number = 0; number < count; number++) trace.add(packet(number * period, more));
+  return trace;
 }
 
-describe('PacketHistory.inFlight', () => {
+describe('PacketTrace.inFlight', () => {
   test('inFlight returns the packets in transit and excludes packets sent later', () => {
     expect(timesIn(fill(100, 1), fill(100, 1).inFlight(50, 0))).toEqual([40, 41, 42, 43, 44, 45, 46, 47, 48, 49]);
   });
 
-  test('PacketHistory.inFlight returns two index ranges if the ring buffer wraps around', () => {
-    const history = fill(OVERFLOW_COUNT, 1);
-    const [wrap] = [history.data.length / FLOATS_PER_PACKET];
+  test('PacketTrace.inFlight returns two index ranges if the ring buffer wraps around', () => {
+    const trace = fill(OVERFLOW_COUNT, 1);
+    const [wrap] = [trace.data.length / FLOATS_PER_PACKET];
     const begin = Math.floor(OVERFLOW_COUNT / wrap) * wrap;
-    expect(history.inFlight(begin + 5, 0)).toHaveLength(2);
-    expect(timesIn(history, history.inFlight(begin + 5, 0))).toEqual(
+    expect(trace.inFlight(begin + 5, 0)).toHaveLength(2);
+    expect(timesIn(trace, trace.inFlight(begin + 5, 0))).toEqual(
       Array.from({ length: 10 }, (_, index) => begin - 5 + index),
     );
   });
 
-  test('PacketHistory.inFlight keeps packets with zero delay visible for the minimum display duration', () => {
-    const history = fill(100, 1, { duration: 0 });
-    expect(timesIn(history, history.inFlight(50, 3))).toEqual([47, 48, 49]);
+  test('PacketTrace.inFlight keeps packets with zero delay visible for the minimum display duration', () => {
+    const trace = fill(100, 1, { duration: 0 });
+    expect(timesIn(trace, trace.inFlight(50, 3))).toEqual([47, 48, 49]);
   });
 
   test('inFlight returns nothing for a time before the oldest retained packet', () => {
@@ -207,20 +207,20 @@ describe('PacketHistory.inFlight', () => {
   });
 });
 
-test('PacketHistory keeps recent send times accurate to 0.5 ms after a day', () => {
+test('PacketTrace keeps recent send times accurate to 0.5 ms after a day', () => {
   const period = 288;
-  const history = fill(OVERFLOW_COUNT, period);
-  const late = history.end - 1_800_000 / period;
-  const errors = timesIn(history, history.toRanges(late, history.end)).map((time, index) =>
+  const trace = fill(OVERFLOW_COUNT, period);
+  const late = trace.end - 1_800_000 / period;
+  const errors = timesIn(trace, trace.toRanges(late, trace.end)).map((time, index) =>
     Math.abs(time - (late + index) * period),
   );
   expect(Math.max(...errors)).toBeLessThanOrEqual(0.5);
 });
 
-test("PacketHistory encodes a packet's color and whether it was lost in a single number", () => {
-  const history = new PacketHistory();
-  history.add(packet(0, { color: 'file' }));
-  history.add(packet(0, { color: 'file', isLost: true }));
+test("PacketTrace encodes a packet's color and whether it was lost in a single number", () => {
+  const trace = new PacketTrace();
+  trace.add(packet(0, { color: 'file' }));
+  trace.add(packet(0, { color: 'file', isLost: true }));
   const file = PACKET_COLORS.indexOf('file');
-  expect([history.data[4], history.data[FLOATS_PER_PACKET + 4]]).toEqual([file, file + PACKET_COLORS.length]);
+  expect([trace.data[4], trace.data[FLOATS_PER_PACKET + 4]]).toEqual([file, file + PACKET_COLORS.length]);
 });

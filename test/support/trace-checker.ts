@@ -32,18 +32,18 @@ export interface CheckedGap extends EpochName {
 
 export type WatchEvent = CheckedMessage | CheckedGap;
 
-/** The events that a watcher received from one log. A lost or restored disk starts a new history. */
-export interface WatchHistory {
+/** The events that a watcher received from one log. A lost or restored disk starts a new trace. */
+export interface WatchTrace {
   readonly name: string;
   readonly events: readonly WatchEvent[];
-  /** Whether the log had already discarded entries when the watch began, so that the start of the history is unknown. */
+  /** Whether the log had already discarded entries when the watch began, so that the start of the trace is unknown. */
   readonly isPartial?: boolean;
   /** The epochs whose last record damage has erased. The node must fetch that record again, after later epochs. */
   readonly forgottenEpochs?: readonly EpochName[];
 }
 
-/** Collects the acknowledged messages of a run, and checks watch histories against them. */
-export class HistoryChecker {
+/** Collects the acknowledged messages of a run, and checks watch traces against them. */
+export class TraceChecker {
   /** Descriptions of the violations that have been found so far. */
   readonly failures = new Set<string>();
   readonly acknowledged: CheckedMessage[] = [];
@@ -65,18 +65,18 @@ export class HistoryChecker {
     this.predecessors.set(keyOf(epoch), predecessor);
   }
 
-  /** Checks every rule except completeness. Pass all histories at once, because each can reveal further messages. */
-  checkHistories(histories: readonly WatchHistory[]): void {
-    for (const { events } of histories) for (const event of events) if ('text' in event) this.checkIdentity(event);
-    for (const history of histories) this.checkOrder(history);
+  /** Checks every rule except completeness. Pass all traces at once, because each can reveal further messages. */
+  checkTraces(traces: readonly WatchTrace[]): void {
+    for (const { events } of traces) for (const event of events) if ('text' in event) this.checkIdentity(event);
+    for (const trace of traces) this.checkOrder(trace);
   }
 
-  /** Checks that a history accounts for all of `survivors`. */
-  checkComplete(history: WatchHistory, survivors: readonly Identity[]): void {
-    const missing = findMissing(history, survivors);
+  /** Checks that a trace accounts for all of `survivors`. */
+  checkComplete(trace: WatchTrace, survivors: readonly Identity[]): void {
+    const missing = findMissing(trace, survivors);
     if (missing.length > 0)
       this.failures.add(
-        `${history.name} has neither a message nor a gap for ${missing.length} IDs, starting with ${format(missing[0] as Identity)}`,
+        `${trace.name} has neither a message nor a gap for ${missing.length} IDs, starting with ${format(missing[0] as Identity)}`,
       );
   }
 
@@ -93,8 +93,8 @@ export class HistoryChecker {
     this.identities.set(text, knownIdentity);
   }
 
-  private checkOrder(history: WatchHistory): void {
-    const { name, events, isPartial = false, forgottenEpochs = [] } = history;
+  private checkOrder(trace: WatchTrace): void {
+    const { name, events, isPartial = false, forgottenEpochs = [] } = trace;
     const forgotten = new Set(forgottenEpochs.map(keyOf));
     const lastIds = new Map<string, number>();
     /** For each epoch, the ID up to which the first message of a later epoch has ruled out further events. */
@@ -136,8 +136,8 @@ export class HistoryChecker {
   }
 }
 
-/** Returns the messages that a history has not reached yet, with either a message or a gap. */
-export function findMissing({ events }: WatchHistory, messages: readonly Identity[]): readonly Identity[] {
+/** Returns the messages that a trace has not reached yet, with either a message or a gap. */
+export function findMissing({ events }: WatchTrace, messages: readonly Identity[]): readonly Identity[] {
   const lastIds = new Map(events.map((event) => [keyOf(event), rangeOf(event)[1]]));
   return messages.filter((message) => message.id > (lastIds.get(keyOf(message)) ?? 0));
 }

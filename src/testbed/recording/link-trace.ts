@@ -1,5 +1,5 @@
-// Records when each link was up. Reports use this history to compute lower bounds on the hops and the time that any
-// dissemination strategy needs. Whenever the history is unsure, it assumes that a link is up, so the bounds stay valid.
+// Records when each link was up. Reports use this trace to compute lower bounds on the hops and the time that any
+// dissemination strategy needs. Whenever the trace is unsure, it assumes that a link is up, so the bounds stay valid.
 
 import type { NetworkObserver } from '../engines/network-observer.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
@@ -35,7 +35,7 @@ type EdgeCost = (cost: number, changes: Changes, isInitiallyUp: boolean) => numb
 /**
  * Records how a network's links changed during a run, and finds the shortest paths in the resulting time-varying graph.
  */
-export class LinkHistory implements NetworkObserver {
+export class LinkTrace implements NetworkObserver {
   /** The changes of each link, indexed by one endpoint and then by the other endpoint. */
   private readonly changes = new Map<number, Map<number, number[]>>();
   private count = 0;

@@ -34,7 +34,7 @@ class Identity(NamedTuple):
     id: int
 
 
-class History:
+class RunTrace:
     """What happened to each message in a run."""
 
     def __init__(self, evidence: Evidence) -> None:

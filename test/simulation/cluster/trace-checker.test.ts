@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest';
 import {
   type CheckedGap,
   type CheckedMessage,
-  HistoryChecker,
+  TraceChecker,
   type WatchEvent,
-  type WatchHistory,
-} from '../../support/history-checker.js';
+  type WatchTrace,
+} from '../../support/trace-checker.js';
 
 function message(epoch: string, id: number, text = `${epoch}${id}`): CheckedMessage {
   return { origin: 'alice', epoch, id, text };
@@ -18,19 +18,19 @@ function gap(epoch: string, firstId: number, lastId: number, details: Partial<Ch
 // Epoch b follows epoch a. ID 3 of epoch a is a route rumor.
 const [A1, A2, A4, B1, B2] = [message('a', 1), message('a', 2), message('a', 4), message('b', 1), message('b', 2)];
 
-type Case = readonly [name: string, events: readonly WatchEvent[], options?: Partial<WatchHistory>];
+type Case = readonly [name: string, events: readonly WatchEvent[], options?: Partial<WatchTrace>];
 
-function check(events: readonly WatchEvent[], options: Partial<WatchHistory> = {}): readonly string[] {
-  const checker = new HistoryChecker();
+function check(events: readonly WatchEvent[], options: Partial<WatchTrace> = {}): readonly string[] {
+  const checker = new TraceChecker();
   for (const each of [A1, A2, A4, B1, B2]) checker.onAcknowledged(each);
   checker.onEpochStarted(B1, A4);
-  const history = { name: 'bob', events, ...options };
-  checker.checkHistories([history]);
-  checker.checkComplete(history, checker.acknowledged);
+  const trace = { name: 'bob', events, ...options };
+  checker.checkTraces([trace]);
+  checker.checkComplete(trace, checker.acknowledged);
   return [...checker.failures];
 }
 
-describe('HistoryChecker', () => {
+describe('TraceChecker', () => {
   test.for<Case>([
     ['every message in order', [A1, A2, A4, B1, B2]],
     ['gaps in place of messages', [gap('a', 1, 1), A2, gap('a', 3, 4), B1, B2]],
@@ -59,7 +59,7 @@ describe('HistoryChecker', () => {
   });
 
   test('reports an identity that two acknowledgments share, even if no watcher received either message', () => {
-    const checker = new HistoryChecker();
+    const checker = new TraceChecker();
     checker.onAcknowledged(A1);
     checker.onAcknowledged(message('a', 1, 'other'));
     expect([...checker.failures]).toEqual(['alice@a:1 identifies both "a1" and "other"']);

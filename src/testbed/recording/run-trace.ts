@@ -30,8 +30,8 @@ export interface Series {
   readonly last: { readonly at: number; readonly value: number };
 }
 
-/** The history of a finished run, as plain data. */
-export interface RunHistory {
+/** The trace of a finished run, as plain data. */
+export interface RunTrace {
   /** Descriptions of the link faults that were active from the start, such as the link delay. */
   readonly conditions: readonly string[];
   /** Disruptions in the order of their start times. */
@@ -97,8 +97,8 @@ class Backlog {
   }
 }
 
-/** Records the history of a run from the time of its construction until `stop` is called. */
-export class HistoryRecorder {
+/** Records the trace of a run from the time of its construction until `stop` is called. */
+export class RunTraceRecorder {
   private readonly conditions: readonly string[];
   private readonly disruptions: Disruption[] = [];
   private omitted = 0;
@@ -142,12 +142,12 @@ export class HistoryRecorder {
   }
 
   /**
-   * Returns the history so far.
+   * Returns the trace so far.
    *
    * @param timeline The planned timeline, which supplies the link changes. The engine's notifications are unsuitable
    *   because they include every link of a node that joins or leaves.
    */
-  snapshot(timeline: readonly TimelineEntry[]): RunHistory {
+  snapshot(timeline: readonly TimelineEntry[]): RunTrace {
     const { conditions, omitted, delivered } = this;
     const [pending, undetected] = [this.pending.series(), this.members && this.undetected.series()];
     const now = this.engine.time.now - this.startedAt;
