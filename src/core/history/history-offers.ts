@@ -17,7 +17,7 @@ export interface Offer extends HistoryRange {
 }
 
 /**
- * The latest offer of each trusted neighbor, for every origin with an open wait and for `LIMITS.historyWaits` other
+ * The latest offer of each credible neighbor, for every origin with an open wait and for `LIMITS.historyWaits` other
  * origins, whose waits may open later.
  */
 export class HistoryOffers {
