@@ -115,7 +115,7 @@ export function isMemberLinkPacket(packet: { readonly kind: string }): packet is
  * Returns the reply of a node that has no member link to the sender and will not open one. It is never the larger
  * packet.
  */
-export function declineMemberLink(packet: MemberLinkPacket): MemberLinkPacket | undefined {
+export function rejectMemberLink(packet: MemberLinkPacket): MemberLinkPacket | undefined {
   if (packet.kind === 'keepalive')
     return packet.type === KeepaliveType.close ? undefined : keepalive(0, packet.stamp, 0, KeepaliveType.close);
   return packet.type === HandshakeType.hello
