@@ -54,7 +54,7 @@ function memoryRows(limits) {
     readConstant('core/delivery/sender/course-sender.ts', 'MAX_BEHIND_ORIGINS');
   const missing =
     readConstant('core/dissemination/tree/missing-rumors.ts', 'MAX_MISSING_ORIGINS') *
-    readConstant('core/dissemination/tree/missing-rumors.ts', 'MAX_HOLDERS');
+    readConstant('core/dissemination/tree/missing-rumors.ts', 'MAX_ANNOUNCERS');
   return [
     ['Log entries, with long origin names', 'core/rumors/log.ts', limits.logEntries, 550],
     ['Log payloads and original encodings (two bytes per character)', 'core/rumors/log.ts', limits.logBytes, 2],

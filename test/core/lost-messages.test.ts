@@ -75,9 +75,9 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])(
     /** Sets up a network in which Ann has lost her last two messages. Only Bob has them, and Bob is stopped. */
     const start = () => {
       const network = new Network(COURSE, settings);
-      const [log, holder] = [new FakeDurableLog(), new FakeDurableLog()];
+      const [log, replica] = [new FakeDurableLog(), new FakeDurableLog()];
       const node = network.start(ann, log);
-      network.start(bob, holder);
+      network.start(bob, replica);
       network.run(2);
       node.publish('one');
       const backup = log.restart({ nextOwnId: 4 });
@@ -89,29 +89,29 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])(
         network,
         restored: network.start(ann, backup),
         third: network.start(cid),
-        startHolder: () => network.start(bob, holder.restart()),
+        startReplica: () => network.start(bob, replica.restart()),
       };
     };
 
     test('a node restored from an old backup, and its neighbors, recover the missing messages from a peer that starts later', () => {
-      const { network, restored, third, startHolder } = start();
+      const { network, restored, third, startReplica } = start();
       network.run(60);
-      startHolder();
+      startReplica();
       network.run(10);
       for (const node of [restored, third]) expect(textsOf(node, 'Ann')).toEqual(['1 one', '2 two', '3 three']);
     });
 
     test('a node restored from an old backup can publish new messages before it has recovered the missing messages', () => {
-      const { network, restored, third, startHolder } = start();
+      const { network, restored, third, startReplica } = start();
       network.run(10);
       restored.publish('new');
       network.run(5);
       expect(textsOf(third, 'Ann')).toEqual(['1 one', '4 new']);
-      const holder = startHolder();
+      const replica = startReplica();
       network.run(300);
       restored.publish('last');
       network.run(5);
-      for (const node of [restored, third, holder])
+      for (const node of [restored, third, replica])
         expect(textsOf(node, 'Ann')).toEqual(['1 one', '2 two', '3 three', '4 new', '5 last']);
     });
   },

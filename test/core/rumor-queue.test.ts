@@ -112,7 +112,7 @@ describe('RumorQueue', () => {
     expect([...queue.cursors.values()].some((cursor) => !queue.isAhead(cursor))).toBe(true);
   });
 
-  test('sends only as many old epochs of a node at a time as the neighbor can hold, but also the latest epoch', () => {
+  test('sends only as many old epochs of a node at a time as the neighbor can defer, but also the latest epoch', () => {
     const { queue, origins } = openEpochs(() => 'Ann');
     for (const origin of origins) queue.add(origin, 1, 2, 'relay');
     queue.plan(INITIAL_WINDOW_BYTES);

@@ -25,7 +25,7 @@ export class ProgressReporter {
   onQuery(number: number, asked: readonly ProgressEntry[], from: Peer): void {
     const { context, rumors } = this.parts;
     const { durable, next } = rumors.log;
-    const held = asked.map(({ origin, saved }) => ({
+    const answers = asked.map(({ origin, saved }) => ({
       origin,
       saved: saved.filter((each) => matches(rumors.find(origin), each)),
       discarded: saved.filter(
@@ -33,13 +33,13 @@ export class ProgressReporter {
       ),
     }));
     const report = (isSaved: boolean): void => {
-      const origins = held.map((each) => this.describe(isSaved ? each : { ...each, saved: [] }, from));
+      const origins = answers.map((each) => this.describe(isSaved ? each : { ...each, saved: [] }, from));
       const progress = { origins, holder: context.name };
       context.outbox.send({ kind: 'checkpointReport', number, entries: [], progress }, from);
     };
     if (durable === undefined || durable.persistedEnd >= next) return report(true);
     const isBlocked = durable.full !== undefined || durable.isStalled || this.waitingCount >= MAX_WAITING_REPORTS;
-    if (isBlocked || held.every(({ saved }) => saved.length === 0)) return report(false);
+    if (isBlocked || answers.every(({ saved }) => saved.length === 0)) return report(false);
     this.waitingCount++;
     durable.whenPersisted(() => {
       this.waitingCount--;

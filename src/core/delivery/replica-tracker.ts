@@ -25,12 +25,12 @@ export class ReplicaTracker {
   /** Returns the number of distinct neighbors that have recently confirmed a range. */
   count(range: MessageRange): number {
     const { context, peers } = this.parts;
-    const holders = new Set<string | number>();
+    const replicas = new Set<string | number>();
     for (const { progress } of peers.neighbors) {
       const confirmation = progress?.saved?.get(range);
-      if (confirmation && context.now - confirmation.at <= CONFIRMATION_TTL_MS) holders.add(confirmation.holder);
+      if (confirmation && context.now - confirmation.at <= CONFIRMATION_TTL_MS) replicas.add(confirmation.replica);
     }
-    return holders.size;
+    return replicas.size;
   }
 
   /** Returns whether this node can still send all messages of a range. */
@@ -62,9 +62,9 @@ export class ReplicaTracker {
       else if (previousId <= range.lastId) progress.isPrompted = true;
   }
 
-  /** Records the ranges that the node named `holder` has saved or discarded. Returns whether a caller is affected. */
-  onReport(progress: Progress, { origin, saved, discarded }: ProgressEntry, holder: string): boolean {
-    if (holder === this.parts.context.name) return false;
+  /** Records the ranges that the node named `replica` has saved or discarded. Returns whether a caller is affected. */
+  onReport(progress: Progress, { origin, saved, discarded }: ProgressEntry, replica: string): boolean {
+    if (replica === this.parts.context.name) return false;
     const isAmong = (listed: readonly SavedRange[]) => {
       const keys = new Set(listed.map(keyOf));
       return (range: MessageRange): boolean => keys.size > 0 && range.origin === origin && keys.has(keyOf(range));
@@ -74,7 +74,7 @@ export class ReplicaTracker {
       (progress.discarded ??= new WeakSet()).add(range);
       progress.saved?.delete(range);
     }
-    return this.confirm(progress, holder, isAmong(saved)) || refused.length > 0;
+    return this.confirm(progress, replica, isAmong(saved)) || refused.length > 0;
   }
 
   /**
@@ -88,11 +88,11 @@ export class ReplicaTracker {
     return progress.hasReported && this.confirm(progress, port, ({ lastId }) => lastId < nextId);
   }
 
-  private confirm(progress: Progress, holder: string | number, isSaved: (range: MessageRange) => boolean): boolean {
+  private confirm(progress: Progress, replica: string | number, isSaved: (range: MessageRange) => boolean): boolean {
     const confirmed = [...this.ranges].filter(isSaved);
     for (const range of confirmed) {
       progress.discarded?.delete(range);
-      (progress.saved ??= new WeakMap()).set(range, { holder, at: this.parts.context.now });
+      (progress.saved ??= new WeakMap()).set(range, { replica, at: this.parts.context.now });
     }
     return confirmed.length > 0;
   }

@@ -18,7 +18,7 @@ export interface ReceivedRange extends IdRange {
 /** A neighbor's statement that it has saved some messages. */
 interface Confirmation {
   /** The name of a Peerster node, or the port of a course node. */
-  readonly holder: string | number;
+  readonly replica: string | number;
   readonly at: number;
 }
 

@@ -18,7 +18,7 @@ export class Cursor {
   askAt: number;
   /** Number of pauses since the last grant that was followed by progress. */
   pauses = 0;
-  /** Number of times that the rumor `peerNextId` has been reported as lost or as held. */
+  /** Number of times that the rumor `peerNextId` has been reported as lost or as deferred. */
   failures = 0;
   hasSent = false;
   /**

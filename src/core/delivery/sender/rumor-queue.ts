@@ -6,7 +6,7 @@
 // report is due.
 //
 // The neighbor cannot accept an epoch before the previous epoch of the same node (modes/epoch-order.ts). A node's epochs
-// therefore get their cursors oldest first, and only as many at a time as the neighbor can hold after a loss. An epoch
+// therefore get their cursors oldest first, and only as many at a time as the neighbor can defer after a loss. An epoch
 // never waits for a predecessor that is not queued.
 //
 // Invariant: `refresh` is called after every change to a cursor's IDs or grant.

@@ -30,7 +30,9 @@ const MAX_SPAN_IDS = MAX_CHECKPOINT_IDS / 4;
 const MAX_UNGRANTED_IDS = 4;
 /** Number of entries at the end of the log that are assumed to be in memory. */
 const RECENT_LOG_ENTRIES = 4_096;
-/** Number of times in a row that the neighbor's first missing rumor may be lost or held before the cursor pauses. */
+/**
+ * Number of times in a row that the neighbor's first missing rumor may be lost or deferred before the cursor pauses.
+ */
 const MAX_QUICK_RETRIES = 3;
 /** First pause of a cursor that was refused or makes no progress, in milliseconds. It doubles up to `ackTimeout`. */
 const MIN_PAUSE_MS = 25;
@@ -293,7 +295,7 @@ export class RumorSequence {
     const missingBytes = missing.reduce((sum, range) => sum + sizeOf(range), 0);
     cursor.spans.delete(span);
     if (bytes > missingBytes) congestion.onAcknowledged(bytes - missingBytes, sentAt);
-    // A neighbor that has received its next rumor is holding that rumor for an earlier epoch.
+    // A neighbor that has received its next rumor has deferred that rumor until it has an earlier epoch.
     if (span.from === nextId && missing[0]?.from !== nextId) cursor.failures++;
     if (missing.length === 0) rtt.hasSeenReordering ||= span.wasMissing === true;
     else if (this.window.confirmLoss(sentAt, askedAt)) {

@@ -10,7 +10,7 @@ import type { RumorStore } from '../../rumors/rumor-store.js';
  * A neighbor that has all rumors of an origin below `nextId`, including some that this node is missing. `at` is the
  * time at which the neighbor could have delivered the last of those rumors, in milliseconds.
  */
-export interface RumorHolder {
+export interface Announcer {
   readonly peer: Peer;
   readonly nextId: number;
   readonly at: number;
@@ -18,7 +18,7 @@ export interface RumorHolder {
 
 interface Missing {
   readonly origin: string;
-  holders: readonly RumorHolder[];
+  announcers: readonly Announcer[];
   /**
    * The peers that have already been asked for the missing rumors. The list is reset once every candidate has been
    * asked.
@@ -40,34 +40,34 @@ export class MissingRumors implements Timer {
     private readonly context: Context,
     private readonly rumors: RumorStore,
     private readonly delivery: { isSupplied(origin: string): boolean },
-    private readonly request: (origin: string, holder: RumorHolder) => void,
+    private readonly request: (origin: string, announcer: Announcer) => void,
   ) {}
 
   /**
    * Records that a neighbor has rumors that this node is missing. The rumors are requested unless they arrive within
-   * `timeout` milliseconds of `holder.at`.
+   * `timeout` milliseconds of `announcer.at`.
    */
-  add(origin: string, holder: RumorHolder, timeout: number): void {
-    const dueAt = Math.max(this.context.now, holder.at + timeout);
+  add(origin: string, announcer: Announcer, timeout: number): void {
+    const dueAt = Math.max(this.context.now, announcer.at + timeout);
     let missing = this.byOrigin.get(origin);
     if (missing === undefined) {
-      if (this.byOrigin.size >= MAX_MISSING_ORIGINS) return this.request(origin, holder);
-      this.byOrigin.set(origin, (missing = { origin, holders: [], asked: [], requests: 0, dueAt }));
+      if (this.byOrigin.size >= MAX_MISSING_ORIGINS) return this.request(origin, announcer);
+      this.byOrigin.set(origin, (missing = { origin, announcers: [], asked: [], requests: 0, dueAt }));
     }
-    const others = missing.holders.filter(({ peer }) => peer !== holder.peer);
-    if (others.length < MAX_HOLDERS) missing.holders = [...others, holder];
+    const others = missing.announcers.filter(({ peer }) => peer !== announcer.peer);
+    if (others.length < MAX_ANNOUNCERS) missing.announcers = [...others, announcer];
     if (missing.requests === 0 && dueAt < missing.dueAt) missing.dueAt = dueAt;
     this.context.timers.armBy(this, missing.dueAt);
   }
 
   /** Records that a rumor has arrived. Returns the neighbors that had advertised it as their latest rumor. */
-  remove(origin: string, id: number): readonly RumorHolder[] {
+  remove(origin: string, id: number): readonly Announcer[] {
     const missing = this.byOrigin.get(origin);
     if (missing === undefined) return [];
-    const { holders } = missing;
-    missing.holders = holders.filter(({ nextId }) => nextId > id + 1);
-    if (missing.holders.length === 0) this.byOrigin.delete(origin);
-    return holders.filter(({ nextId }) => nextId === id + 1);
+    const { announcers } = missing;
+    missing.announcers = announcers.filter(({ nextId }) => nextId > id + 1);
+    if (missing.announcers.length === 0) this.byOrigin.delete(origin);
+    return announcers.filter(({ nextId }) => nextId === id + 1);
   }
 
   removeOrigin(origin: string): void {
@@ -76,14 +76,14 @@ export class MissingRumors implements Timer {
 
   removePeer(peer: Peer): void {
     for (const missing of this.byOrigin.values())
-      missing.holders = missing.holders.filter((holder) => holder.peer !== peer);
+      missing.announcers = missing.announcers.filter((announcer) => announcer.peer !== peer);
   }
 
   fire(now: number): void {
     let next = Number.POSITIVE_INFINITY;
     for (const missing of this.byOrigin.values()) {
       if (missing.dueAt <= now) this.ask(missing, now);
-      if (missing.holders.length === 0 || missing.requests > MAX_RETRIES) this.byOrigin.delete(missing.origin);
+      if (missing.announcers.length === 0 || missing.requests > MAX_RETRIES) this.byOrigin.delete(missing.origin);
       else next = Math.min(next, missing.dueAt);
     }
     this.context.timers.arm(this, next);
@@ -91,17 +91,17 @@ export class MissingRumors implements Timer {
 
   private ask(missing: Missing, now: number): void {
     const nextId = this.rumors.nextIdOf(missing.origin);
-    missing.holders = missing.holders.filter((holder) => holder.nextId > nextId);
-    const [first] = missing.holders;
+    missing.announcers = missing.announcers.filter((announcer) => announcer.nextId > nextId);
+    const [first] = missing.announcers;
     if (first === undefined) return;
     missing.dueAt = now + RETRY_INTERVAL_MS;
     // The rumors are queued behind others in a stream that is making progress.
     if (this.delivery.isSupplied(missing.origin)) return;
-    const holder = missing.holders.find(({ peer }) => !missing.asked.includes(peer)) ?? first;
-    const { peer } = holder;
+    const announcer = missing.announcers.find(({ peer }) => !missing.asked.includes(peer)) ?? first;
+    const { peer } = announcer;
     missing.asked = missing.asked.includes(peer) ? [peer] : [...missing.asked, peer];
     missing.requests++;
-    this.request(missing.origin, holder);
+    this.request(missing.origin, announcer);
   }
 
   checkInvariants(): void {
@@ -121,7 +121,7 @@ const MAX_MISSING_ORIGINS = 4_096;
  * Maximum number of neighbors that are remembered as sources for one origin's missing rumors. This is far more than
  * will ever be asked.
  */
-const MAX_HOLDERS = 64;
+const MAX_ANNOUNCERS = 64;
 
 /**
  * Maximum number of times that a request for an origin's missing rumors is retried. After that, anti-entropy must
