@@ -146,7 +146,7 @@ The metrics and faults are defined as follows:
 - **The relay** is the server from which the watcher's server receives the messages. For JetStream, that is the leader,
   so its first two scenarios show the same runs. Its two freeze scenarios also share their runs. Five Peerster members are normally all neighbors.
   To force a relay, the relay scenario omits the link between the two clients' nodes, and kills the node that relayed the last message.
-- **The frozen servers** receive SIGSTOP, and include the leader or the seed. The seed is the Peerster node through
+- **The frozen servers** receive SIGSTOP, and include the leader or the seed node, the Peerster node through
   which the other nodes have joined.
 
 The clients' own servers never fail, so the results do not include a client's failover to another server, or the

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// The clients' own servers never fail. Server 0 is JetStream's leader and Peerster's seed.
+	// The clients' own servers never fail. Server 0 is JetStream's leader and Peerster's seed node.
 	publisherServer = 3
 	watcherServer   = 4
 

@@ -68,7 +68,7 @@ func startPeerster() cluster {
 	return c
 }
 
-// topologyFlags returns the flags that determine a node's neighbors. Five members that join through a seed are all
+// topologyFlags returns the flags that determine a node's neighbors. Five members that join through a seed node are all
 // neighbors, so none has to relay. The relay fault therefore uses fixed links, without the link between the clients'
 // servers. With -cold, the nodes have fixed links to each other and no membership protocol, which is the default.
 func (c *peersterCluster) topologyFlags(server int) []string {

@@ -25,8 +25,9 @@ import (
 //
 // The flags are passed to "peerster node", for example "--data=alice-data" for persistent storage, or "--join=ADDRESS",
 // "--cluster-key=FILE" and "--tag=KEY=VALUE" for a member of a cluster. StartNode does not wait until the node has reached
-// a seed. The flag "--course" selects the course mode. Relative paths are resolved against the working directory. The node
-// ignores environment variables that stand for flags, such as PEERSTER_PEERS, except PEERSTER_OUTPUT and PEERSTER_LOG_LEVEL.
+// a seed node. The flag "--course" selects the course mode. Relative paths are resolved against the working directory.
+// The node ignores environment variables that stand for flags, such as PEERSTER_PEERS, except PEERSTER_OUTPUT and
+// PEERSTER_LOG_LEVEL.
 //
 // By default, shared and downloaded files are in a temporary directory that [Node.Close] removes. With "--shared" or
 // "--downloads", the node requires a token, which the returned client sends.

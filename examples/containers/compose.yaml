@@ -1,6 +1,6 @@
-# An encrypted cluster of three nodes that join through the seeds alice and bob. Each node stores its log in a separate
-# volume. The nodes share a cluster key, which is generated in the `keys` volume on the first start, and one certificate
-# authority, which is stored in the `tls` volume. Run `make build`, then:
+# An encrypted cluster of three nodes that join through the seed nodes alice and bob. Each node stores its log in a
+# separate volume. The nodes share a cluster key, which is generated in the `keys` volume on the first start, and one
+# certificate authority, which is stored in the `tls` volume. Run `make build`, then:
 #
 #   docker compose --file examples/containers/compose.yaml up --build --detach
 #

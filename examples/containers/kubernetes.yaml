@@ -11,7 +11,7 @@ kind: Service
 metadata: { name: peerster }
 spec:
   clusterIP: None
-  # A pod is not ready until it has reached a seed, so the name must include the pods that are not ready yet.
+  # A pod is not ready until it has reached a seed node, so the name must include the pods that are not ready yet.
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: peerster, app.kubernetes.io/instance: peerster }
   ports:

@@ -12,7 +12,7 @@ warmUp: 15 s # The cluster forms during the warm-up.
 workload: { from: [n2, n3], every: 2 s, messages: 15 }
 
 timeline:
-  - { at: 2 s, crash: n1 } # The seed is needed only to join.
+  - { at: 2 s, crash: n1 } # The seed node is needed only to join.
   - { at: 10 s, pause: n7 }
   - { at: 20 s, resume: n7 }
   - { at: 28 s, remove: n8 } # A removed node leaves gracefully.

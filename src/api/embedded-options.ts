@@ -19,7 +19,7 @@ export interface EmbeddedNodeOptions
   /** Initial peers, as nodes or as `host:port`. Host names that do not resolve yet are retried. */
   readonly peers?: readonly NodeOrAddress[] | undefined;
   /**
-   * Seeds through which the node joins its cluster, as nodes or as `host:port`. The node keeps trying them in the
+   * Seed nodes through which the node joins its cluster, as nodes or as `host:port`. The node keeps trying them in the
    * background. To wait until it has joined, call {@link EmbeddedNode.join}.
    */
   readonly join?: readonly NodeOrAddress[] | undefined;

@@ -18,8 +18,8 @@ export interface ClusterOptions {
    */
   readonly cluster?: string | undefined;
   /**
-   * Addresses of the seeds through which the node joins its cluster, as `host:port`. A host name stands for all of its
-   * addresses and is resolved again periodically. The list may include the node itself.
+   * Addresses of the seed nodes through which the node joins its cluster, as `host:port`. A host name stands for all of
+   * its addresses and is resolved again periodically. The list may include the node itself.
    */
   readonly join?: readonly string[] | undefined;
   /**
@@ -54,8 +54,8 @@ export function resolveClusterOptions(
 ): { readonly mode: NodeMode; readonly membership: boolean } {
   const { course, join = [], tags = {} } = options;
   const name = findClusterName(options);
-  const hasSeeds = join.length > 0;
-  const membership = options.membership ?? (hasSeeds || (name !== undefined && !hasPeers));
+  const hasSeedNodes = join.length > 0;
+  const membership = options.membership ?? (hasSeedNodes || (name !== undefined && !hasPeers));
   if (course && (name !== undefined || membership))
     throw invalidSetting(
       '--course cannot be combined with --join, --membership, --cluster or --cluster-key, because course nodes cannot join a cluster; remove --course or those options',
@@ -63,7 +63,7 @@ export function resolveClusterOptions(
   if (course === false && name === undefined && courseFeature !== undefined)
     throw invalidSetting(`${courseFeature} requires the course mode; remove it or --course=false`);
   if (membership && name === undefined) throw invalidSetting(`--membership requires a cluster; add ${JOIN_ADVICE}`);
-  if (!membership && hasSeeds)
+  if (!membership && hasSeedNodes)
     throw invalidSetting('--join cannot be combined with --membership=false; use --peers for fixed neighbors');
   if (!membership && Object.keys(tags).length > 0)
     throw invalidSetting(

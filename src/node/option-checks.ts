@@ -15,7 +15,7 @@ import {
 import { suggestSpelling } from '../core/protocol/spelling.js';
 import { isClusterName, MAX_CLUSTER_NAME_BYTES } from '../wire/cluster-name.js';
 
-/** The cluster of a node that has seeds or a cluster key but no cluster name. */
+/** The cluster of a node that has seed nodes or a cluster key but no cluster name. */
 export const DEFAULT_CLUSTER = 'default';
 
 /** Returns `name` if it is a valid cluster name, and throws INVALID_SETTING otherwise. */

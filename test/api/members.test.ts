@@ -75,7 +75,7 @@ describe('membership RPCs', () => {
     });
   });
 
-  test('Join fails with TIMED_OUT if no seed responds, and with INVALID_STATE if the seed has no membership', async () => {
+  test('Join fails with TIMED_OUT if no seed node responds, and with INVALID_STATE if the seed node has no membership', async () => {
     const { client } = await startTestServer(await startMember('ann'));
     const join = async (options: Partial<UdpNodeOptions>, timeout?: { nanos: number }) =>
       callError(client.join({ addresses: [(await startMember('bob', options)).info.gossipAddress], timeout }));

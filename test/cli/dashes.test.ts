@@ -97,7 +97,7 @@ test('the help of "peerster course start" lists the course\'s spellings as alias
   expect((await run('course', 'start', '--help')).io.stdout).toMatch(/--node-addr <address>[^<]*alias:\s+--nodeaddr/);
 });
 
-test('a repeated --join adds seeds, as it does for a node', () => {
+test('a repeated --join adds seed nodes, as it does for a node', () => {
   const parser = new Parser();
   for (const option of clusterOptions()) parser.addOption(option);
   expect(parser.parse(['--join', 'n1,n2', '--join', 'n3'], { from: 'user' }).opts()['join']).toEqual([

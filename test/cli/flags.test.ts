@@ -455,7 +455,7 @@ describe('the cluster flags of peerster node', () => {
     ).toHaveLength(2);
   });
 
-  test('collects repeated seeds and tags from flags and variables', () => {
+  test('collects repeated seed nodes and tags from flags and variables', () => {
     const expected = { join: ['a:1', 'b:1', 'c:1'], tags: { roles: 'x,y', url: 'a=b' } };
     expect(parseNode('-join=a:1,b:1 -join=c:1 -tag=roles=x,y -tag=url=a=b')).toMatchObject(expected);
     expect(parseNode('', { PEERSTER_JOIN: 'a:1, b:1,c:1', PEERSTER_TAG: 'roles=x,y,url=a=b' })).toMatchObject(expected);

@@ -70,7 +70,7 @@ describe('membership commands', () => {
     expect(parseLines(await outputOf('members --node n2 --json --state alive'))).toHaveLength(3);
   });
 
-  test('members notes that the node has not reached a seed', async () => {
+  test('members notes that the node has not reached a seed node', async () => {
     await outputOf('network crash n1 n2');
     await outputOf('network restart n2');
     expect(await run('members --node n2')).toEqual([
@@ -123,7 +123,7 @@ describe('membership commands', () => {
     ]);
   });
 
-  test('join prints the seed that responded, and fails if no seed responds', async () => {
+  test('join prints the seed node that responded, and fails if no seed node responds', async () => {
     expect(await outputOf('join n3 --node n2')).toBe('joined through n3\n');
     await outputOf('network crash n1');
     await outputOf('network advance 20s');

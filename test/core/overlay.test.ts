@@ -24,11 +24,11 @@ const [a, b, c] = peers(3) as [Peer, Peer, Peer];
 const OWN_EPOCH = 'f'.repeat(16);
 const HELLO = handshake(HandshakeType.hello, MIN_STAMP, MIN_STAMP);
 
-function member(seeds: readonly string[] = [], options: NodeHarnessOptions = {}): NodeHarness {
+function member(seedAddresses: readonly string[] = [], options: NodeHarnessOptions = {}): NodeHarness {
   return new NodeHarness({
     mode: clusterMode('red'),
     epoch: OWN_EPOCH,
-    membership: { seeds, tags: {}, isSeed: false },
+    membership: { seedAddresses, tags: {}, isSeedNode: false },
     ...options,
   });
 }
@@ -109,7 +109,7 @@ describe('the link handshake', () => {
     expect([node.node.peers.isValidated(a), node.node.membership?.hasJoined]).toEqual([true, true]);
   });
 
-  test('links to the address that answers, and stops dialing the seed', () => {
+  test('links to the address that answers, and stops dialing the seed node', () => {
     const node = member(['1']).wait(0);
     answer(node, b, HandshakeType.accept);
     expect(node.node.neighbors).toEqual([b]);
@@ -136,14 +136,14 @@ describe('the link handshake', () => {
     expect(node.node.membership?.hasJoined).toBe(true);
   });
 
-  test('reports once that a seed does not run membership', () => {
-    const [node, seed] = [member(['1']).wait(0), member([], { membership: undefined })];
+  test('reports once that a seed node does not run membership', () => {
+    const [node, seedNode] = [member(['1']).wait(0), member([], { membership: undefined })];
     for (let round = 0; round < 3; round++)
-      node.receive(a, lastHandshake(seed.receive(b, lastHandshake(node)))).wait(6_000);
+      node.receive(a, lastHandshake(seedNode.receive(b, lastHandshake(node)))).wait(6_000);
     expect(node.takeEvents('join-refused')).toEqual([
       { kind: 'join-refused', reason: 'membership-disabled', address: '1' },
     ]);
-    expect(seed.node.neighbors).toEqual([]);
+    expect(seedNode.node.neighbors).toEqual([]);
   });
 
   test('is ignored in the course mode', () => {
@@ -212,25 +212,25 @@ describe('an address check', () => {
     expect(listObserved()).toEqual([]);
   });
 
-  test('that leads a node to publish its seed address makes the node a seed', () => {
+  test('that leads a node to publish its seed address makes the node a seed node', () => {
     const node = member(['1']).wait(1_000);
     node.run(({ membership }) => membership?.setAddress('1'));
     const { membership } = node.wait(10_000).node;
-    expect([membership?.hasJoined, membership?.overlay.selection.hasReachedAllSeeds]).toEqual([true, true]);
+    expect([membership?.hasJoined, membership?.overlay.selection.hasReachedAllSeedNodes]).toEqual([true, true]);
   });
 
-  test('of a seed does not count as joining if the responder publishes the address of this node', () => {
+  test('of a seed node does not count as joining if the responder publishes the address of this node', () => {
     const node = member(['1']).wait(0);
     const address = node.node.membership?.address as string;
-    node.run(({ membership }) => membership?.overlay.checkSeed('1', b, () => {}));
+    node.run(({ membership }) => membership?.overlay.checkSeedAddress('1', b, () => {}));
     answer(node.wait(0), b, HandshakeType.redirect, { ...identityOf(c), address, flags: addressCheck });
     expect(node.node.membership?.hasJoined).toBe(false);
   });
 
-  test('of a seed makes the node dial an unknown responder at its published address', () => {
+  test('of a seed node makes the node dial an unknown responder at its published address', () => {
     const node = member(['1']).wait(0);
     answer(node, a, HandshakeType.accept);
-    node.run(({ membership }) => membership?.overlay.checkSeed('1', b, () => {}));
+    node.run(({ membership }) => membership?.overlay.checkSeedAddress('1', b, () => {}));
     answer(node.wait(0), b, HandshakeType.redirect, { ...identityOf(c), flags: addressCheck });
     expect(dialedPorts(node.wait(0))).toEqual([c.port]);
   });
@@ -366,7 +366,7 @@ describe('a former neighbor', () => {
   });
 });
 
-describe('an unreachable seed', () => {
+describe('an unreachable seed node', () => {
   test('is dialed at least every 5 seconds, at a low rate', () => {
     const node = member(['9']).wait(60_000).clear();
     for (let round = 0; round < 5; round++) {

@@ -19,7 +19,7 @@ const programs = new TestProcesses();
 afterEach(() => programs.killAll());
 
 /** An address at which no node responds. */
-const SILENT_SEED = '127.0.0.1:9';
+const SILENT_ADDRESS = '127.0.0.1:9';
 
 function clientOf({ info }: { info: { uiAddress: string } }) {
   const connection = connect(info.uiAddress);
@@ -27,35 +27,35 @@ function clientOf({ info }: { info: { uiAddress: string } }) {
   return connection.node;
 }
 
-/** Starts a member with one message, which the member's suspended seed cannot acknowledge. */
+/** Starts a member with one message, which the member's suspended seed node cannot acknowledge. */
 async function startBlockedMember(...extraFlags: string[]) {
   const flags = ['-cluster=test', '-set=linkTimeout=60000ms', ...extraFlags];
-  const seed = await programs.node(...flags, '-name=seed', '-membership');
-  const member = await programs.node(...flags, '-name=member', `-join=${seed.info.gossipAddress}`);
+  const seedNode = await programs.node(...flags, '-name=seed', '-membership');
+  const member = await programs.node(...flags, '-name=member', `-join=${seedNode.info.gossipAddress}`);
   const client = clientOf(member);
   await expect.poll(async () => (await client.listMembers({})).members.length, { timeout: 10_000 }).toBe(2);
   const channel = createChannel(member.info.uiAddress);
   onTestFinished(() => channel.close());
   const healthClient = createClient(HealthDefinition, channel);
-  // The member needs its seed's version vector to become ready.
+  // The member needs its seed node's version vector to become ready.
   await expect.poll(() => healthClient.check({})).toEqual({ status: ServingStatus.SERVING });
-  seed.child.kill('SIGSTOP');
+  seedNode.child.kill('SIGSTOP');
   await client.sendMessage({ text: 'blocked' });
-  return { seed, member, client, healthClient };
+  return { seedNode, member, client, healthClient };
 }
 
 test('on SIGTERM, a node refuses messages, logs its progress and exits once a neighbor has its messages', async () => {
-  const { seed, member, client } = await startBlockedMember();
+  const { seedNode, member, client } = await startBlockedMember();
   member.child.kill('SIGTERM');
   await member.until(({ stderr }) => /handing over messages.*remaining=1/.test(stderr));
   await expect(client.sendMessage({ text: 'late' })).rejects.toThrow('UNAVAILABLE: the node is stopping');
   const io = new FakeIo();
   expect(await main(['send', 'late', '--address', member.info.uiAddress], io)).toBe(1);
   expect(io.stderr).toBe('peerster send: the node is stopping and accepts no more messages\n');
-  seed.child.kill('SIGCONT');
+  seedNode.child.kill('SIGCONT');
   expect(await member.exited).toBe(0);
   expect(member.stderr).not.toContain('stopped with');
-  expect((await clientOf(seed).listMessages({})).messages).toMatchObject([{ text: 'blocked' }]);
+  expect((await clientOf(seedNode).listMessages({})).messages).toMatchObject([{ text: 'blocked' }]);
 });
 
 test('a drain releases waiting publishers and health watchers, and the commands explain the refusal', async () => {
@@ -92,7 +92,7 @@ test('a second signal ends the handover, and the node reports the lost message w
 });
 
 test('Shutdown fails with DATA_LOSS if the node never reached its cluster', async () => {
-  const node = await programs.localNode('-cluster=test', `-join=${SILENT_SEED}`, '-set=drainTimeout=100ms');
+  const node = await programs.localNode('-cluster=test', `-join=${SILENT_ADDRESS}`, '-set=drainTimeout=100ms');
   const client = clientOf(node);
   await client.sendMessage({ text: 'hello' });
   await expect(client.shutdown({})).rejects.toThrow('DATA_LOSS: stopped with 1 message');
@@ -104,7 +104,7 @@ test('close fails for remaining messages in memory, and does not warn about rema
   const open = async (directories = {}): Promise<EmbeddedNode> => {
     const node = await EmbeddedNode.open({
       name: 'alice',
-      peers: [SILENT_SEED],
+      peers: [SILENT_ADDRESS],
       settings: { drainTimeout: 100 },
       directories,
       onDiagnostic: (level, message) => void (message.startsWith('stopped') && entries.push(`${level}: ${message}`)),
@@ -122,7 +122,7 @@ test('close fails for remaining messages in memory, and does not warn about rema
 test.each(['SIGTERM', 'SIGINT'] as const)(
   'on %s, a plain node whose peer is silent exits with status 1',
   async (signal) => {
-    const node = await programs.node(`-peers=${SILENT_SEED}`, '-set=drainTimeout=300ms');
+    const node = await programs.node(`-peers=${SILENT_ADDRESS}`, '-set=drainTimeout=300ms');
     await clientOf(node).sendMessage({ text: 'hello' });
     expect(await node.stop(signal)).toBe(1);
     expect(node.stderr).toContain('stopped with 1 message');
@@ -141,20 +141,20 @@ test('a healthy pair stops without a warning, and a lone node warns about its me
 });
 
 test('a node in simple mode stops without a handover', async () => {
-  const node = await programs.localNode('-simple', `-peers=${SILENT_SEED}`);
+  const node = await programs.localNode('-simple', `-peers=${SILENT_ADDRESS}`);
   await clientOf(node).sendMessage({ text: 'hello' });
   expect(await node.stop()).toBe(0);
   expect(node.stderr).not.toMatch(/handing over|stopped with/);
 });
 
 test('the TypeScript client reports a failed handover', async () => {
-  await using node = await startNode({ peers: [SILENT_SEED], flags: ['--set=drainTimeout=100ms'] });
+  await using node = await startNode({ peers: [SILENT_ADDRESS], flags: ['--set=drainTimeout=100ms'] });
   await node.send('hello');
   await expect(node.shutdown()).rejects.toMatchObject({ reason: 'HANDOVER_FAILED' });
 });
 
 test('closing a fixture does not drain', async () => {
-  const node = await startNode({ cluster: 'test', join: [SILENT_SEED] });
+  const node = await startNode({ cluster: 'test', join: [SILENT_ADDRESS] });
   await node.send('hello');
   await node.close();
   expect(node.program.output.join('\n')).not.toMatch(/handing over|stopped with/);

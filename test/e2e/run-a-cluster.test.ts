@@ -21,9 +21,9 @@ test('members join with a key, reload it, refuse a duplicate name, fail and leav
   const [clusterKey, wrongKey] = [join(directory, 'cluster.key'), join(directory, 'wrong.key')];
   for (const path of [clusterKey, wrongKey]) createClusterKeyFile(path);
   const log: string[] = [];
-  const seed = await startUdpNode('seed', { clusterKey, settings, onDiagnostic: (_, line) => log.push(line) });
-  const find = (name: string) => seed.query(({ membership }) => membership?.find(name));
-  const flags = [`-join=${seed.info.gossipAddress}`, ...SET_FLAGS, '-log-level=info'];
+  const seedNode = await startUdpNode('seed', { clusterKey, settings, onDiagnostic: (_, line) => log.push(line) });
+  const find = (name: string) => seedNode.query(({ membership }) => membership?.find(name));
+  const flags = [`-join=${seedNode.info.gossipAddress}`, ...SET_FLAGS, '-log-level=info'];
   const start = (name: string, key: string) =>
     programs.node(`-name=${name}`, `-cluster-key=${key}`, `-tag=role=${name}`, ...flags);
 
@@ -53,27 +53,31 @@ test('members join with a key, reload it, refuse a duplicate name, fail and leav
   await expect.poll(() => [find('ann')?.state, find('bob')?.state], POLL).toEqual(['left', 'failed']);
 });
 
-test('a node whose seeds do not resolve is not ready until Join reaches a member', { timeout: 30_000 }, async () => {
-  const [seed, plain, node] = await Promise.all([
+test('a node whose seed nodes do not resolve is not ready until Join reaches a member', {
+  timeout: 30_000,
+}, async () => {
+  const [seedNode, plain, node] = await Promise.all([
     startUdpNode('seed', { cluster: 'default' }),
     startUdpNode('plain', { cluster: 'default', membership: false }),
     startUdpNode('node', { join: ['seeds.invalid:5000'] }),
   ]);
-  expect(seed.query(findReadinessProblem)).toBeUndefined();
+  expect(seedNode.query(findReadinessProblem)).toBeUndefined();
   expect(node.query(findReadinessProblem)).toContain('has not reached a seed');
   await expect(node.join(['127.0.0.1:9'], { timeout: 50 })).rejects.toMatchObject({ code: 'TIMED_OUT' });
   await expect(node.join([plain.info.gossipAddress])).rejects.toThrow('runs without membership');
-  expect(await node.join([seed.info.gossipAddress])).toEqual([seed.info.gossipAddress]);
+  expect(await node.join([seedNode.info.gossipAddress])).toEqual([seedNode.info.gossipAddress]);
   await expect.poll(() => node.query(findReadinessProblem), POLL).toBeUndefined();
 });
 
-test('a node with a data directory rejoins at a new address after its seed is gone', { timeout: 30_000 }, async () => {
-  const seed = await startUdpNode('seed', { cluster: 'default' });
-  const options = { join: [seed.info.gossipAddress], directories: { data: newDirectory() } };
+test('a node with a data directory rejoins at a new address after its seed node is gone', {
+  timeout: 30_000,
+}, async () => {
+  const seedNode = await startUdpNode('seed', { cluster: 'default' });
+  const options = { join: [seedNode.info.gossipAddress], directories: { data: newDirectory() } };
   const [ann, bob] = [await startUdpNode('ann', options), await startUdpNode('bob', { join: options.join })];
   await expect.poll(() => ann.query(({ membership }) => membership?.count('alive')), POLL).toBe(3);
   await ann.leave();
-  await Promise.all([ann.closed, close(seed)]);
+  await Promise.all([ann.closed, close(seedNode)]);
 
   const restarted = await startUdpNode('ann', options);
   await expect

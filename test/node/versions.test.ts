@@ -73,11 +73,16 @@ describe('cluster protocol versions', () => {
     expect(listMismatches()).toHaveLength(1);
   });
 
-  test.for([false, true])('a join fails with both versions if the seed sends a notice (key: %s)', async (hasKey) => {
-    const { node, socket, address, send } = await start(hasKey);
-    socket.on('message', (hello) => send(hasKey ? withMac(header(0x10), hello.subarray(6, 30)) : envelope(2)));
-    await expect(node.join([address])).rejects.toThrow(`cannot join through ${address} because that node ${MISMATCH}`);
-  });
+  test.for([false, true])(
+    'a join fails with both versions if the seed node sends a notice (key: %s)',
+    async (hasKey) => {
+      const { node, socket, address, send } = await start(hasKey);
+      socket.on('message', (hello) => send(hasKey ? withMac(header(0x10), hello.subarray(6, 30)) : envelope(2)));
+      await expect(node.join([address])).rejects.toThrow(
+        `cannot join through ${address} because that node ${MISMATCH}`,
+      );
+    },
+  );
 
   test('a node with a key ignores forged and replayed claims of another version', async () => {
     const { node, socket, address, send, listMismatches } = await start(true);

@@ -38,7 +38,7 @@ class TestNetwork {
       links: linksBetween(names.length, links.flat()),
       behavior: this.faults,
       auditor,
-      ...(mode.kind === 'cluster' && { encrypted, membership: { seeds: [] } }),
+      ...(mode.kind === 'cluster' && { encrypted, membership: { seedNodes: [] } }),
     });
     this.engine.observe({
       wants: (kind) => kind === 'private' || kind === 'dropped' || kind === 'route-repair',

@@ -71,7 +71,7 @@ describe('a node that restarts without a disk', () => {
     ['default options', {}],
     ['rumor mongering', { strategy: BUILT_IN_STRATEGIES.mongering }],
     ['route rumors', { settings: { ...DEFAULT_SETTINGS, routeRumorInterval: 500 } }],
-    ['self-organization', { mode: clusterMode('red'), membership: { seeds: ['b'] }, links: linksBetween(4, []) }],
+    ['self-organization', { mode: clusterMode('red'), membership: { seedNodes: ['b'] }, links: linksBetween(4, []) }],
   ])('keeps its messages in order at every node, with %s', async (_, options) => {
     const { restart, send, run, listLogs } = openRing(options);
     await run(3_000);

@@ -56,7 +56,7 @@ describe('a node that was paused', () => {
   test('does not measure the pause with the keepalives that have arrived meanwhile', async () => {
     const { network, run, pauseFor } = openPair({
       mode: clusterMode('red'),
-      membership: { seeds: ['a'] },
+      membership: { seedNodes: ['a'] },
       settings: { ...DEFAULT_SETTINGS, linkTimeout: 20_000 },
     });
     await pauseFor(0, 10_000);

@@ -47,12 +47,12 @@ function drawScenario(kind: (typeof KINDS)[number], seed: number) {
   const isLogSmall = random.chance(0.25) && !kind.endsWith('course');
   const seedNodes: readonly number[] = drawFrom(random, [[0], [0], [0, 1], indexes]);
   const delays = indexes.map(() => commonDelay ?? drawFrom(random, DELAYS_MS));
-  // A member measures only its neighbors, so it may not wait long enough for a seed that is much farther away.
+  // A member measures only its neighbors, so it may not wait long enough for a seed node that is much farther away.
   if (kind.startsWith('--join')) for (const index of seedNodes) delays[index] = Math.min(...delays);
   return {
     kind,
     peers: indexes.map((index) => [...new Set(arcs.flatMap(([from, to]) => (from === index ? [to] : [])))]),
-    seeds: seedNodes,
+    seedNodes,
     /** The delay of a link is that of its slower end. */
     delays,
     strategy: drawFrom(random, [undefined, undefined, 'tree', 'mongering'] as const),
@@ -74,8 +74,8 @@ function restartInTurn(scenario: ReturnType<typeof drawScenario>, seed: number):
   const mode = hasCluster ? clusterMode('test') : kind.endsWith('course') ? COURSE_MODE : PLAIN_MODE;
   const network = new MemoryNetwork(seed, { delay: { min: 0, max: 0 } }, mode);
   network.rules.add((from, to) => Math.max(delays[from] as number, delays[to] as number));
-  const joinsSeeds = kind.startsWith('--join');
-  const seedsOf = (index: number) => (joinsSeeds ? scenario.seeds.filter((other) => other !== index) : []);
+  const joinsSeedNodes = kind.startsWith('--join');
+  const seedNodesOf = (index: number) => (joinsSeedNodes ? scenario.seedNodes.filter((other) => other !== index) : []);
   let startCount = 0;
   const start = (index: number): MemoryNode =>
     network.spawn({
@@ -83,14 +83,14 @@ function restartInTurn(scenario: ReturnType<typeof drawScenario>, seed: number):
       index,
       start: startCount++,
       settings: isLogSmall ? { maxLogEntries: SMALL_LOG_ENTRIES } : {},
-      peers: joinsSeeds ? [] : (peers[index] ?? []),
+      peers: joinsSeedNodes ? [] : (peers[index] ?? []),
       ...(strategy && { strategy: BUILT_IN_STRATEGIES[strategy] }),
       ...(kind.endsWith('key') && { encryption: { keys: [new Uint8Array(32)], crypto: NODE_CIPHER_SUITE } }),
       ...(/join|membership/.test(kind) && {
         membership: {
-          seeds: seedsOf(index).map(String),
+          seedAddresses: seedNodesOf(index).map(String),
           tags: {},
-          isSeed: !joinsSeeds || scenario.seeds.includes(index),
+          isSeedNode: !joinsSeedNodes || scenario.seedNodes.includes(index),
         },
       }),
     });

@@ -28,7 +28,7 @@ describe('network file draft', () => {
 
   test('the cluster template joins through one seed and has no warm-up', () => {
     const text = TEMPLATES['Self-organizing cluster'];
-    expect(parse({ ...DEFAULT_DRAFT, text })).toMatchObject({ membership: { seeds: ['n1'] }, warmUp: 0 });
+    expect(parse({ ...DEFAULT_DRAFT, text })).toMatchObject({ membership: { seedNodes: ['n1'] }, warmUp: 0 });
   });
 
   test('addFiles accepts files in any order and makes them available at the paths that the network file refers to', () => {

@@ -547,7 +547,7 @@ describe('an encrypted cluster', () => {
         index,
         strategy,
         encryption,
-        membership: { seeds: index === 0 ? [] : ['0'], tags: {}, isSeed: index === 0 },
+        membership: { seedAddresses: index === 0 ? [] : ['0'], tags: {}, isSeedNode: index === 0 },
       }),
     );
     return { network, nodes, first: nodes[0] as MemoryNode };

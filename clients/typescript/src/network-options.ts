@@ -103,7 +103,7 @@ export interface NetworkOptions {
   readonly course?: boolean;
   /** Name of the cluster that all nodes belong to (docs/concepts/clusters.md). */
   readonly cluster?: string;
-  /** Seeds of a self-organizing cluster, for example `['n1']`. */
+  /** Seed nodes of a self-organizing cluster, for example `['n1']`. */
   readonly join?: string | readonly string[];
   /** Whether the nodes keep member lists and detect failures over the links of `topology`. */
   readonly membership?: boolean;

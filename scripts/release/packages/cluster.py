@@ -10,8 +10,8 @@ command = Path(sysconfig.get_path("scripts"), "peerster")
 subprocess.run([command, "cluster-key", "create", "cluster.key"], check=True)
 
 
-def start(name: str, *seeds: Node) -> Node:
-    return Node.start(name=name, data=name, cluster_key="cluster.key", join=seeds)
+def start(name: str, *seed_nodes: Node) -> Node:
+    return Node.start(name=name, data=name, cluster_key="cluster.key", join=seed_nodes)
 
 
 with start("alice") as alice, start("bob", alice) as bob:

@@ -101,7 +101,7 @@ const CHECKS = {
     const pid = await inspect(ALICE, '{{.State.Pid}}');
     process.kill(Number(pid), 'SIGKILL');
     while ([pid, '0'].includes(await inspect(ALICE, '{{.State.Pid}}'))) await sleep(100);
-    // A member that is one of several seeds serves calls while it is alone, but does not become ready.
+    // A member that is one of several seed nodes serves calls while it is alone, but does not become ready.
     await awaitSuccess(ALICE, ['exec', ALICE.container, 'peerster', 'status'], 'serve calls');
     assert.equal((await fetch(`${ALICE.metrics}/readyz`)).status, 503);
     assert.match(await peerster(ALICE, 'messages'), /hello/);

@@ -1,4 +1,4 @@
-# A self-organizing cluster without volumes. Its only seed is the first pod that a rolling update replaces.
+# A self-organizing cluster without volumes. Its only seed node is the first pod that a rolling update replaces.
 name: lab
 nodes: 5
 join: [n5]

@@ -95,14 +95,20 @@ class Member {
 }
 
 export class PeersterMember extends Member {
-  constructor(index, host, { key, seed, flags }) {
+  constructor(index, host, { key, seedAddress, flags }) {
     super(index, host);
     this.keyFile = `/run/${this.name}.key`;
     this.installKeys([key]);
     this.client = Node.connect(`127.0.0.1:${this.apiPort}`);
     const command = [process.execPath, fileURLToPath(new URL('peerster.cjs', DIST)), 'node', `--name=${this.name}`];
     command.push(`--gossip-addr=${this.address}`, `--ui-port=${this.apiPort}`, `--cluster-key=${this.keyFile}`);
-    command.push(`--join=${seed ?? this.address}`, '--output=none', '--log-level=info', '--log-format=json', ...flags);
+    command.push(
+      `--join=${seedAddress ?? this.address}`,
+      '--output=none',
+      '--log-level=info',
+      '--log-format=json',
+      ...flags,
+    );
     this.process = this.spawn(command, (line) => {
       const { message, member } = line.startsWith('{') ? JSON.parse(line) : { message: line, member: undefined };
       if (member !== undefined && message.startsWith('member ')) this.record(member, message.split(' ')[1]);
@@ -133,11 +139,11 @@ export class PeersterMember extends Member {
 }
 
 class SerfMember extends Member {
-  constructor(index, host, { key, seed, flags }) {
+  constructor(index, host, { key, seedAddress, flags }) {
     super(index, host);
     this.rpcFlag = `-rpc-addr=127.0.0.1:${this.apiPort}`;
     const command = ['serf', 'agent', `-node=${this.name}`, `-bind=${this.address}`, this.rpcFlag, `-encrypt=${key}`];
-    this.process = this.spawn([...command, ...(seed ? [`-join=${seed}`] : []), ...flags], (line) => {
+    this.process = this.spawn([...command, ...(seedAddress ? [`-join=${seedAddress}`] : []), ...flags], (line) => {
       const [, change, name] = /serf: EventMember(Join|Failed|Leave): (\S+)/.exec(line) ?? [];
       if (name !== undefined) this.record(name, { Join: 'joined', Failed: 'failed', Leave: 'left' }[change]);
       const [, text] = /Received event: user-event: (\S+)/.exec(line) ?? [];
@@ -159,14 +165,15 @@ class SerfMember extends Member {
  *
  * @param {System} system
  * @param {Host[]} hosts
- * @param {{ key?: string, seedOf?: (index: number) => number }} [options] By default, the first member is the only seed.
+ * @param {{ key?: string, seedNodeOf?: (index: number) => number }} [options] By default, the first member is the only
+ * seed node.
  */
-export async function startMembers({ program, flags }, hosts, { key = createKey(), seedOf = () => 0 } = {}) {
+export async function startMembers({ program, flags }, hosts, { key = createKey(), seedNodeOf = () => 0 } = {}) {
   const MemberClass = program === 'serf' ? SerfMember : PeersterMember;
   /** @type {(SerfMember | PeersterMember)[]} */
   const members = [];
   for (const [index, host] of hosts.entries()) {
-    const member = new MemberClass(index, host, { key, seed: members[seedOf(index)]?.address, flags });
+    const member = new MemberClass(index, host, { key, seedAddress: members[seedNodeOf(index)]?.address, flags });
     members.push(member);
     await member.started;
   }

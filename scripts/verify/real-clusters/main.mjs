@@ -18,7 +18,8 @@ const REQUIREMENTS = {
   failure: {
     ...ALL_DELIVERED,
     ...NO_FALSE_FAILURE,
-    'every member reports the killed seed within 5 s': ({ detectionSeconds }) => (detectionSeconds ?? Infinity) <= 5,
+    'every member reports the killed seed node within 5 s': ({ detectionSeconds }) =>
+      (detectionSeconds ?? Infinity) <= 5,
     'every member reports a graceful leave within 1 s': ({ leaveSeconds }) => (leaveSeconds ?? Infinity) <= 1,
   },
   rotation: { ...ALL_DELIVERED, ...NO_FALSE_FAILURE },

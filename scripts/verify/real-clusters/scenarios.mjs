@@ -34,21 +34,23 @@ const DATAGRAM_OVERHEAD = 1.05;
 const JITTER_MS = { min: 50, max: 300 };
 
 const SCENARIOS = {
-  /** Kills the only seed while every other member publishes a message, and then stops another member gracefully. */
+  /**
+   * Kills the only seed node while every other member publishes a message, and then stops another member gracefully.
+   */
   async failure(system) {
-    const [seed, ...members] = await startCluster(system, LOOPBACK_HOSTS);
+    const [seedNode, ...members] = await startCluster(system, LOOPBACK_HOSTS);
     await Promise.all(members.map((member) => member.subscribe()));
     // The random part keeps the failure from always falling on the same phase of the members' timers.
     await sleep(SETTLE_MS + Math.random() * 2_000);
     const [detectionSeconds] = await Promise.all([
-      timeReports(seed, 'SIGKILL', 'failed', members),
+      timeReports(seedNode, 'SIGKILL', 'failed', members),
       ...members.map((member) => member.publish(`${member.name}-0`)),
     ]);
     const deliveries = await countDeliveries(members, members.length);
     const [leaver, ...rest] = members;
     // Serf leaves gracefully only on SIGINT by default. Peerster treats SIGINT and SIGTERM alike.
     const leaveSeconds = await timeReports(leaver, 'SIGINT', 'left', rest);
-    return { ...deliveries, detectionSeconds, leaveSeconds, falseFailures: countFailures(members, seed) };
+    return { ...deliveries, detectionSeconds, leaveSeconds, falseFailures: countFailures(members, seedNode) };
   },
 
   /** Measures the traffic and memory per member of an idle cluster in which every member has published. */
@@ -91,11 +93,15 @@ const SCENARIOS = {
   async joiner(system) {
     useDefaultSocketBuffers();
     const key = createKey();
-    const [seed] = await startMembers(system, LOOPBACK_HOSTS.slice(0, 1), { key });
+    const [seedNode] = await startMembers(system, LOOPBACK_HOSTS.slice(0, 1), { key });
     const transfer = { count: 40_000, messageBytes: 100, megabitsPerSecond: 10 };
-    await publishAll(seed, transfer);
+    await publishAll(seedNode, transfer);
     return measureTransfer(transfer, async () => {
-      const joiner = new PeersterMember(1, LOOPBACK_HOSTS[1], { key, seed: seed.address, flags: system.flags });
+      const joiner = new PeersterMember(1, LOOPBACK_HOSTS[1], {
+        key,
+        seedAddress: seedNode.address,
+        flags: system.flags,
+      });
       await joiner.started;
       return joiner;
     });
@@ -120,7 +126,7 @@ const SCENARIOS = {
   /** Counts the failure reports among healthy hosts that each reach only the previous and the next host. */
   async chain(system) {
     // Serf does not always complete its member lists in a chain, so the scenario does not wait for them.
-    const members = await startMembers(system, createChain(), { seedOf: (index) => index - 1 });
+    const members = await startMembers(system, createChain(), { seedNodeOf: (index) => index - 1 });
     await sleep(CHAIN_MS);
     return { falseFailures: countFailures(members), unknownMembers: countUnknownMembers(members) };
   },

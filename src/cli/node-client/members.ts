@@ -139,9 +139,9 @@ export const joinCommand = commanderCommand((io) =>
       'maximum time to wait for a response (default: 10s or three failure detection times, whichever is longer)',
       parseTimeLimit,
     )
-    .action(async (seeds: string[], flags: NodeClientFlags & { readonly timeout?: number }) => {
+    .action(async (seedAddresses: string[], flags: NodeClientFlags & { readonly timeout?: number }) => {
       const options = flags.timeout === undefined ? {} : { timeout: flags.timeout * 1_000 };
-      const reached = await withNodeConnection(flags, (node) => node.join(seeds, options));
+      const reached = await withNodeConnection(flags, (node) => node.join(seedAddresses, options));
       if (flags.json) io.out(formatJsonMessage(JoinResponse, { reachedAddresses: [...reached] }));
       else if (reached.length === 0) io.out('nothing to join: all addresses belong to this node\n');
       else io.out(`joined through ${escapeName(reached.join(', '))}\n`);

@@ -61,7 +61,7 @@ const OPTION_GROUPS = {
   'Cluster options:': [
     new Option(
       '--join <host:port,…>',
-      'join a cluster through these seeds and choose neighbors automatically; can be repeated; a host name stands for all of its addresses, which may include this node (see docs/guides/run-a-cluster.md)',
+      'join a cluster through these seed nodes and choose neighbors automatically; can be repeated; a host name stands for all of its addresses, which may include this node (see docs/guides/run-a-cluster.md)',
     ).argParser(collectValues),
     new Option(
       '--cluster-key <file>',
@@ -192,7 +192,7 @@ const OPTION_GROUPS = {
     new Option('-v', 'print "Gossiper running" when the node is ready'),
     new Option(
       '--ready',
-      'print a JSON line with the bound addresses when the node accepts calls, without waiting for a seed',
+      'print a JSON line with the bound addresses when the node accepts calls, without waiting for a seed node',
     ),
   ],
   'Testing options:': [

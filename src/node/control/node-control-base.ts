@@ -17,8 +17,8 @@ import type { JoinOptions, NodeClock } from './node-control.js';
 const MIN_JOIN_TIMEOUT_MS = 10_000;
 /** Maximum number of addresses in one `join` call, each of which can cost a DNS lookup. */
 export const MAX_JOIN_ADDRESSES = 64;
-/** Maximum number of seeds that an error message lists. */
-const MAX_LISTED_SEEDS = 5;
+/** Maximum number of seed addresses that an error message lists. */
+const MAX_LISTED_SEED_ADDRESSES = 5;
 /** Maximum wait for a departure to be acknowledged. The protocol gives up sooner, unless the node is paused meanwhile. */
 const MAX_LEAVE_MS = 2_000;
 
@@ -50,7 +50,7 @@ export abstract class NodeControlBase {
   abstract resolve(address: string): Promise<Peer>;
 
   /** Returns the member addresses that a seed address stands for, without this node's own. Throws INVALID_ADDRESS. */
-  protected abstract resolveSeed(address: string): Promise<readonly string[]>;
+  protected abstract resolveSeedAddress(address: string): Promise<readonly string[]>;
 
   abstract close(): void;
 
@@ -101,13 +101,13 @@ export abstract class NodeControlBase {
     if (addresses.length === 0 || addresses.length > MAX_JOIN_ADDRESSES)
       throw invalidRequest(`invalid number of seed addresses ${addresses.length}: must be 1 to ${MAX_JOIN_ADDRESSES}`);
     const unresolved = new Set(addresses);
-    const seeds = new Set<string>();
+    const seedAddresses = new Set<string>();
     const refused = new Set<string>();
-    /** The latest refusal, or else the first failed lookup. It fails the call only if no other seed remains. */
+    /** The latest refusal, or else the first failed lookup. It fails the call only if no other seed node remains. */
     let failure: Error | undefined;
     const nameConflict = new AbortController();
     const refuse = (address: string, error: PeersterError): void => {
-      if (!seeds.has(address)) return;
+      if (!seedAddresses.has(address)) return;
       refused.add(address);
       failure = error;
     };
@@ -124,12 +124,13 @@ export abstract class NodeControlBase {
       if (event.reason === 'name-in-use') nameConflict.abort(joinRefusedError(name, event));
       else refuse(event.address, joinRefusedError(name, event));
     });
-    // Each address is dialed as soon as it resolves, so a silent DNS server delays neither the other seeds nor the timeout.
+    // Each address is dialed as soon as it resolves, so a silent DNS server delays neither the other seed nodes nor the
+    // timeout.
     const dial = async (address: string): Promise<void> => {
       try {
-        const found = await this.resolveSeed(address);
+        const found = await this.resolveSeedAddress(address);
         if (found.length > 0) this.command(() => membership.join(found));
-        for (const seed of found) seeds.add(seed);
+        for (const seedAddress of found) seedAddresses.add(seedAddress);
       } catch (error) {
         failure ??= error as Error;
       }
@@ -137,13 +138,14 @@ export abstract class NodeControlBase {
       this.settleWaiters();
     };
     for (const address of unresolved) void dial(address);
-    const listReached = (): string[] => [...seeds].filter((seed) => membership.hasReached(seed));
-    const isOver = (): boolean => listReached().length > 0 || (unresolved.size === 0 && refused.size === seeds.size);
-    // A seed that still lists this node's previous epoch as alive needs one detection time to accept the new epoch.
+    const listReached = (): string[] => [...seedAddresses].filter((seedAddress) => membership.hasReached(seedAddress));
+    const isOver = (): boolean =>
+      listReached().length > 0 || (unresolved.size === 0 && refused.size === seedAddresses.size);
+    // A seed node that still lists this node's previous epoch as alive needs one detection time to accept the new epoch.
     const ms = timeout ?? Math.max(MIN_JOIN_TIMEOUT_MS, 3 * (settings.linkTimeout + settings.failureDelay));
     const ended = AbortSignal.any(signal === undefined ? [nameConflict.signal] : [nameConflict.signal, signal]);
     if (!(await this.untilOrTimeout(isOver, ms, ended).finally(stopListening)))
-      throw joinTimeoutError(ms, [...seeds], [...unresolved]);
+      throw joinTimeoutError(ms, [...seedAddresses], [...unresolved]);
     const reached = listReached();
     if (reached.length === 0 && failure !== undefined) throw failure;
     return reached;
@@ -278,9 +280,9 @@ export abstract class NodeControlBase {
   }
 }
 
-function joinTimeoutError(ms: number, seeds: readonly string[], unresolved: readonly string[]): PeersterError {
-  const tried = [...seeds, ...unresolved];
-  const listed = `${tried.slice(0, MAX_LISTED_SEEDS).join(', ')}${tried.length > MAX_LISTED_SEEDS ? ', …' : ''}`;
+function joinTimeoutError(ms: number, seedAddresses: readonly string[], unresolved: readonly string[]): PeersterError {
+  const tried = [...seedAddresses, ...unresolved];
+  const listed = `${tried.slice(0, MAX_LISTED_SEED_ADDRESSES).join(', ')}${tried.length > MAX_LISTED_SEED_ADDRESSES ? ', …' : ''}`;
   const advice =
     unresolved.length > 0
       ? `the lookup of ${unresolved[0]} has not finished, so check the DNS server`

@@ -14,7 +14,7 @@ export function findReadinessProblem({ isDraining, isSettled, startupWait, log }
   switch (startupWait?.kind) {
     case undefined:
       return undefined;
-    case 'seed':
+    case 'seedNode':
       return 'the node has not reached a seed other than itself yet';
     case 'relink':
       return 'the node has lost its links to the other members and is reconnecting';

@@ -3,8 +3,8 @@
 //
 // The address that a member publishes has two sources, and the later change wins:
 //
-// - The machine. The choice at startup is repeated when the interfaces change or the node gets its first remote seed or
-//   peer, and a host name in --advertise is resolved again.
+// - The machine. The choice at startup is repeated when the interfaces change or the node gets its first remote seed
+//   node or peer, and a host name in --advertise is resolved again.
 // - The neighbors. They report the source address that they observe if the published address does not work
 //   (core/membership/address-checks.ts).
 //
@@ -25,7 +25,7 @@ import {
   resolveAdvertisedAddress,
   resolveHosts,
 } from './addresses/hosts.js';
-import type { AddressEnvironment } from './seed-checker.js';
+import type { AddressEnvironment } from './seed-node-checker.js';
 
 const CHECK_INTERVAL_MS = 1_000;
 /** Interval between lookups of a host name in --advertise, in milliseconds. */
@@ -45,7 +45,7 @@ const ADVICE = 'set --advertise to the address at which other machines reach thi
 interface LocalAddressOptions extends Pick<AddressEnvironment, 'bound' | 'control' | 'report'> {
   /** The value of --advertise, if any. */
   readonly configured?: Address | undefined;
-  /** Returns the seeds and configured peers. The first remote one that has a route selects the interface. */
+  /** Returns the seed nodes and configured peers. The first remote one that has a route selects the interface. */
   readonly listPeers: () => readonly UdpPeer[];
   /** Called with the node's new address. */
   readonly onChange: (address: string) => void;
@@ -53,7 +53,7 @@ interface LocalAddressOptions extends Pick<AddressEnvironment, 'bound' | 'contro
 
 interface AddressMonitorOptions extends LocalAddressOptions, Pick<AddressEnvironment, 'step'> {
   /** The seed addresses at which other members have answered. */
-  readonly sharedSeeds: ReadonlySet<string>;
+  readonly sharedSeedAddresses: ReadonlySet<string>;
 }
 
 /** Monitors the published address of a member until the node closes. */
@@ -104,7 +104,7 @@ class LocalAddress {
     private readonly options: LocalAddressOptions,
     /**
      * Whether every change of the remote peers repeats the choice. This is false for a member, because each DNS response
-     * can reorder or replace its seeds, which would make its published address flap.
+     * can reorder or replace its seed nodes, which would make its published address flap.
      */
     private readonly followsPeers = false,
   ) {
@@ -181,7 +181,7 @@ class AddressMonitor {
   }
 
   private followNeighbors(): void {
-    const { bound, configured, sharedSeeds, report } = this.options;
+    const { bound, configured, sharedSeedAddresses, report } = this.options;
     const { address, overlay } = this.membership;
     const reports = overlay.addressChecks.listReports();
     const [first] = reports.observed;
@@ -190,7 +190,7 @@ class AddressMonitor {
     const mayReplace = configured === undefined || isLoopback(this.local.current.host);
     const chosen = mayReplace ? chooseObservedAddress(reports, published, bound) : undefined;
     const problem = `neighbors cannot reach this node at its published address ${address}`;
-    if (chosen !== undefined && !sharedSeeds.has(chosen) && this.membership.listNamesAt(chosen).length === 0) {
+    if (chosen !== undefined && !sharedSeedAddresses.has(chosen) && this.membership.listNamesAt(chosen).length === 0) {
       report('warn', `${problem}; publishing ${chosen} instead, where they see it; to avoid this, ${ADVICE}`);
       this.publish(chosen);
     } else if (

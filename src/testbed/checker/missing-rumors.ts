@@ -117,7 +117,8 @@ export type DeliveryObstacle =
   | { readonly kind: 'node-down' | 'node-paused' | 'no-replica' }
   /**
    * `unavailableNodes` lists the down or paused nodes that border the unreachable part of the network. If `isJoining` is
-   * set, the node has yet to find neighbors in a self-organizing cluster, and the list has the seeds that are not up.
+   * set, the node has yet to find neighbors in a self-organizing cluster, and the list has the seed nodes that are not
+   * up.
    */
   | { readonly kind: 'no-path'; readonly unavailableNodes: readonly number[]; readonly isJoining?: boolean }
   | { readonly kind: 'link-failure'; readonly from: number; readonly to: number; readonly faults: readonly string[] }
@@ -245,9 +246,13 @@ export class DeliveryObstacleFinder {
         failures.push({ kind: 'link-failure', from, to, faults: this.lossBetween(from, to).faults });
     }
     if (failures.length > 0) return failures;
-    const seeds = (engine.membership?.seeds ?? []).flatMap((name) => engine.find(name) ?? []);
+    const seedNodes = (engine.membership?.seedNodes ?? []).flatMap((name) => engine.find(name) ?? []);
     return [
-      { kind: 'no-path', isJoining: true, unavailableNodes: seeds.filter((seed) => engine.state(seed) !== 'up') },
+      {
+        kind: 'no-path',
+        isJoining: true,
+        unavailableNodes: seedNodes.filter((seedNode) => engine.state(seedNode) !== 'up'),
+      },
     ];
   }
 
@@ -405,9 +410,10 @@ export function formatObstacle(obstacle: DeliveryObstacle, nameOf: NodeNameLooku
   }
 }
 
-function formatNotJoined(unavailableSeeds: readonly string[]): string {
-  const seeds = unavailableSeeds.length === 0 ? '' : `; seeds that are not running: ${formatNames(unavailableSeeds)}`;
-  return `the node has not joined the members that have the rumor yet${seeds}`;
+function formatNotJoined(unavailableSeedNodes: readonly string[]): string {
+  const suffix =
+    unavailableSeedNodes.length === 0 ? '' : `; seeds that are not running: ${formatNames(unavailableSeedNodes)}`;
+  return `the node has not joined the members that have the rumor yet${suffix}`;
 }
 
 function formatNoPath(unavailableNodes: readonly string[]): string {

@@ -86,10 +86,10 @@ function nodeSets(scenario: Scenario, common: Omit<NodeSet, 'name' | 'group'>): 
     group,
     name: names.allocate(`${common.service}-${group.prefix}`, `${common.service}-${group.names[0]}`),
   }));
-  // A node that is its own only seed is ready at once, even with a wrong key or without the cluster's history, so a
-  // rolling update would not wait for it. The Service's name makes the other pods seeds too.
-  const otherSeeds = scenario.membership?.seeds.length === 1 ? [common.service] : [];
-  const join = joinFlags(scenario, listHosts(sets), otherSeeds);
+  // A node that is its own only seed node is ready at once, even with a wrong key or without the cluster's history, so
+  // a rolling update would not wait for it. The Service's name makes the other pods seed nodes too.
+  const otherSeedNodes = scenario.membership?.seedNodes.length === 1 ? [common.service] : [];
+  const join = joinFlags(scenario, listHosts(sets), otherSeedNodes);
   return sets.map((set) => ({ ...set, group: { ...set.group, flags: [...set.group.flags, ...join] } }));
 }
 

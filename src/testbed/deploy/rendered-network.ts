@@ -4,7 +4,7 @@
 // This file contains the parts that all platforms share, followed by the renderers for Docker Compose and Podman, which
 // run the containers on one machine. The Kubernetes renderer is in kubernetes.ts. Containers start without neighbors;
 // the attached engine links them when a run starts. A self-organizing cluster is the exception: its nodes join through
-// their seeds on their own, and always have a cluster key. No generated file contains that key.
+// their seed nodes on their own, and always have a cluster key. No generated file contains that key.
 
 import { Document, isScalar, visit } from 'yaml';
 import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
@@ -61,19 +61,19 @@ export function renderNodes(scenario: Scenario): RenderedNode[] {
 }
 
 /**
- * Returns the `--join` flag with the seeds of a self-organizing cluster, or no flags for another network.
+ * Returns the `--join` flag with the seed nodes of a self-organizing cluster, or no flags for another network.
  *
  * @param nodes The host name of every node.
- * @param otherSeeds Host names to add to the scenario's seeds.
+ * @param otherSeedNodes Host names to add to the scenario's seed nodes.
  */
 export function joinFlags(
   { membership }: Scenario,
   nodes: readonly Pick<PublishedNode, 'name' | 'host'>[],
-  otherSeeds: readonly string[] = [],
+  otherSeedNodes: readonly string[] = [],
 ): string[] {
   const hosts = [
-    ...nodes.filter(({ name }) => membership?.seeds.includes(name)).map(({ host }) => host),
-    ...otherSeeds,
+    ...nodes.filter(({ name }) => membership?.seedNodes.includes(name)).map(({ host }) => host),
+    ...otherSeedNodes,
   ];
   return hosts.length === 0 ? [] : [`--join=${hosts.map((host) => `${host}:${NODE_IMAGE.gossipPort}`).join(',')}`];
 }

@@ -56,8 +56,8 @@ export interface PeerLinks {
   /**
    * Returns the address through which a node joins another node of the network, so that faults apply to the attempt.
    *
-   * @param address The seed's name, or any address that the API has returned for the seed.
-   * @throws INVALID_ADDRESS if the address is unknown, or if a fixed topology has no link to the seed.
+   * @param address The seed node's name, or any address that the API has returned for the seed node.
+   * @throws INVALID_ADDRESS if the address is unknown, or if a fixed topology has no link to the seed node.
    */
   toSeedAddress(node: number, address: string): Promise<string>;
   /** Returns the gossip address of the node that a link's address leads to. Other addresses are returned unchanged. */

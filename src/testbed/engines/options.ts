@@ -41,7 +41,7 @@ export interface EngineOptions {
   readonly mode: NodeMode;
   /** Whether the nodes share a cluster key and encrypt all datagrams. Requires a named cluster. */
   readonly encrypted?: boolean | undefined;
-  /** Enables membership, which requires a named cluster. With seeds, `links` must be a graph without links. */
+  /** Enables membership, which requires a named cluster. With seed nodes, `links` must be a graph without links. */
   readonly membership?: NetworkMembership | undefined;
   /** Seed for all random choices. */
   readonly seed: number;
@@ -178,11 +178,11 @@ export function checkClusterNode(
   validateModeFeatures(mode, { extensions }, resolveNodeStrategy(scenarioNode, network).isSimple === true);
 }
 
-/** The membership options of one node. `seeds` has the names of the seeds other than the node itself. */
+/** The membership options of one node. `seedAddresses` has the names of the seed nodes other than the node itself. */
 export interface NodeMembership {
-  readonly seeds: readonly string[];
+  readonly seedAddresses: readonly string[];
   readonly tags: Tags;
-  readonly isSeed: boolean;
+  readonly isSeedNode: boolean;
 }
 
 /**
@@ -198,9 +198,9 @@ export function resolveNodeMembership(
     throw invalidSetting(`${name} has tags, which require membership; create the network with "join" or "membership"`);
   }
   return {
-    seeds: membership.seeds.filter((seed) => seed !== name),
+    seedAddresses: membership.seedNodes.filter((seedNode) => seedNode !== name),
     tags: validateTags({ ...membership.tags, ...tags }),
-    isSeed: membership.seeds.length === 0 || membership.seeds.includes(name),
+    isSeedNode: membership.seedNodes.length === 0 || membership.seedNodes.includes(name),
   };
 }
 

@@ -1,8 +1,8 @@
 // The membership configuration of a network. A network with membership has one of two forms:
 //
-// - With seeds, the cluster is self-organizing. It has no topology. Any node can send datagrams to any other node
+// - With seed nodes, the cluster is self-organizing. It has no topology. Any node can send datagrams to any other node
 //   unless a fault prevents it, and the network's links are those that the nodes have opened.
-// - Without seeds, the topology is fixed, and the nodes monitor the links that it defines.
+// - Without seed nodes, the topology is fixed, and the nodes monitor the links that it defines.
 
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Tags } from '../../core/protocol/member.js';
@@ -13,14 +13,14 @@ import { courseOfNetwork, type ProgramAssignment } from './external/external-pro
 /** Enables membership and failure detection on every node of a network. */
 export interface NetworkMembership {
   /** Names of the nodes through which every node joins whenever it starts. Empty if the topology is fixed. */
-  readonly seeds: readonly string[];
+  readonly seedNodes: readonly string[];
   /** Tags of every node. `ScenarioNode.tags` adds to them. */
   readonly tags?: Tags | undefined;
 }
 
 /** Reports whether the nodes of a network choose their own neighbors. */
 export function isSelfOrganizing({ membership }: { readonly membership?: NetworkMembership | undefined }): boolean {
-  return membership !== undefined && membership.seeds.length > 0;
+  return membership !== undefined && membership.seedNodes.length > 0;
 }
 
 /** Reports whether any node can send datagrams to any other node, whether or not the two are linked. */
@@ -67,7 +67,7 @@ export function resolveClusterConfig({
   const modeWithoutCluster = course ? COURSE_MODE : PLAIN_MODE;
   return {
     mode: name === undefined ? modeWithoutCluster : clusterMode(name),
-    membership: hasMembership ? { seeds: join, ...(tags !== undefined && { tags }) } : undefined,
+    membership: hasMembership ? { seedNodes: join, ...(tags !== undefined && { tags }) } : undefined,
     encrypted,
   };
 }

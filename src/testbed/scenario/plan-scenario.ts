@@ -45,7 +45,7 @@ export function* planScenario(scenario: Scenario, random: Random): Incremental<S
   };
 }
 
-/** Makes a new node join through the seeds instead of through the neighbors that a churn model has chosen. */
+/** Makes a new node join through the seed nodes instead of through the neighbors that a churn model has chosen. */
 function withoutNeighbors(entry: TimelineEntry): TimelineEntry {
   return entry.action.do === 'add' ? { ...entry, action: { ...entry.action, neighbors: [] } } : entry;
 }

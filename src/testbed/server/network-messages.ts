@@ -45,7 +45,7 @@ export function toNetworkMessage(hosted: HostedNetwork): api.Network {
     strategy: hosted.strategy,
     cluster: toModeOptions(network.scenario.mode).cluster ?? '',
     course: network.scenario.mode.kind === 'course',
-    join: [...(engine.membership?.seeds ?? [])],
+    join: [...(engine.membership?.seedNodes ?? [])],
     membership: engine.membership !== undefined,
     encrypted: network.scenario.encrypted,
   };

@@ -1,5 +1,5 @@
-// The lesson on failure detection. A cluster forms through a seed, survives the seed's crash, and then reports a paused
-// node as failed.
+// The lesson on failure detection. A cluster forms through a seed node, survives the seed node's crash, and then
+// reports a paused node as failed.
 
 import { measureAgreement } from '../network/cluster/agreement.js';
 import type { NodeChange } from '../network/model/changes.js';

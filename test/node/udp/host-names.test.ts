@@ -75,7 +75,7 @@ describe('a host name with addresses of both families', () => {
 });
 
 describe('a node whose DNS server is silent', () => {
-  test('ends a join at its timeout, and dials the seed when the name resolves later', async () => {
+  test('ends a join at its timeout, and dials the seed node when the name resolves later', async () => {
     let respond = (): void => {};
     replaceResolver(new Promise((resolve) => (respond = resolve)));
     const [alice, bob] = [await startMember('alice'), await startMember('bob')];

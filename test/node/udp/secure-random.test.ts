@@ -22,7 +22,7 @@ function observe(options: NodeHarnessOptions): Record<string, unknown> {
     .flatMap(({ packet }) => ('challenge' in packet ? (packet.challenge ?? []) : []))[0];
   node.run((core) => core.services.sendPrivate('hello', 'Ann'));
   const message = node.takePackets('private')[0]?.packet;
-  const membership = { seeds: ['1'], tags: {}, isSeed: false };
+  const membership = { seedAddresses: ['1'], tags: {}, isSeedNode: false };
   const member = new NodeHarness({ seed: SEED, mode: clusterMode('red'), membership, ...options });
   const stamp = member.wait(1_000).takePackets('handshake')[0]?.packet.stamp;
   return { challenge, privateId: message?.id, ackId: message?.route?.ackId, origin: member.node.origin, stamp };

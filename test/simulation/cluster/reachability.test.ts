@@ -24,15 +24,15 @@ function restartWithoutLinks(restarted: number, side: readonly number[] = []): R
 }
 
 describe('the nodes whose messages a restarted member without links must not skip', () => {
-  test('a member can fetch from all members that are connected to the seed', () => {
+  test('a member can fetch from all members that are connected to the seed node', () => {
     expect(restartWithoutLinks(2).listSources(2)).toEqual([SEED_NODE, 1]);
   });
 
-  test('the seed can fetch from all members', () => {
+  test('the seed node can fetch from all members', () => {
     expect(restartWithoutLinks(SEED_NODE).listSources(SEED_NODE)).toEqual([1, 2]);
   });
 
-  test('a member that a partition separates from the seed has no sources', () => {
+  test('a member that a partition separates from the seed node has no sources', () => {
     expect(restartWithoutLinks(2, [SEED_NODE]).listSources(2)).toEqual([]);
   });
 });

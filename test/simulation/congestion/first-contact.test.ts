@@ -16,10 +16,10 @@ const LINE = { links: linksBetween(3, [0, 1, 1, 2]), settings: settings({}) };
 const MEMBERS = { mode: clusterMode('test'), settings: settings(SLOW_LINK_SETTINGS) };
 const NETWORKS = {
   'plain nodes': { ...LINE, mode: PLAIN_MODE },
-  'members with fixed links': { ...LINE, ...MEMBERS, membership: { seeds: [] } },
+  'members with fixed links': { ...LINE, ...MEMBERS, membership: { seedNodes: [] } },
   'nodes with a key': { ...LINE, mode: clusterMode('test'), encrypted: true },
-  // The seed has no room for all of these members, so it must redirect some of them.
-  'joining members': { ...MEMBERS, links: linksBetween(20, []), membership: { seeds: ['n0'] } },
+  // The seed node has no room for all of these members, so it must redirect some of them.
+  'joining members': { ...MEMBERS, links: linksBetween(20, []), membership: { seedNodes: ['n0'] } },
 };
 
 /** Returns whether a node's messages reach all other nodes, both after its first start and after a restart. */

@@ -40,7 +40,7 @@ function measureDelay(mode: NodeMode, strategy: 'mongering' | 'tree', scenario: 
   const network = EmulatedEngine.open({
     seed: 1,
     mode,
-    ...(isCluster && { membership: { seeds: ['n0'] } }),
+    ...(isCluster && { membership: { seedNodes: ['n0'] } }),
     settings: DEFAULT_SETTINGS,
     nodes: [0, 1, 2].map((index) => ({ name: `n${index}` })),
     links: linksBetween(3, isCluster ? [] : [0, 1, 1, 2]),

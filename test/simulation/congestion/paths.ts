@@ -226,7 +226,7 @@ function openLine({ seed, path, hops, mode }: PathScenario, behavior: LinkRules)
     ...(isCluster && {
       mode: clusterMode('default'),
       encrypted: mode === 'encrypted cluster',
-      membership: { seeds: [] },
+      membership: { seedNodes: [] },
       strategy: BUILT_IN_STRATEGIES.tree,
     }),
     auditor,

@@ -73,7 +73,7 @@ export async function measureTransfer(transfer: Transfer, idealMs = 2_000): Prom
     seed: 1,
     mode: clusterMode('default'),
     encrypted: true,
-    membership: { seeds: ['n0'] },
+    membership: { seedNodes: ['n0'] },
     settings: DEFAULT_SETTINGS,
     nodes: Array.from({ length: NODES }, (_, index) => ({ name: `n${index}` })),
     links: linksBetween(NODES, []),

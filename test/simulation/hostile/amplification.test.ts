@@ -230,13 +230,13 @@ describe.each([1, MAX_CLUSTER_NAME_BYTES])('address validation with a cluster na
       const first = network.spawn({
         name: nameOf('a'),
         index: 0,
-        ...(hasMembership && { membership: { seeds: [], tags: {}, isSeed: true } }),
+        ...(hasMembership && { membership: { seedAddresses: [], tags: {}, isSeedNode: true } }),
       });
       first.publish(TEXT);
       const joiner = network.spawn({
         name: nameOf('b'),
         index: 1,
-        ...(hasMembership ? { membership: { seeds: ['0'], tags: {}, isSeed: false } } : { peers: [0] }),
+        ...(hasMembership ? { membership: { seedAddresses: ['0'], tags: {}, isSeedNode: false } } : { peers: [0] }),
       });
       expect(network.runUntil(() => first.node.neighbors.length > 0, 5_000)).toBe(true);
       // A round trip takes 2 ms.
@@ -260,7 +260,7 @@ test("a custom strategy's greeting fits in its budget with a cluster name of any
       index: 0,
       peers: [1],
       strategy,
-      membership: { seeds: [], tags: {}, isSeed: true },
+      membership: { seedAddresses: [], tags: {}, isSeedNode: true },
     });
     // With two origins, the greeting has room for only a part of the version vector.
     greeter.publish('x');

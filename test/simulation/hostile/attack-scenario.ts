@@ -28,7 +28,7 @@ export class AttackScenario {
   ) {
     this.network = new MemoryNetwork(options.seed ?? 1, {}, options.mode);
     const { extensions = true } = options;
-    const membership = options.hasMembership ? { seeds: [], tags: {}, isSeed: true } : undefined;
+    const membership = options.hasMembership ? { seedAddresses: [], tags: {}, isSeedNode: true } : undefined;
     this.nodes = ring(this.network, options.size ?? 6, { extensions }, undefined, membership);
     this.nextPublishAt = this.network.now;
   }

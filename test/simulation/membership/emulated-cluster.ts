@@ -63,7 +63,7 @@ export class EmulatedCluster {
       seed,
       mode: clusterMode('default'),
       encrypted: isEncrypted,
-      membership: { seeds: links === undefined ? ['n0'] : [] },
+      membership: { seedNodes: links === undefined ? ['n0'] : [] },
       settings: settings(changes),
       nodes: this.scenarioNodes,
       links: linksBetween(nodes, links?.flat() ?? []),

@@ -20,7 +20,7 @@ function openCluster(messages: readonly (readonly [number, number])[]) {
   const network = EmulatedEngine.open({
     seed: 1,
     mode: clusterMode('default'),
-    membership: { seeds: ['n0'] },
+    membership: { seedNodes: ['n0'] },
     settings: DEFAULT_SETTINGS,
     nodes: [0, 1, 2, 3].map((index) => ({ name: `n${index}` })),
     links: linksBetween(4, []),

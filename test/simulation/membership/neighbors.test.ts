@@ -49,23 +49,31 @@ describe('neighbor selection', () => {
     checkNoFailure(cluster);
   });
 
-  testCluster('keeps the joiners connected if the seed crashes after one second', { nodes: 12 }, async (cluster) => {
-    cluster.run(1_000);
-    await cluster.network.crash(0);
-    cluster.runPublishing(100, 11, cluster.running);
-    cluster.checkConvergence(4_900, 'the crash');
-    for (const { name } of cluster.failureReportsSince(0)) cluster.check(name === 'n0', `${name} was reported`);
-  });
+  testCluster(
+    'keeps the joiners connected if the seed node crashes after one second',
+    { nodes: 12 },
+    async (cluster) => {
+      cluster.run(1_000);
+      await cluster.network.crash(0);
+      cluster.runPublishing(100, 11, cluster.running);
+      cluster.checkConvergence(4_900, 'the crash');
+      for (const { name } of cluster.failureReportsSince(0)) cluster.check(name === 'n0', `${name} was reported`);
+    },
+  );
 
-  testCluster('lets a seed exceed maxNeighbors only while it is the only link of others', { nodes: 16 }, (cluster) => {
-    const faults = block(cluster, (lower) => lower > 0);
-    cluster.checkConvergence(10_000, 'the start');
-    cluster.check(cluster.neighborsOf(0).length === 15, 'the seed has dropped or refused a link');
-    for (const id of faults) cluster.faults.remove(id);
-    cluster.checkConvergence(15_000, 'the fault');
-    checkDegrees(cluster, 4, 7);
-    checkNoFailure(cluster);
-  });
+  testCluster(
+    'lets a seed node exceed maxNeighbors only while it is the only link of others',
+    { nodes: 16 },
+    (cluster) => {
+      const faults = block(cluster, (lower) => lower > 0);
+      cluster.checkConvergence(10_000, 'the start');
+      cluster.check(cluster.neighborsOf(0).length === 15, 'the seed node has dropped or refused a link');
+      for (const id of faults) cluster.faults.remove(id);
+      cluster.checkConvergence(15_000, 'the fault');
+      checkDegrees(cluster, 4, 7);
+      checkNoFailure(cluster);
+    },
+  );
 
   const tight = { minNeighbors: 3, maxNeighbors: 3 };
   testCluster('heals a partition between two sides that are full', { nodes: 8, settings: tight }, (cluster) => {

@@ -22,7 +22,7 @@ test('a joiner names a member whose disk is stuck, and skips only when that memb
   const network = EmulatedEngine.open({
     seed: 1,
     mode: clusterMode('default'),
-    membership: { seeds: ['n0'] },
+    membership: { seedNodes: ['n0'] },
     settings: settings({ maxLogEntries: 8 }),
     strategy: BUILT_IN_STRATEGIES.tree,
     nodes: [{ name: 'n0' }, { name: 'n1' }],

@@ -15,13 +15,13 @@ import { damageRecord } from '../cluster/payloads.js';
 const TEXTS = ['<first>', '<second>'];
 
 test.for([
-  ['the seed', 0],
+  ['the seed node', 0],
   ['another member', 1],
 ] as const)('%s waits for its first link before it shows a damaged record as a gap', async ([, node]) => {
   const network = EmulatedEngine.open({
     seed: 1,
     mode: clusterMode('default'),
-    membership: { seeds: ['n0'] },
+    membership: { seedNodes: ['n0'] },
     settings: DEFAULT_SETTINGS,
     nodes: [0, 1, 2].map((index) => ({ name: `n${index}` })),
     links: linksBetween(3, []),

@@ -5,13 +5,13 @@ import type { Settings } from '../../../src/core/protocol/settings.js';
 import { replayHint, seeds } from '../../support/seeds.js';
 import { EmulatedCluster } from './emulated-cluster.js';
 
-/** Returns a cluster of n1 to n6, whose seed has left. Only lost addresses can heal its partitions. */
+/** Returns a cluster of n1 to n6, whose seed node has left. Only lost addresses can heal its partitions. */
 function openCluster(seed: number, settings: Partial<Settings> = {}): EmulatedCluster {
   const cluster = new EmulatedCluster({ seed, nodes: 7, settings });
   cluster.run(3_000);
   cluster.network.act(0, ({ membership }) => membership?.leave());
   cluster.run(2_000);
-  cluster.refusedAt.set(0, cluster.now); // Excludes the seed from `running`.
+  cluster.refusedAt.set(0, cluster.now); // Excludes the seed node from `running`.
   cluster.partition([0]);
   return cluster;
 }
@@ -75,7 +75,7 @@ describe('a forced leave', () => {
   );
 });
 
-describe('a partition without a seed', () => {
+describe('a partition without a seed node', () => {
   test.each([
     ['heals before', 700_000, 6],
     ['remains after', 60_000, 3],

@@ -161,7 +161,7 @@ async function suspendOneNode(
   inject: (victim: number) => EndFault | Promise<EndFault>,
 ): Promise<void> {
   const start = cluster.now;
-  // In every fifth run, the victim is the cluster's only seed.
+  // In every fifth run, the victim is the cluster's only seed node.
   const victim = seed % 5 === 0 ? 0 : (cluster.draw(1)[0] as number);
   const others = cluster.running.filter((node) => node !== victim);
   const endFault = await inject(victim);

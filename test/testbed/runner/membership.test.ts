@@ -42,7 +42,7 @@ describe('network files', () => {
     },
   );
 
-  test('refuses seeds on the attached engine', async () => {
+  test('refuses seed nodes on the attached engine', async () => {
     await expect(openNetwork(read(CLUSTER), { engine: 'attached' })).rejects.toThrow(/attached nodes cannot choose/);
   });
 });
@@ -65,7 +65,7 @@ describe('a self-organizing cluster', () => {
     expect(membership).toMatchObject({ detections: 16, undetected: 0, missing: 0, changes: { left: 8 } });
   });
 
-  test('lets added, restarted and churned nodes join through the seed', { tags: ['slow'] }, async () => {
+  test('lets added, restarted and churned nodes join through the seed node', { tags: ['slow'] }, async () => {
     const { engine, report, membership, result } = await run(`${CLUSTER}workload: { from: n1, once: 0 }
 timeline: [{ at: 0, crash: n2 }, { at: 1 s, restart: n2, memory: lost }, { at: 1 s, add: { name: late } }]
 churn: { joins: { every: 1 s, uptime: 1 min }, until: 5 s }

@@ -43,7 +43,7 @@ test('Explain names the fault that cuts a member off after its links have been d
   expect((await networks.explain({})).description).toMatch(/^n4 is missing .* is down \(fault cut\)/);
 });
 
-test('AwaitConverged explains that a new node cannot join while the seed is down', async () => {
+test('AwaitConverged explains that a new node cannot join while the seed node is down', async () => {
   const { networks, node } = await startCluster();
   await node('n2').sendMessage({ text: 'hello' });
   await networks.crashNodes({ nodes: { names: ['n1'] } });

@@ -220,7 +220,7 @@ class MembershipSummary:
     """A summary of a node's view of its cluster. The member counts include the node itself.
 
     Attributes:
-        joined: True if the node has reached a seed or needs none.
+        joined: True if the node has reached a seed node or needs none.
         alive_count: Number of members that are alive.
         failed_count: Number of members that have failed and have not been forgotten yet.
         left_count: Number of members that have left and have not been forgotten yet.
@@ -622,7 +622,7 @@ class NetworkInfo:
         strategy: Default dissemination strategy of the nodes.
         cluster: Name of the cluster that all nodes belong to. Empty if they belong to no cluster.
         course: True if the nodes are in the course mode.
-        join: Names of the seeds, if the network is a self-organizing cluster.
+        join: Names of the seed nodes, if the network is a self-organizing cluster.
         membership: True if the nodes keep member lists and detect failures.
         encrypted: True if the nodes encrypt their datagrams.
         nodes: The first 1,000 nodes. ``Network.node_statuses`` returns all nodes.

@@ -61,7 +61,7 @@ export interface StartNodeOptions {
    * the node belongs to no cluster.
    */
   readonly cluster?: string;
-  /** Seeds through which the node joins its cluster in the background, as nodes or gossip addresses. */
+  /** Seed nodes through which the node joins its cluster in the background, as nodes or gossip addresses. */
   readonly join?: readonly NodeOrAddress[];
   /** Path of a file from `peerster cluster-key create`, which enables encryption. Default: no encryption. */
   readonly clusterKey?: string;
@@ -118,14 +118,14 @@ export type Started<Client> = Client & {
  */
 export async function startNode(options: StartNodeOptions = {}): Promise<Started<Node>> {
   rejectUnknownOptions(options, NODE_OPTIONS);
-  const { name, peers = [], join: seeds = [], strategy, cluster, clusterKey, membership, data, tls } = options;
+  const { name, peers = [], join: seedNodes = [], strategy, cluster, clusterKey, membership, data, tls } = options;
   const [tags, flags] = [requireTags(options.tags), requireArray('flags', options.flags ?? [])];
   requireWellFormed({ name, strategy, cluster, clusterKey, data, tls, tags, flags });
   const badKey = Object.keys(tags).find((key) => key.includes('=')); // The flag would move the rest into the value.
   if (badKey !== undefined) throw invalidRequestError(`invalid tag key "${badKey}": must not contain "="`);
   const toAddress = (peer: NodeOrAddress) => Node.reachableAddressOf(peer, 'localhost:0');
   const peerAddresses = await Promise.all(requireArray('peers', peers).map(toAddress));
-  const seedAddresses = await Promise.all(requireArray('join', seeds).map(toAddress));
+  const seedAddresses = await Promise.all(requireArray('join', seedNodes).map(toAddress));
   const directory = makeDirectory();
   const values = {
     'ui-port': '0',

@@ -148,7 +148,7 @@ export async function resolveAdvertisedAddress(bound: Address, configured: Addre
 
 /**
  * Returns the address to report to other nodes if the socket is bound to all interfaces. A machine can have
- * interfaces that other machines cannot reach, such as a container bridge, so the route to a seed or peer decides.
+ * interfaces that other machines cannot reach, such as a container bridge, so the route to a seed node or peer decides.
  *
  * @param fallback The result of `resolveAdvertisedAddress`.
  */

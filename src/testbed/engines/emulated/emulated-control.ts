@@ -132,7 +132,7 @@ export class EmulatedNodeControl extends NodeControlBase implements NodeControl 
     return this.host.resolve(address);
   }
 
-  protected async resolveSeed(address: string): Promise<readonly string[]> {
+  protected async resolveSeedAddress(address: string): Promise<readonly string[]> {
     const other = this.host.resolve(address).port;
     return other === this.index ? [] : [this.host.names[other] as string];
   }

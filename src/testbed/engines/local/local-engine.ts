@@ -54,7 +54,7 @@ export class LocalEngine extends SocketEngine {
         ...toModeOptions(mode),
         membership: membership !== undefined,
         // A seed is recognized by finding itself in the list.
-        join: this.membership?.seeds,
+        join: this.membership?.seedNodes,
         tags: membership?.tags,
         clusterKey,
         peers,

@@ -148,8 +148,8 @@ function buildMembershipFlags({ name, membership, addressOf }: NodeInit): readon
   const address = addressOf(name);
   // In a fixed topology, a node has no proxy address for itself.
   if (address === undefined) return ['--membership', ...tags];
-  const seeds = [...membership.seeds, ...(membership.isSeed ? [name] : [])];
-  return [`--join=${seeds.map((seed) => addressOf(seed)).join(',')}`, `--advertise=${address}`, ...tags];
+  const seedNodes = [...membership.seedAddresses, ...(membership.isSeedNode ? [name] : [])];
+  return [`--join=${seedNodes.map((seedNode) => addressOf(seedNode)).join(',')}`, `--advertise=${address}`, ...tags];
 }
 
 /** Maximum time for a node to leave its cluster and exit after its drain, in milliseconds. */

@@ -174,10 +174,11 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     return closeOnFailure(this, this.options.setUp?.signal, async () => {
       for (const scenarioNode of this.options.nodes) this.addSlot(scenarioNode);
       await waitForAll(toTopology(this.options.links).edges.map(([a, b]) => this.openLink(a, b)));
-      // Start the seeds first, so that the other nodes' first attempt to join is not lost.
-      const isSeed = (node: number): boolean => this.membership?.seeds.includes(this.names[node] as string) === true;
+      // Start the seed nodes first, so that the other nodes' first attempt to join is not lost.
+      const isSeedNode = (node: number): boolean =>
+        this.membership?.seedNodes.includes(this.names[node] as string) === true;
       const nodes = [...this.slots.keys()];
-      for (const group of [nodes.filter(isSeed), nodes.filter((node) => !isSeed(node))])
+      for (const group of [nodes.filter(isSeedNode), nodes.filter((node) => !isSeedNode(node))])
         await waitForAll(group.map((node) => this.startInstance(node)));
     });
   }

@@ -104,7 +104,7 @@ type Names = ReadonlySet<string>;
 export function withoutNodes(scenario: Scenario, removed: Names): Scenario | undefined {
   const assertions = scenario.assertions.map((each) => assertionWithout(each, removed));
   if (assertions.includes(undefined) || typeof scenario.topology === 'string') return undefined;
-  if (scenario.membership?.seeds.some((seed) => removed.has(seed))) return undefined;
+  if (scenario.membership?.seedNodes.some((seedNode) => removed.has(seedNode))) return undefined;
   return {
     ...scenario,
     nodes: scenario.nodes.filter(({ name }) => !removed.has(name)),

@@ -9,7 +9,9 @@ import type { Scenario } from '../scenario.js';
 import { changesLinks } from '../timeline/timeline-entry.js';
 import { catchProblems, type ScenarioProblem } from './problem.js';
 
-/** Reports unknown seeds, invalid tags, fixed links in a self-organizing cluster, and parts that need membership. */
+/**
+ * Reports unknown seed nodes, invalid tags, fixed links in a self-organizing cluster, and parts that need membership.
+ */
 export function* membershipProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const { membership, overrides, assertions } = scenario;
   if (membership !== undefined || scenario.encrypted)
@@ -22,16 +24,16 @@ export function* membershipProblems(scenario: Scenario): Generator<ScenarioProbl
       yield { where, message: `the "${where.kind}" assertion requires membership; ${ENABLE_MEMBERSHIP}` };
     return;
   }
-  const { seeds, tags = {} } = membership;
+  const { seedNodes, tags = {} } = membership;
   const invalid = catchProblems(tags, () => validateTags(tags));
   yield* invalid;
   for (const override of invalid.length > 0 ? [] : overrides)
     yield* catchProblems(override, () => validateTags({ ...tags, ...override.tags }));
   const names = scenario.nodes.map(({ name }) => name);
-  for (const seed of seeds.filter((name) => !names.includes(name)))
+  for (const seedNode of seedNodes.filter((name) => !names.includes(name)))
     yield {
-      where: seeds,
-      message: `unknown seed "${seed}"; a seed must be one of the initial nodes: ${formatNames(names) || 'none'}`,
+      where: seedNodes,
+      message: `unknown seed "${seedNode}"; a seed must be one of the initial nodes: ${formatNames(names) || 'none'}`,
     };
   if (isSelfOrganizing(scenario)) yield* fixedLinkProblems(scenario);
 }
@@ -39,7 +41,7 @@ export function* membershipProblems(scenario: Scenario): Generator<ScenarioProbl
 function* fixedLinkProblems({ membership, topology, mobility, timeline }: Scenario): Generator<ScenarioProblem> {
   if (topology.length > 0 || mobility !== undefined)
     yield {
-      where: membership?.seeds as object,
+      where: membership?.seedNodes as object,
       message: `"join" cannot be combined with "${mobility === undefined ? 'topology' : 'mobility'}" because the nodes choose their own neighbors; remove one of them, or replace "join" with "membership: true" to keep the links`,
     };
   for (const where of timeline) if (changesLinks(where.action)) yield { where, message: NO_FIXED_LINKS_MESSAGE };

@@ -64,7 +64,7 @@ export const CHURN_KINDS = {
       links: {
         unit: 'count',
         description:
-          'Number of neighbors that each new node links to. The neighbors are chosen at random from `nodes` and from the nodes that joined earlier. In a self-organizing cluster, new nodes join through the seeds instead.',
+          'Number of neighbors that each new node links to. The neighbors are chosen at random from `nodes` and from the nodes that joined earlier. In a self-organizing cluster, new nodes join through the seed nodes instead.',
         default: 2,
         min: 1,
       },

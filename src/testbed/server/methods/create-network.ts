@@ -466,9 +466,9 @@ function* readGraph(
     );
   const notes: string[] = [];
   const { names: linked, links, described = [] } = yield* readNamedGraph(shape, (note) => notes.push(note));
-  // The seeds must exist before any other node starts.
-  const seeds = request.nodes.map(({ name }) => name).filter((name) => request.join.includes(name));
-  const all = seeds.length === 0 ? linked : [...new Set([...linked, ...seeds])];
+  // The seed nodes must exist before any other node starts.
+  const seedNodes = request.nodes.map(({ name }) => name).filter((name) => request.join.includes(name));
+  const all = seedNodes.length === 0 ? linked : [...new Set([...linked, ...seedNodes])];
   checkSize(engine, all.length);
   return { nodes: scenarioNodesFor(request, all, policy), topology: links, describedLinks: described, notes };
 }

@@ -40,7 +40,7 @@ export class ClusterState {
   }
 
   /** Indexes of the nodes through which the other nodes join. */
-  get seeds(): readonly number[] {
+  get seedNodes(): readonly number[] {
     const { info, nodes } = this.model;
     return info.value?.join.flatMap((name) => nodes.find(name) ?? []) ?? [];
   }

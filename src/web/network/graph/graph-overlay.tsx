@@ -50,9 +50,9 @@ export function GraphOverlay(props: GraphOverlayProps) {
       ? []
       : [...model.displayedTopology.links];
   const cut = links.length === 0 ? undefined : findCutLinks(model, model.displayedTopology);
-  const { seeds } = session.cluster;
+  const { seedNodes } = session.cluster;
   const labelOf = (node: number): string =>
-    `${shortenName(model.nodes.nameOf(node))}${seeds.includes(node) ? ' (seed)' : ''}`;
+    `${shortenName(model.nodes.nameOf(node))}${seedNodes.includes(node) ? ' (seed)' : ''}`;
   const mentioned = nodes.filter((node) => session.mentionedWords.value.includes(model.nodes.nameOf(node)));
   const sides = chooseLabelSides(renderer, nodes, mentioned, model.isSelfOrganizing ? undefined : links, labelOf);
   return (

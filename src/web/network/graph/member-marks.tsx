@@ -1,5 +1,5 @@
-// Membership in the network graph: a ring around each seed, an icon on each node that shows how the selected node lists
-// it, and a one-line summary.
+// Membership in the network graph: a ring around each seed node, an icon on each node that shows how the selected node
+// lists it, and a one-line summary.
 
 import { useRef } from 'preact/hooks';
 import { Badge } from '../../ui/components.js';
@@ -39,7 +39,7 @@ export function MemberMarks({ renderer, session: { cluster, selection, model } }
   const marked = members.length > MAX_MARKS ? members.filter(({ state }) => state !== 'alive') : members;
   return (
     <div class="member-marks" aria-hidden="true" ref={group} style={{ '--size': `${nodeSize(renderer.camera)}px` }}>
-      {cluster.seeds.filter(isDrawn).map((node) => (
+      {cluster.seedNodes.filter(isDrawn).map((node) => (
         <span key={`seed ${node}`} class="seed-ring" data-node={node} style={{ transform: transformOf(node) }} />
       ))}
       {marked.slice(0, MAX_MARKS).map(({ member, state }) => {

@@ -127,7 +127,7 @@ export class NetworkModel {
     return Math.min(this.playback.startTime, first?.publishedAt ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Whether the nodes join through seeds and choose their own neighbors. */
+  /** Whether the nodes join through seed nodes and choose their own neighbors. */
   get isSelfOrganizing(): boolean {
     return (this.info.value?.join.length ?? 0) > 0;
   }

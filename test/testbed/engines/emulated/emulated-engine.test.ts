@@ -249,7 +249,7 @@ test('a very low speed does not delay the commands that follow it', async () => 
 });
 
 test('a member that is removed finishes its disk writes and hands over their messages', async () => {
-  const network = open({ mode: clusterMode('test'), membership: { seeds: [] }, storage: RELIABLE_DISK });
+  const network = open({ mode: clusterMode('test'), membership: { seedNodes: [] }, storage: RELIABLE_DISK });
   await network.time.until(() => false, 1_000);
   const { origin } = network.node(0);
   network.act(0, (node) => node.publish('not synced yet'));

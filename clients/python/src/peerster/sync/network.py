@@ -176,8 +176,8 @@ class Network:
                 (docs/concepts/course-mode.md). External nodes and simple mode imply this option.
             cluster: Name of the cluster that all nodes belong to (docs/concepts/clusters.md). Defaults to the network
                 file's cluster.
-            join: Seeds of a self-organizing cluster, for example ``"n1"``. The nodes choose their own neighbors, so
-                omit ``topology``. ``await_converged`` waits until every node lists all members.
+            join: Seed nodes of a self-organizing cluster, for example ``"n1"``. The nodes choose their own neighbors,
+                so omit ``topology``. ``await_converged`` waits until every node lists all members.
             membership: If true, the nodes keep member lists and detect failures over the links of ``topology``.
             tags: Initial tags of every node. Requires ``join`` or ``membership``.
             encrypted: If true, the nodes share a cluster key and encrypt all datagrams.

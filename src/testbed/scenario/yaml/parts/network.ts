@@ -433,11 +433,11 @@ const fields = record('a network definition', {
       'Name of the cluster that all nodes belong to. A cluster cannot have external programs. See docs/concepts/clusters.md. The default is `default` with `join`, `membership` or `encrypted`, and no name otherwise.',
   },
   join: {
-    shape: checked(listOf(nodeName, 'one or more node names'), (seeds) =>
-      seeds.length === 0 ? '"join" requires at least one seed, for example join: n1' : undefined,
+    shape: checked(listOf(nodeName, 'one or more node names'), (seedNodes) =>
+      seedNodes.length === 0 ? '"join" requires at least one seed, for example join: n1' : undefined,
     ),
     description:
-      'Seeds of a self-organizing cluster, for example n1 or [n1, n2]. Every node joins through the seeds whenever it starts, and chooses its own neighbors. Any node can reach any other node unless a fault prevents it. Replaces `topology`, and enables membership.',
+      'Seed nodes of a self-organizing cluster, for example n1 or [n1, n2]. Every node joins through the seed nodes whenever it starts, and chooses its own neighbors. Any node can reach any other node unless a fault prevents it. Replaces `topology`, and enables membership.',
   },
   membership: {
     shape: bool,

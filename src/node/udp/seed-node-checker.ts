@@ -13,7 +13,7 @@ import type { NodeControl } from '../control/node-control.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import type { Address } from './addresses/address.js';
 import { UdpPeer } from './addresses/address-book.js';
-import type { SeedList } from './addresses/seeds.js';
+import type { SeedNodeList } from './addresses/seed-nodes.js';
 
 /** Interval between the first address checks, in milliseconds. It grows by `BACKOFF_FACTOR` with each check. */
 const MIN_INTERVAL_MS = 2_000;
@@ -29,7 +29,7 @@ const SOCKET_LIFETIME_MS = 10_000;
 /** The parts of a UDP node that the monitors of its addresses use. */
 export interface AddressEnvironment {
   readonly control: Pick<NodeControl, 'clock' | 'closing' | 'info' | 'query'>;
-  readonly seeds: SeedList;
+  readonly seedNodes: SeedNodeList;
   /** The address that the gossip socket is bound to. */
   readonly bound: Address;
   /** Runs one step of the node, as soon as the node is running. */
@@ -37,16 +37,16 @@ export interface AddressEnvironment {
   readonly report: DiagnosticReporter;
 }
 
-/** A seed, reached through a temporary socket. A suffix on the host gives each check its own encrypted session. */
+/** A seed node, reached through a temporary socket. A suffix on the host gives each check its own encrypted session. */
 export class AddressCheckPeer extends UdpPeer {
   private isOpen = true;
 
   constructor(
-    seed: UdpPeer,
+    seedNode: UdpPeer,
     id: number,
     private readonly socket: Socket,
   ) {
-    super(`${seed.host}%probe${id}`, seed.port, seed.target);
+    super(`${seedNode.host}%probe${id}`, seedNode.port, seedNode.target);
   }
 
   send(datagram: Uint8Array): void {
@@ -63,18 +63,18 @@ export class AddressCheckPeer extends UdpPeer {
 type Receiver = (bytes: Uint8Array, from: AddressCheckPeer) => void;
 
 /**
- * Checks one seed at a time until the node closes.
+ * Checks one seed node at a time until the node closes.
  *
  * @param receive Passes a datagram to the node.
  * @returns The seed addresses at which another member has answered. The set is kept up to date.
  */
-export function checkSeeds(environment: AddressEnvironment, receive: Receiver): ReadonlySet<string> {
-  const checker = new SeedChecker(environment, receive);
-  if (environment.seeds.names.length > 0) checker.start();
+export function checkSeedAddresses(environment: AddressEnvironment, receive: Receiver): ReadonlySet<string> {
+  const checker = new SeedNodeChecker(environment, receive);
+  if (environment.seedNodes.names.length > 0) checker.start();
   return checker.shared;
 }
 
-class SeedChecker {
+class SeedNodeChecker {
   readonly shared = new Set<string>();
   /** The name of the member that last answered at each seed address. */
   private readonly responders = new Map<string, string>();
@@ -98,34 +98,34 @@ class SeedChecker {
   }
 
   private poll(): void {
-    const { control, seeds, step } = this.environment;
+    const { control, seedNodes, step } = this.environment;
     const membership = control.query((node) => node.membership);
     if (membership === undefined || membership.isLeaving) return;
     const members = membership.count('alive');
     const maxInterval = members > 1 ? Math.max(MAX_INTERVAL_MS, members * CLUSTER_INTERVAL_MS) : MAX_ALONE_INTERVAL_MS;
     const interval = Math.min(MIN_INTERVAL_MS * BACKOFF_FACTOR ** (this.count - 1), maxInterval);
     if (control.clock.now() - this.checkedAt < interval) return;
-    const candidates = seeds.peers.filter((seed) => {
-      const address = formatAddress(seed);
+    const candidates = seedNodes.peers.filter((seedNode) => {
+      const address = formatAddress(seedNode);
       return (
         this.warned.has(address) || (address !== membership.address && membership.listNamesAt(address).length === 0)
       );
     });
-    const seed = candidates[this.count % candidates.length];
-    if (seed === undefined) return;
+    const seedNode = candidates[this.count % candidates.length];
+    if (seedNode === undefined) return;
     this.checkedAt = control.clock.now();
-    const [address, via] = [formatAddress(seed), this.openSocket(seed, ++this.count)];
-    step(() => membership.overlay.checkSeed(address, via, (reply) => this.onReply(address, reply)));
+    const [address, via] = [formatAddress(seedNode), this.openSocket(seedNode, ++this.count)];
+    step(() => membership.overlay.checkSeedAddress(address, via, (reply) => this.onReply(address, reply)));
   }
 
-  private openSocket(seed: UdpPeer, id: number): AddressCheckPeer {
+  private openSocket(seedNode: UdpPeer, id: number): AddressCheckPeer {
     const { bound, report } = this.environment;
     const socket = createSocket(bound.family === 6 ? 'udp6' : 'udp4');
-    const peer = new AddressCheckPeer(seed, id, socket);
+    const peer = new AddressCheckPeer(seedNode, id, socket);
     // A load balancer without source NAT may let the reply come from the member's own address.
     socket.on('message', (bytes) => this.receive(bytes, peer));
     socket.on('error', ({ message }) =>
-      report('info', `cannot check a seed: ${message}`, { seed: formatAddress(seed) }),
+      report('info', `cannot check a seed: ${message}`, { seed: formatAddress(seedNode) }),
     );
     socket.bind(0, bound.host).unref();
     this.open.add(peer);
@@ -136,21 +136,21 @@ class SeedChecker {
     return peer;
   }
 
-  /** Warns once per seed, unless the address is merely a second address of one member's machine. */
-  private onReply(seed: string, { name, address, flags }: Handshake): void {
+  /** Warns once per seed node, unless the address is merely a second address of one member's machine. */
+  private onReply(seedAddress: string, { name, address, flags }: Handshake): void {
     const { control, report } = this.environment;
-    const previous = this.responders.get(seed) ?? name;
-    this.responders.set(seed, name);
-    if (name !== control.info.name) this.shared.add(seed);
+    const previous = this.responders.get(seedAddress) ?? name;
+    this.responders.set(seedAddress, name);
+    if (name !== control.info.name) this.shared.add(seedAddress);
     const hasSeveral =
       previous !== name && control.query(({ membership }) => membership?.find(previous)?.state === 'alive');
-    const isForwarded = address !== seed && (flags & HandshakeFlag.local) === 0;
-    if (this.warned.has(seed) || !(hasSeveral || isForwarded)) return;
-    this.warned.add(seed);
+    const isForwarded = address !== seedAddress && (flags & HandshakeFlag.local) === 0;
+    if (this.warned.has(seedAddress) || !(hasSeveral || isForwarded)) return;
+    this.warned.add(seedAddress);
     report(
       'warn',
-      `seed ${seed} may be a load balancer: member ${escapeName(name)} answered there, but publishes ${escapeName(address)}; this node keeps checking the seed to find separate groups of members; set --join to the members' own addresses, for example with a headless Service`,
-      { seed },
+      `seed ${seedAddress} may be a load balancer: member ${escapeName(name)} answered there, but publishes ${escapeName(address)}; this node keeps checking the seed to find separate groups of members; set --join to the members' own addresses, for example with a headless Service`,
+      { seed: seedAddress },
     );
   }
 }

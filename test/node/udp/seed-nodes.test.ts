@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { parseAddress } from '../../../src/node/udp/addresses/address.js';
 import { createPeer, type UdpPeer } from '../../../src/node/udp/addresses/address-book.js';
-import { SeedList } from '../../../src/node/udp/addresses/seeds.js';
+import { SeedNodeList } from '../../../src/node/udp/addresses/seed-nodes.js';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] }));
 afterEach(() => void vi.useRealTimers());
@@ -12,18 +12,18 @@ const [SELF, A, B] = [1, 2, 3].map((n) => createPeer(`10.0.0.${n}`, 5000, 4, () 
   UdpPeer,
 ];
 
-test('the seed list follows DNS, survives an outage and recognizes the node itself', async () => {
+test('the seed node list follows DNS, survives an outage and recognizes the node itself', async () => {
   let response: readonly UdpPeer[] | Error = new Error('DNS is down');
   const warnings: string[] = [];
   const changes: unknown[] = [];
-  const seeds = new SeedList(
+  const seedNodes = new SeedNodeList(
     [{ address: parseAddress('seeds.test:5000', 'peer'), resolved: response }],
     (level, message) => level === 'warn' && warnings.push(message),
   );
-  seeds.watch({
+  seedNodes.watch({
     resolve: () => (response instanceof Error ? Promise.reject(response) : Promise.resolve(response)),
     isAlone: () => false,
-    onChange: () => changes.push([seeds.addresses, seeds.includesSelf]),
+    onChange: () => changes.push([seedNodes.addresses, seedNodes.includesSelf]),
     signal: new AbortController().signal,
   });
   for (response of [response, [A, B], [B, A], new Error('DNS is down'), [SELF, B]])

@@ -1,9 +1,9 @@
-// Resolves a node's seeds (--join) and keeps them in line with DNS.
+// Resolves a node's seed nodes (--join) and keeps them in line with DNS.
 //
-// A host name stands for all of its addresses. A node whose own address is among them is a seed itself, so all nodes of
-// a cluster can have the same list.
+// A host name stands for all of its addresses. A node whose own address is among them is a seed node itself, so all
+// nodes of a cluster can have the same list.
 //
-// Invariant: a failed lookup removes no seed.
+// Invariant: a failed lookup removes no seed node.
 
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { DiagnosticReporter } from '../../logging/logger.js';
@@ -12,7 +12,7 @@ import type { UdpPeer } from './address-book.js';
 
 /** Interval between lookups while the node has no other live member, or a name does not resolve. */
 const RETRY_INTERVAL_MS = 2_000;
-/** Interval between lookups otherwise. Current seed addresses let a partition heal after the seeds have moved. */
+/** Interval between lookups otherwise. Current seed addresses let a partition heal after the seed nodes have moved. */
 const REFRESH_INTERVAL_MS = 15_000;
 
 /** An address as the user wrote it, with its peers or the error of a failed lookup. */
@@ -21,7 +21,7 @@ export interface ResolvedAddress {
   readonly resolved: readonly UdpPeer[] | Error;
 }
 
-interface SeedWatchOptions {
+interface SeedNodeWatchOptions {
   /** Returns all peers at an address, including this node. Throws INVALID_ADDRESS. */
   readonly resolve: (address: Address) => Promise<readonly UdpPeer[]>;
   /** Returns whether the node has no other live member. */
@@ -31,7 +31,7 @@ interface SeedWatchOptions {
   readonly signal: AbortSignal;
 }
 
-interface SeedEntry {
+interface SeedNodeEntry {
   readonly address: Address;
   /** The result of the last successful lookup. */
   peers: readonly UdpPeer[];
@@ -42,8 +42,8 @@ interface SeedEntry {
 }
 
 /** The addresses and host names that were passed to --join. */
-export class SeedList {
-  private readonly entries: readonly SeedEntry[];
+export class SeedNodeList {
+  private readonly entries: readonly SeedNodeEntry[];
 
   constructor(
     startup: readonly ResolvedAddress[],
@@ -56,22 +56,22 @@ export class SeedList {
     });
   }
 
-  /** The seeds as the user wrote them. */
+  /** The seed nodes as the user wrote them. */
   get names(): readonly string[] {
     return this.entries.map(({ address }) => formatAddress(address));
   }
 
-  /** The seeds other than this node. */
+  /** The seed nodes other than this node. */
   get peers(): readonly UdpPeer[] {
     return this.entries.flatMap(({ peers }) => peers.filter(({ isSelf }) => !isSelf));
   }
 
-  /** The distinct `ip:port` addresses of the seeds other than this node. */
+  /** The distinct `ip:port` addresses of the seed nodes other than this node. */
   get addresses(): readonly string[] {
     return [...new Set(this.peers.map(formatAddress))];
   }
 
-  /** The error message of a seed whose last lookup failed, if any. */
+  /** The error message of a seed node whose last lookup failed, if any. */
   get problem(): string | undefined {
     return this.entries.find(({ problem }) => problem !== undefined)?.problem;
   }
@@ -81,20 +81,20 @@ export class SeedList {
   }
 
   /**
-   * Whether the addresses of all seeds are known. A host name must have resolved twice, because the first result may
-   * list only this node if DNS is still being updated.
+   * Whether the addresses of all seed nodes are known. A host name must have resolved twice, because the first result
+   * may list only this node if DNS is still being updated.
    */
   get isComplete(): boolean {
     return this.entries.every(({ address, lookupCount }) => lookupCount >= (address.family === 0 ? 2 : 1));
   }
 
   /** Resolves the host names periodically until the signal is aborted. A slow name does not delay the other names. */
-  watch({ resolve, isAlone, onChange, signal }: SeedWatchOptions): void {
+  watch({ resolve, isAlone, onChange, signal }: SeedNodeWatchOptions): void {
     const resolvedAt = new Map(
       this.entries.filter(({ address }) => address.family === 0).map((entry) => [entry, performance.now()]),
     );
     if (resolvedAt.size === 0) return;
-    const refresh = async (entry: SeedEntry): Promise<void> => {
+    const refresh = async (entry: SeedNodeEntry): Promise<void> => {
       resolvedAt.delete(entry); // The entry is absent while its lookup is running.
       const resolved = await resolve(entry.address).catch((error: Error) => error);
       resolvedAt.set(entry, performance.now());
@@ -109,12 +109,12 @@ export class SeedList {
   }
 
   /** Records the result of a lookup, and returns whether the entry's addresses have changed. */
-  private update(entry: SeedEntry, resolved: ResolvedAddress['resolved']): boolean {
-    const seed = formatAddress(entry.address);
+  private update(entry: SeedNodeEntry, resolved: ResolvedAddress['resolved']): boolean {
+    const seedAddress = formatAddress(entry.address);
     const previousProblem = entry.problem;
     entry.problem = resolved instanceof Error ? resolved.message : undefined;
     if (resolved instanceof Error) {
-      if (entry.problem !== previousProblem) this.report('warn', `${entry.problem}; retrying`, { seed });
+      if (entry.problem !== previousProblem) this.report('warn', `${entry.problem}; retrying`, { seed: seedAddress });
       return false;
     }
     // DNS servers rotate the order of their records.
@@ -122,7 +122,7 @@ export class SeedList {
     entry.peers = resolved;
     entry.lookupCount++;
     if (entry.address.family === 0 && (before !== after || previousProblem !== undefined))
-      this.report('info', 'resolved a seed', { seed, addresses: resolved.length });
+      this.report('info', 'resolved a seed', { seed: seedAddress, addresses: resolved.length });
     return before !== after;
   }
 }
