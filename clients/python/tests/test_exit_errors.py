@@ -5,6 +5,7 @@ import os
 import signal
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from typing import Literal
 
 import grpc
 import pytest
@@ -75,7 +76,7 @@ def test_asyncio_wait_and_read_report_the_status_of_a_node_that_exits_by_itself(
 
 
 @pytest.mark.parametrize("engine", ["emulated", "local"])
-def test_timeout_of_a_read_names_a_killed_node_of_a_network(engine: str) -> None:
+def test_timeout_of_a_read_names_a_killed_node_of_a_network(engine: Literal["emulated", "local"]) -> None:
     with Network.start(nodes=2, engine=engine, membership=True) as network:
         messages, members = network["n2"].watch(timeout=0.3), network["n2"].watch_members(timeout=0.3)
         network.kill("n2")
