@@ -1,7 +1,7 @@
 // Compares the enums of gossip.proto with the constants that the core and the codec use, which are written by hand.
 
 import { describe, expect, test } from 'vitest';
-import { HandshakeFlag, HandshakeType, KeepaliveType, keepalive } from '../../src/core/protocol/link-packet.js';
+import { HandshakeFlag, HandshakeType, KeepaliveType, keepalive } from '../../src/core/protocol/member-link-packet.js';
 import { Capability, FloodState, RouteOutcome, routeAck } from '../../src/core/protocol/packet.js';
 import * as generated from '../../src/gen/peerster/v1/gossip.js';
 import { decode, encode } from '../../src/wire/codec.js';
