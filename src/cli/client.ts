@@ -51,14 +51,16 @@ async function run(flags: ClientFlags, io: Io): Promise<void> {
     if (io.isInteractive && 'file' in response && response.file !== undefined)
       io.err(`peerster client: shared ${response.file.name} with metahash ${response.file.metahash}\n`);
   } catch (error) {
-    // The client library throws a PeersterError for unreadable credentials. Only other errors come from the call.
+    // The client library throws a PeersterError if it cannot read the credentials. That error has no gRPC status, so it
+    // bypasses `reportFailure`, which handles the errors of the call.
     if (error instanceof Error && error.name === 'PeersterError') throw error;
     reportFailure(error as ServiceError, address, flags, io);
   }
 }
 
 function reportFailure(error: ServiceError, address: string, flags: ClientFlags, io: Io): void {
-  // Only a status that the node itself has returned carries details.
+  // UNAVAILABLE can come from gRPC, if the node is unreachable, or from a node that refuses the call, for example while
+  // it drains. Only the node attaches details, and its refusal must not be reported as a failure to connect.
   const isFromNode = error.metadata?.get('grpc-status-details-bin').length > 0;
   if (error.code === status.UNAVAILABLE && isFromNode) return warn(error.details, flags, io);
   if (error.code === status.DEADLINE_EXCEEDED || error.code === status.UNAVAILABLE) {

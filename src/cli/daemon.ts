@@ -94,7 +94,8 @@ export async function runAsDaemon(
   run: (io: Io, daemon: Daemon) => Promise<void>,
 ): Promise<void> {
   const daemon = new Daemon(io, format);
-  // Inherit from `io` instead of copying it, because its getters open the standard streams.
+  // Inherit from `io` instead of copying it. A copy would evaluate getters such as `isInputTerminal`, which make
+  // Node.js open the standard streams.
   const redirected: Io = Object.assign(Object.create(io) as Io, {
     out: (text: string) => daemon.out.write(text),
     err: (text: string) => daemon.err.write(text),

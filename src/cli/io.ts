@@ -107,7 +107,7 @@ export function systemIo(): SystemIo {
       try {
         writeSync(2, text);
       } catch {
-        // The next update replaces this one.
+        // Drop a progress update that cannot be written, because the next update replaces it anyway.
       }
       setBlocking(process.stderr, true);
     },
@@ -142,7 +142,8 @@ function standardOutput(): Pick<SystemIo, 'out' | 'onFlushed' | 'preserveExitSta
     },
     onFlushed(callback) {
       if (!isOpen) return callback();
-      // If a write failed, this callback runs before the stream emits 'error'.
+      // If an earlier write failed, for example on a full disk, this callback runs before the stream emits 'error'.
+      // Handle the error here, or the launcher would exit with status 0 before the error is reported.
       process.stdout.write('', (error) => {
         if (error) onError(error);
         callback();
@@ -258,12 +259,14 @@ function stopSignal(endWait = endCommandWait): AbortSignal {
   };
   process.on('SIGTERM', stop(143));
   process.on('SIGINT', stop(130));
-  // Closing a terminal can send SIGHUP more than once, so a repeated SIGHUP does not cut the shutdown short.
+  // Closing a terminal can send SIGHUP more than once. SIGHUP therefore bypasses `stop`, which would take the second
+  // signal as a request to exit without finishing the shutdown.
   if (writesToTerminal()) process.on('SIGHUP', () => controller.abort());
   const onStdinClosed = (): void => {
     if (!endCommandWait()) stop(0)();
   };
-  // The parent of an isolated process disconnects when it is stopped or dies.
+  // With --sandbox, a command reruns itself in a child process. The child's IPC channel closes when the parent is
+  // stopped or dies, and the child must then stop too.
   if (process.connected) process.once('disconnect', stop(130));
   if (process.env['PEERSTER_EXIT_ON_STDIN_CLOSE']) process.stdin.on('close', onStdinClosed).resume();
   return controller.signal;

@@ -19,12 +19,14 @@ export function runBundle(path: string, argv: readonly string[], io: Io): Promis
   };
   const cache = new CodeCache(basename(path), command, onError);
   const ownData = cache.read();
-  // Any cache of the bundle saves a command from parsing it. A read-only container has only one cache per bundle.
+  // If this command has no cache, use the cache of another command in the same bundle, which still avoids parsing the
+  // bundle. A read-only container cannot save caches, and has only one cache per bundle.
   const script = compile(path, ownData ?? cache.readAny());
   if ((ownData === undefined || script.cachedDataRejected === true) && cache.isWritable()) {
     const save = (): void => cache.write(() => script.createCachedData());
     if (SERVER_COMMANDS.has(command)) io.beforeReady = save;
-    // A run that prints help or fails may have compiled little of the command's code.
+    // A run that prints help or fails may have compiled little of the command's code. Its cache would be of little use
+    // to later runs, so it is not saved.
     else if (!argv.some((argument) => HELP_FLAG.test(argument))) onSuccessfulExit(save);
   }
   const bundle = { exports: {} as { main: typeof main } };
@@ -33,7 +35,8 @@ export function runBundle(path: string, argv: readonly string[], io: Io): Promis
 }
 
 function compile(path: string, cachedData: Buffer | undefined): Script {
-  // A bundle is ASCII. Node.js neither decodes a large Latin-1 string nor copies it into the JavaScript heap.
+  // A bundle is ASCII, so it can be read as Latin-1. That is faster than UTF-8, because Node.js neither decodes a large
+  // Latin-1 string nor copies it into the JavaScript heap.
   return new Script(readFileSync(path, 'latin1'), {
     // V8 restores the name from the code cache, so the name must not depend on where the program is installed.
     filename: basename(path),

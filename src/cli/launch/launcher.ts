@@ -54,7 +54,8 @@ async function supervise(): Promise<void> {
   const { raisePriority } = await import('../../testbed/supervisor/supervised-process.js');
   raisePriority();
   await runSupervisor(process);
-  process.exit(0); // The parent may keep the IPC channel open.
+  // Exit explicitly, because the parent may keep the IPC channel open, which would keep this process alive.
+  process.exit(0);
 }
 
 /**

@@ -301,7 +301,8 @@ async function runShrink(words: string[], flags: ShrinkFlags & ShrinkTestFlags, 
     if (flags.maxRuns !== undefined) throw misuse('--max-runs applies only to a test');
     return (await import('./shrink.js')).shrinkNetworkFile(file, flags, io);
   }
-  // In `shrink npm test -- -t name`, the separator belongs to the test's command.
+  // In `shrink npm test -- -t name`, the user has forgotten the first `--`, and the remaining `--` belongs to the
+  // test's command. Reject words before the separator instead of running the command without its `--`.
   if (words.length > rawArgs.length - rawArgs.indexOf('--') - 1) throw misuse(`unexpected "${file}" before --`);
   const misplaced = parser.options.find(
     (option) =>
@@ -321,7 +322,8 @@ function shrinkParser(io: Io): Parser {
     .description(
       'Reduces a failing run to a minimal reproduction and writes it as a new network file. Nodes, links, messages and steps are removed as long as the same assertion, requirement or invariant still fails. External stdio nodes are supported (see docs/reference/stdio-protocol.md). Given the replay command of a test in any language, finds the random faults that the failure needs (see docs/guides/test-suites.md).',
     )
-    // An argument that is named `file` must not be empty, but a test's command can contain an empty word.
+    // This argument is not named `file`, because an empty `file` argument is rejected, and a test's command can contain
+    // an empty word.
     .argument('[target...]', 'network file, or - for standard input; after --, the replay command of a test')
     .option(
       '--seed <number>',

@@ -84,8 +84,9 @@ async function serveUntilStopped(
     defaultProgram: programs[0]?.program,
     attached: attach === undefined ? [] : readNodeList(attach),
   };
-  // Other local users can reach a server that a client has started for itself, so it is confined or requires a token.
-  // With TLS, the token also logs in a browser, which has no client certificate.
+  // Client libraries set this variable when they start a server for themselves. Other local users can reach that server
+  // too, and could use it to access the owner's files. The server therefore either requires a token or confines each
+  // network to a private directory. With TLS, the token also logs in a browser, which has no client certificate.
   const needsProtection = Boolean(io.env['PEERSTER_EXIT_ON_STDIN_CLOSE']);
   const needsToken = needsProtection && (tls !== undefined || grantsOwnerPrivileges(policy));
   const { tokenFile = needsToken ? reserveTokenFile() : undefined } = flags;

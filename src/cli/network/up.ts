@@ -268,7 +268,8 @@ function openDisplay(
   board: DeliveryBoard,
   clock: () => number,
 ): Display {
-  // A halted terminal must not halt the network. If the terminal closes, writes fail and SIGHUP ends the command.
+  // Node.js writes to a terminal synchronously, so a terminal that stops reading would block the whole network. Write
+  // errors are ignored, because they occur when the terminal closes, and SIGHUP then ends the command.
   if (process.stdout.isTTY) {
     setBlocking(process.stdout, false);
     process.stdout.on('error', () => {});
@@ -311,7 +312,8 @@ async function runDemoScript(demo: Demo): Promise<void> {
     `${demo.description.sentence}. Each node ${demo.flags.join ? 'chooses its own' : 'knows only its'} neighbors. A client publishes messages on random nodes.`,
   );
   await pauseToRead(demo);
-  // A node that has not joined yet could not reach its own side of the partition.
+  // Wait until all nodes have joined the cluster. A node that was still joining when the demo partitions the network
+  // could not reach the other nodes on its side.
   await waitUntil(() => demo.network.members?.isAccurate !== false, demo.flags.timeout * 1_000, demo.signal);
   await sendMessages(demo, 0, pace.messagesBefore, () => allNodes);
   await waitForDelivery(demo, allNodes, () => true);

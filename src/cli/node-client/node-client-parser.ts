@@ -66,7 +66,8 @@ export function terminalWatchOptions(
   io: Io,
 ): Pick<WatchOptions, 'signal' | 'advanceTime' | 'onSubscribed' | 'onDisconnected'> {
   let isDisconnected = false;
-  // A node with a full disk accepts each attempt and ends it at once, which is reported only the first time.
+  // A node with a full disk accepts each new watch and ends it at once. Remember that state, so that the command
+  // reports the full disk once instead of printing two lines for every reconnection.
   let isDiskFull = false;
   return {
     signal: io.stopSignal(),

@@ -50,7 +50,9 @@ export async function sendLines(
   flags: NodeClientFlags & { readonly minReplicas?: number; readonly topic?: string },
   io: Io,
 ): Promise<void> {
-  io.preserveExitStatus(); // Status 0 must mean that all lines were published.
+  // Otherwise, `send --lines --json - | head -1` would exit with status 0 when the pipe closes, although only some of
+  // the lines were published.
+  io.preserveExitStatus();
   let [published, lastLine] = [0, 0];
   const countAsPublished = (batch: Batch): void => {
     published += batch.texts.length;
@@ -131,7 +133,8 @@ async function* readLines(input: AsyncIterable<Uint8Array>): AsyncGenerator<stri
   for await (const chunk of input) {
     decoder ??= new TextDecoder(detectEncoding(chunk), { fatal: true });
     const lines = (partial + decode(decoder, chunk)).split(/\r?\n/);
-    // Allow one extra character for the first half of a CRLF.
+    // A chunk can end between the CR and the LF of a line of maximum length. Allow one extra character, so that such a
+    // line is not treated as too long.
     partial = (lines.at(-1) as string).length > LIMITS.messageBytes + 1 ? '' : (lines.pop() as string);
     yield lines;
   }

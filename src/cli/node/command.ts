@@ -56,7 +56,7 @@ async function run(options: NodeArguments, io: Io): Promise<void> {
   let stopRequestedAt = performance.now();
   try {
     const { isInteractive, beforeReady } = io;
-    // Ask only if it matters, because the answer creates the stream.
+    // Read `isOutputTerminal` last, because the getter creates `process.stdout`, which a node does not otherwise need.
     const printsMessages = options.output === 'messages' && io.isOutputTerminal;
     const outputs = { lineWriter, logWriter, logger, logOptions, isInteractive, printsMessages, beforeReady };
     const attached = options.allowsAttach
@@ -121,7 +121,8 @@ class NodeRunner {
     this.isHandoverSkipped = true;
     const { node } = this;
     if (node === undefined) return false;
-    // A failure is reported after the member has announced its departure, which takes at most two seconds.
+    // If the handover has already failed, the node reports the lost messages only after it has announced its departure,
+    // which takes at most two seconds. Exiting on a signal during that time would lose the report.
     return (
       node.skipDrain() || (!node.closing.aborted && node.query(({ drainReport }) => drainReport?.isFailure === true))
     );

@@ -373,7 +373,8 @@ export function parseNodeArguments(parser: Parser): NodeArguments {
     membership: readBoolean(parser, 'membership'),
     tags: parseTags(flags.tag ?? [], isOnCommandLine(parser, 'tag') ? 'cli' : 'env'),
   };
-  // The course's scripts have no --course, but they all use its spelling of the gossip address.
+  // The course's scripts need the course mode but do not pass --course. They are recognized by `-gossipAddr`, the
+  // course's spelling of the option, which they all use.
   const isCourseScript =
     isAliasUsed(parser, '-gossipAddr') && findClusterName(requested) === undefined && !requested.membership;
   const course = readBoolean(parser, 'course') ?? (isCourseScript || undefined);
@@ -398,7 +399,8 @@ export function parseNodeArguments(parser: Parser): NodeArguments {
       antiEntropy: flags.antiEntropy,
       routeRumorInterval: flags.rtimer,
       ...changes,
-      // --set takes precedence over these two options, but its variable does not.
+      // --set overrides --anti-entropy and --rtimer. If the settings come from PEERSTER_SET instead, these two options
+      // win, because the command line overrides the environment.
       ...(overridesSet('antiEntropy') && { antiEntropy: flags.antiEntropy }),
       ...(overridesSet('rtimer') && { routeRumorInterval: flags.rtimer }),
     },

@@ -46,7 +46,7 @@ export async function warmUp(stop: AbortSignal): Promise<void> {
       filesDisabledReason,
     });
     cleanups.push(() => server.close());
-    // The session's streams report its errors.
+    // Ignore errors of the session, because each call on the session reports them too.
     const session = connect(`http://${server.address}`).on('error', () => {});
     cleanups.push(() => session.destroy());
     return [node, session];
@@ -79,7 +79,8 @@ function call(session: ClientHttp2Session, method: string, request: Uint8Array):
   const prefix = Buffer.alloc(5); // The compression flag and the length of the request.
   prefix.writeUInt32BE(request.length, 1);
   stream.end(Buffer.concat([prefix, request]));
-  // Errors that occur after the last wait are irrelevant.
+  // `warmUp` sees an error while it waits for an event of the stream. This listener keeps a later error from crashing
+  // the process.
   return stream.on('error', () => {}).resume();
 }
 

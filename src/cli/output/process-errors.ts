@@ -13,6 +13,8 @@ export function logProcessErrorsAsJson(node: string | undefined, writer: LineWri
   process.removeAllListeners('uncaughtException').on('uncaughtException', (exception) => {
     log('error', exception);
     void writer.close().then(() => process.exit(1));
-    if (writer.queuedLines === 0) process.exit(1); // Run no further callbacks unless a write is still pending.
+    // If the line has been written, exit at once, so that no other callback runs after the uncaught exception.
+    // Otherwise, the process exits when the pending write ends.
+    if (writer.queuedLines === 0) process.exit(1);
   });
 }

@@ -164,7 +164,8 @@ export async function remove(
   { networks, network, flags, io }: HandlerContext,
   [name = network]: readonly string[],
 ): Promise<void> {
-  // The argument overrides the environment variable, as an option does.
+  // `network` comes from --network or from PEERSTER_NETWORK. The argument may override the variable, as any option
+  // does, but an argument that contradicts --network makes it unclear which network to delete.
   if (![name, '', io.env['PEERSTER_NETWORK']].includes(network))
     throw new UsageError(`both "${name}" and --network ${network} select the network to delete; specify only one`);
   await networks.deleteNetwork({ network: name });

@@ -167,7 +167,9 @@ async function runInParallel(
   const pending = Array.from({ length: request.count }, (_, first) =>
     pool.execute(RUN_TASK, { ...request, first, count: 1 }),
   );
-  void Promise.allSettled(pending); // Only the first error is reported.
+  // The loop stops at the first error. Mark all promises as handled, so that a later error is not an unhandled
+  // rejection.
+  void Promise.allSettled(pending);
   for (const outputs of pending) for (const output of await outputs) onRunEnd(output);
 }
 
@@ -213,7 +215,8 @@ export async function checkOutcome(
   const problem =
     invalid.runs.flatMap(({ result }) => result.scheduleProblems ?? [])[0] ??
     (inconclusive && `the assertions could not be evaluated in this run (${inconclusive.measured})`);
-  // Missing evidence comes first, because an idle machine may not provide it either.
+  // If the run has a problem besides overload, report that problem first. Repeating the run on an idle machine may not
+  // solve it.
   const explanation = [
     problem ?? [],
     isOverloaded

@@ -75,7 +75,7 @@ export class FaultSearch {
     const listDigests = ({ digests }: TestRun) => String(digests.map(({ digest }) => digest).sort());
     if (repeated !== undefined && listDigests(repeated) !== listDigests(original)) this.isDeterministic = false;
     await this.tryFaults([]);
-    // The removal of one fault can make a fault unnecessary that was needed before.
+    // Repeat until a pass removes nothing, because removing one fault can make another fault unnecessary.
     for (let before: FailedRun | undefined; before !== this.best; ) {
       before = this.best;
       // Late faults go first, because their removal leaves more of the run unchanged.
@@ -86,7 +86,8 @@ export class FaultSearch {
 
   /** Returns the command that injects only the given faults. */
   commandFor(faults: readonly InjectedFault[]): string {
-    // A network without faults is listed too, because an earlier selection may be the reason why it has none.
+    // List every network, even if it had no faults in the original run. The original command may have disabled them
+    // with its own selection, and a network that is not listed would get all its random faults back.
     const selection = new Map(this.original.networks.map(({ network }) => [network, new Set<string>()]));
     for (const { network, id } of faults) selection.get(network)?.add(id);
     return withSelection(this.original.command, formatFaultSelection(selection));
@@ -114,7 +115,8 @@ export class FaultSearch {
 
   /** Reports whether the test still fails with only these faults, and keeps the run in that case. */
   private async tryFaults(retained: readonly InjectedFault[]): Promise<boolean> {
-    // A run that fails earlier does not reach its later faults, so the best run can have fewer faults than its selection.
+    // `retained` can name faults that the best run never injected, because the test failed before they were due. Ignore
+    // those faults. If all the injected faults are retained, there is nothing new to try.
     const keys = new Set(retained.map(keyOf));
     const faults = this.best.faults.filter((fault) => keys.has(keyOf(fault)));
     if (faults.length === this.best.faults.length) return true;

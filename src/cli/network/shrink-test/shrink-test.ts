@@ -122,7 +122,8 @@ function formatFailingLine({ failure: { location }, networks }: FailedRun): stri
 /** Returns the command of the best run with that run's digests, so that its replay is checked as usual. */
 function formatReplayCommand(search: FaultSearch): string {
   const { faults, digests } = search.best;
-  // A client can request a digest several times, and networks with the same seed can have the same digest.
+  // A client can request a network's digest several times, so keep only the last record of each network. Networks with
+  // the same seed can have the same expected digest, so each record replaces only one occurrence in the command.
   const final = [...new Map(digests.map((record) => [record.network, record])).values()];
   const replace = (old: string): string => {
     const at = final.findIndex(({ expected }) => expected === old);

@@ -50,7 +50,8 @@ export function findFailure(output: string, testError: string, directory: string
   const python = /^E {2,}\S/m.test(output) ? undefined : findPythonFailure(output);
   const message =
     testError.split('\n')[0] || (python?.message ?? search(MESSAGE_PATTERNS) ?? output.trim().split('\n').at(-1));
-  // The message of an exception group is the same for all errors in an asyncio TaskGroup.
+  // An asyncio TaskGroup wraps every error in an exception group with the same message. Use the wrapped error instead,
+  // or different failures would look the same.
   const member = /ExceptionGroup|^ +\+-+$/.test(message ?? '') ? GROUP_MEMBER_PATTERN.exec(output)?.[1] : undefined;
   if (member !== undefined) return findFailure(member.replaceAll(/^ +\| /gm, ''), '', directory);
   const location = python?.location || (findPytestLocation(output) ?? findJavaScriptLocation(output) ?? '');
@@ -111,7 +112,8 @@ function findGoFailure(output: string, directory: string): TestFailure | undefin
   const panic = /^panic: .*/m.exec(output)?.[0];
   if (error === undefined && panic !== undefined) return { message: panic, location: findPanicLocation(output) ?? '' };
   const entry = error ?? candidates.at(-1);
-  // The event loop turns the panic of a handler into an error with a stack trace.
+  // The Go client's event loop turns the panic of a handler into an error with a stack trace. Take the location from
+  // that trace, which shows where the handler panicked.
   const panicLocation = entry?.message.includes('panic: ') ? findPanicLocation(output) : undefined;
   return entry && { message: entry.message, location: panicLocation ?? entry.location };
 }

@@ -63,7 +63,7 @@ async function execute(command: string, env: Io['env'], outputPath: string, sign
   const [shell, ...args] = IS_WINDOWS
     ? ['powershell.exe', '-NoProfile', '-Command', `${command}; exit $LASTEXITCODE`]
     : ['/bin/sh', '-c', command];
-  // A pipe would stay open for as long as any process that the test has left behind.
+  // Send the output to a file. If the test left a process behind, a pipe would stay open until that process exits.
   const output = openSync(outputPath, 'a');
   const child = spawn(shell, args, { env, stdio: ['ignore', output, output], detached: !IS_WINDOWS });
   closeSync(output);
