@@ -8,8 +8,8 @@ import { Random } from '../../core/protocol/random.js';
 const CHUNK_SIZE_BYTES = 8_192;
 
 /**
- * Acknowledgment timeout of G7, in milliseconds. A node may use it even if the course year allows a longer timeout, and
- * its coin flips must not be reported as too early.
+ * Time after which a node flips the coin for an unacknowledged rumor (G7), in milliseconds. A node may use it even if
+ * the course year allows a longer timeout, and its coin flips must not be reported as too early.
  */
 export const SHORTEST_ACK_TIMEOUT_MS = 1_000;
 

@@ -130,7 +130,8 @@ function* applyWireRules(datagram: Uint8Array, hasCapabilities: boolean): Genera
   if (datagram.length > LIMITS.datagramBytes) return yield ['W17', `at most ${LIMITS.datagramBytes} bytes`];
   yield ['W17'];
   const bytes = hasCapabilities ? datagram : keepCourseFields(datagram);
-  // The datagram contains only a packet type that the course does not define.
+  // Nothing is left if the datagram contains only a packet type that the course does not define. The remaining rules do
+  // not apply to such a datagram.
   if (bytes.length === 0 && datagram.length > 0) return;
   const { fields, disposition } = explain(bytes, 'course');
   if (disposition.dropped && disposition.reason === 'malformed')

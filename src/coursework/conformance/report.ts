@@ -69,7 +69,8 @@ function getUndecidedResults(result: ConformanceResult): readonly RequirementRes
   const isMandatory = (requirement: Requirement) => isStrict || requiredIds.has(requirement);
   const isUndecided = ({ requirement, state, reason = { kind: 'unobserved' } }: RequirementResult): boolean => {
     if (state !== 'skipped' || !isMandatory(requirement) || isUnavailable(reason)) return false;
-    // A warning must not affect the exit status, even by stopping another check.
+    // Violating an optional requirement causes only a warning, which must not affect the exit status. A check that was
+    // blocked by such a violation therefore does not count as undecided.
     return reason.kind !== 'blocked' || isMandatory(reason.by);
   };
   return sortByGuideOrder(requirements.filter(isUndecided));
@@ -273,7 +274,8 @@ export function suggestNextStep(result: ConformanceResult): string {
   if (undecided?.reason?.kind === 'blocked')
     return `test ${undecided.reason.by} first (--only ${undecided.reason.by}), because the check of ${undecided.requirement} depends on it`;
   const tested = new Set(results.flatMap(({ requirement, state }) => (state === 'skipped' ? [] : requirement)));
-  // A program that could not start is among the failures, so a crash here concerns the feature under test.
+  // If nothing was tested, the commands are probably wrong, unless the node crashed. A failure to start was handled
+  // above, so a node that crashed did start, and failed on the feature under test.
   if (tested.size === 0 && undecided?.reason?.kind !== 'crashed')
     return 'see docs/guides/conformance.md for how to start a node and its client';
   if (undecided !== undefined)
@@ -364,7 +366,8 @@ export function evidenceLines(
   const { expected, hex, summary = '', actual, entries } = evidence;
   const example = hex === undefined ? [] : [`          ${summary}`, `          ${truncateHex(hex)}`];
   const lines = [`expected  ${expected}`, ...example, ...(actual === '' ? [] : [`actual    ${actual}`])];
-  // The evidence for a malformed output line is only an excerpt of the transcript.
+  // For output lines (section O), the evidence may be only an excerpt of the transcript. The excerpt can omit datagrams
+  // that the node did send, so do not claim that there were none.
   if (!requirement.startsWith('O') && !entries.some(({ kind }) => kind === 'received'))
     lines.push('received  no datagrams');
   const left = entries.length - limit;

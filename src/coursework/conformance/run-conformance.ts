@@ -287,7 +287,8 @@ function findPrerequisiteGap(requirement: Requirement, run: ConformanceRun): rea
   const { state, note, reason } = computeRequirementResult(by, run);
   if (state === 'passed') return [];
   const dependency = `a violation is visible only if the node meets ${by}`;
-  // The prerequisite's own result reports a crash or silence, which must not cost points twice.
+  // If the node crashed or was silent in the prerequisite's check, that result already costs points. Report this
+  // requirement only as blocked, so that the same fault does not cost points twice.
   return reason?.kind === 'machine-busy'
     ? [{ note, reason }]
     : [
@@ -378,7 +379,8 @@ async function runCheck(check: Check, harness: Harness): Promise<CheckAttempt> {
     await check.run(harness);
     harness.checkRunning();
     const requirements = Object.keys(check.requirements) as Requirement[];
-    // A check that only forbids behavior would otherwise pass a node that hangs. Section C also covers the client.
+    // A check that only forbids behavior would otherwise pass a node that hangs. The command-line requirements (section
+    // C) are exempt, because they also cover the client.
     const hasReacted =
       harness.peers.some(({ received }) => received.length > 0) || harness.lines().some(findLineFormat);
     if (!hasReacted && !requirements.every((requirement) => requirement.startsWith('C')))
@@ -395,7 +397,8 @@ async function runCheck(check: Check, harness: Harness): Promise<CheckAttempt> {
       return createAttempt(check, harness, {
         violation: crash,
         unchecked: { note: error.message, reason: error.reason },
-        // A stall can make the node appear silent or slow to start.
+        // If the machine pauses, the node can appear silent or slow to start. With a window, `createAttempt` records a
+        // long pause as excessive lag, as it does for a timing violation.
         window: harness.deadlines.reply,
       });
     }

@@ -148,7 +148,8 @@ export class Course2021Node {
   async setRoute(destination: string, nextHop: string): Promise<void> {
     const peer = await this.core.resolve(destination);
     if (nextHop !== '') this.socket.validator.trust(nextHop);
-    // The core sends to the resolved address of a neighbor that is given by host name.
+    // If a neighbor is given by host name, the core sends to its resolved address. Trust that address too, or the
+    // amplification limit would apply to the neighbor.
     if (nextHop === destination) this.socket.validator.trust(formatAddress(peer));
     if (nextHop === '') this.routes.delete(destination);
     else this.routes.set(destination, nextHop);

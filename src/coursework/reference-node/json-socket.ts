@@ -120,12 +120,13 @@ export class JsonSocketAdapter implements DatagramTransport {
         this.onPacket(packet);
         if (packet.Header.Destination === this.address) this.deliverToCore(packet);
       } catch (error) {
-        // The messages of other errors can quote the packet.
+        // Only INVALID_REQUEST messages are logged. Other errors can quote the packet, whose content the sender
+        // controls.
         const reason =
           error instanceof PeersterError && error.code === 'INVALID_REQUEST'
             ? error.message
             : 'invalid address or payload';
-        // The testbed sends empty datagrams as greetings.
+        // The testbed sends an empty datagram when it adds a link, which must not be logged as a malformed packet.
         if (bytes.length > 0)
           this.limits.reached('malformed', `dropped a datagram from ${formatAddress({ host, port })}: ${reason}`);
         // Pass an empty datagram to the core so that the core counts the drop.

@@ -114,7 +114,8 @@ const randomPeerCheck: Check = {
 
 /**
  * Maximum number of rumors to send when testing that the node picks peers at random. A correct node fails an attempt if
- * it picks the same peer every time, which has a probability of at most 2^-19 for P6, 2^-20 for P1 and 3^-20 for G3.
+ * it picks the same peer every time, which has a probability of at most 2^-19 in the check of random peer selection
+ * (P6), 2^-20 in that of peer discovery (P1) and 3^-20 in that of forwarding (G3).
  */
 const MAX_DRAWS = 20;
 
@@ -292,8 +293,9 @@ const statusResponseCheck: Check = {
 };
 
 /**
- * Checks G11 with version vectors that agree on some origins. The check depends on no other requirement, because a node
- * that fails to store the rumors is behind the peer as well.
+ * Checks that the node replies with its own Status to a peer that is ahead (G11), using version vectors that agree on
+ * some origins. The check depends on no other requirement, because a node that fails to store the rumors is behind the
+ * peer as well.
  */
 const partlyBehindCheck: Check = {
   requirements: { G11: 'A node must also reply if the peer is ahead on only one of several origins.' },
@@ -320,7 +322,7 @@ const partlyBehindCheck: Check = {
  * peer.
  */
 const STATUS_PAUSE_MS = 120;
-/** Number of Status packets that the G14 check sends. Each packet reports that the peer is in sync with the node. */
+/** Number of Status packets sent to check that the node does not reply to a peer that is in sync with it (G14). */
 const IN_SYNC_STATUS_COUNT = 8;
 
 const inSyncCheck: Check = {
@@ -387,7 +389,7 @@ const peerListCheck: Check = {
 
 /**
  * Introduces a fourth peer and returns the PEERS line that includes that peer. Whitespace in the line is normalized,
- * because it is tested separately by the O1 and O8 checks.
+ * because other checks cover trailing spaces (O1) and the format of the PEERS line (O8).
  */
 async function waitForPeersLine(harness: Harness): Promise<string> {
   const newcomer = harness.peer(3);

@@ -2,8 +2,9 @@
 // (sections G, A and S of docs/reference/protocol.md).
 //
 // The checks see heads only if the rumor reaches another peer. With seven peers, that has probability 1/2 for most
-// nodes, 6/13 for a node that can draw the same peer again, and 5/12 for a node that skips the rumor's sender (L8). The
-// probabilities of false alarms in this file apply to one attempt, and assume 5/12 unless they mention a fair coin.
+// nodes, 6/13 for a node that can draw the same peer again, and 5/12 for a node that skips the rumor's sender, which is
+// allowed because the sender has the rumor (L8). The probabilities of false alarms in this file apply to one attempt,
+// and assume 5/12 unless they mention a fair coin.
 import { rumor, type Status, simple, status, want } from '../../../core/protocol/packet.js';
 import { LONG_TEXT, SHORTEST_ACK_TIMEOUT_MS } from '../fixtures.js';
 import {
@@ -71,8 +72,9 @@ const coinFlipCheck: Check = {
       return copies().some(({ peer }) => peer !== first);
     };
 
-    // Only prompt copies count toward too many heads, because a later copy may stem from a second flip (G13). All
-    // copies count against too few heads, because the node may be slow.
+    // A late copy may come from a node that wrongly flips again on timeout, which the check of one flip per rumor and
+    // peer (G13) reports. Only prompt copies therefore count as evidence of too many heads. A late copy may also come
+    // from a slow node, so all copies count when testing for too few heads.
     let promptHeads = 0;
     for (let flips = 1; flips <= COIN_TEST.maxFlips; flips++) {
       if (await flip(RUMOR_PAUSE_MS)) promptHeads++;
@@ -89,7 +91,8 @@ const coinFlipCheck: Check = {
         );
     }
 
-    // Late copies can also stem from a node that flips only on timeout, or that forwards an earlier rumor on heads.
+    // The test above can pass on late copies alone. Those may come from a node that flips only on timeout, or that
+    // forwards an earlier rumor on heads, so also require one rumor that is forwarded promptly.
     for (let tails = 0; !(await flip(getQuietPeriod(harness))); )
       if (++tails === MAX_CONSECUTIVE_TAILS)
         throw timingViolation(
@@ -120,8 +123,9 @@ function countRumorsWithSeveralRecipients({ peers }: Harness): number {
 const EARLY_FLIP_TEST = { rumors: 24, minForwarded: 5 } as const;
 
 /**
- * Checks that the node does not flip the coin while a rumor is unacknowledged. The recipient responds with a Status that
- * omits the rumor, and the other peers report that they have the rumor. Neither Status is an acknowledgment (G6).
+ * Checks that the node does not flip the coin while a rumor is unacknowledged. The recipient responds with a Status
+ * that omits the rumor, and the other peers report that they have the rumor. Neither Status is an acknowledgment, which
+ * must come from the recipient and include the rumor (G6).
  */
 const earlyFlipCheck: Check = {
   requirements: {
@@ -158,8 +162,8 @@ const earlyFlipCheck: Check = {
 };
 
 /**
- * Number of acknowledged rumors in the G13 check. A node that flips the coin again on timeout forwards about half of
- * them.
+ * Number of acknowledged rumors in the check that a node flips the coin only once per rumor and peer (G13). A node that
+ * flips the coin again on timeout forwards about half of them.
  */
 const ACKED_RUMOR_COUNT = 14;
 
@@ -206,14 +210,15 @@ function getQuietPeriod({ deadlines }: Harness): number {
 const MIN_LATE_RUMORS = 2;
 
 /**
- * Number of rumors to send in the G6 check. If a node wrongly treats them as unacknowledged, it forwards about half of
- * them.
+ * Number of rumors to send in the check that one Status acknowledges all the rumors that it covers (G6). If a node
+ * wrongly treats them as unacknowledged, it forwards about half of them.
  */
 const BATCH_RUMOR_COUNT = 24;
 
 const cumulativeAckCheck: Check = {
   requirements: { G6: 'A node must treat a Status as an acknowledgment of all rumors that it covers.' },
-  // With this many peers, the rumors in flight to each peer usually stay within the limit (L2).
+  // A node may stop sending to a peer that has 8 unacknowledged rumors (L2). With this many peers, the rumors usually
+  // spread widely enough to stay within that limit.
   setup: { configuredPeers: SCRIPTED_PEER_COUNT },
   async run(harness) {
     const sender = harness.peer(0);
@@ -232,8 +237,8 @@ const cumulativeAckCheck: Check = {
 };
 
 /**
- * Number of rumors that the G7 check leaves unacknowledged. A correct node fails an attempt if none of them reaches
- * another peer, which has probability (7/12)^16 < 2 · 10^-4.
+ * Number of rumors left unacknowledged to check that a node flips the coin on timeout (G7). A correct node fails an
+ * attempt if none of them reaches another peer, which has probability (7/12)^16 < 2 · 10^-4.
  */
 const UNACKED_RUMOR_COUNT = 16;
 
@@ -294,9 +299,11 @@ const antiEntropyReplyCheck: Check = {
     const { deadlines } = harness;
     if ((await harness.waitFor(() => only.statuses(mark)[0], deadlines.afterPeriods(1))) === undefined)
       throw new InconclusiveError('the node sent no anti-entropy Status');
-    // A node that has sent the rumor back to its sender (G3) may ignore requests until that copy times out (G8).
+    // A node may forward a rumor back to its sender (G3), and then does not resend it to that peer until the
+    // acknowledgment times out (G8). Keep requesting the rumor until that timeout has passed.
     for (const end = harness.now + deadlines.afterAckTimeout; harness.now < end; ) {
-      // The Status names the origin, because G9 and G16 cover omitted origins.
+      // The Status names the origin, so that this check does not fail a node that mishandles an omitted origin (G9) or
+      // an empty Status (G16).
       only.send(status([want('Ann', 1)]));
       if (await harness.waitFor(() => only.rumors(mark).length > 0, SHORTEST_ACK_TIMEOUT_MS / 2)) return;
     }

@@ -18,7 +18,7 @@ const rumorLinesCheck: Check = {
     await harness.sendAndAwaitAck(b, rumor('Ann', 2, 'again'));
     await expectLine(harness, 'O6', `RUMOR origin Ann from ${b.address} ID 2 contents again`);
     harness.markPassed('O6');
-    // P2 covers the order of the peers.
+    // Accept the peers in any order. Another check verifies that they are listed in the order of their addition (P2).
     const addresses = [0, 1, 2].map((number) => harness.peer(number).address);
     const listsPeers = (line: string) => {
       const listed = /PEERS (\S+)/.exec(line)?.[1]?.split(',') ?? [];
@@ -80,7 +80,7 @@ const coinLineCheck: Check = {
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
     const heads = () => harness.lines().some((line) => /^FLIPPED COIN sending rumor to \S+\s*$/.test(line));
-    // A fair coin shows no heads with probability 2^-20, which leaves the attempt without a result.
+    // Even a fair coin shows 20 tails in a row with probability 2^-20. The attempt is then inconclusive.
     for (let id = 1; id <= 20 && !heads(); id++) await syncedPeers.spread(rumor('Ann', id, `text ${id}`));
     const wasForwarded =
       syncedPeers.deliveries.length > new Set(syncedPeers.deliveries.map(({ rumor: { id } }) => id)).size;

@@ -1,9 +1,10 @@
 // Conformance checks for relaying data requests, data replies and search replies, which are routed like private
-// messages (M2 and M3 in docs/reference/protocol.md). Without relaying, downloads and searches work only between direct
-// neighbors.
+// messages (docs/reference/protocol.md): each node decrements the hop limit (M2), and drops a packet for another node
+// if the limit is 0 (M3). Without relaying, downloads and searches work only between direct neighbors.
 //
-// The hop limits of these packets have their own requirements (F19 and Q23). A node for an earlier assignment meets M2
-// and M3 without supporting the packets, and a wrong hop limit must not cost the points for serving or searching.
+// Separate requirements apply these two rules to data packets (F19) and to search replies (Q23). A node for an earlier
+// assignment handles the hop limits of private messages without supporting these packets, and a wrong hop limit must
+// not cost the points for serving or searching.
 
 import { bytesEqual } from '../../../core/hashing/hash.js';
 import {
@@ -34,7 +35,7 @@ const HOP_LIMIT = 7;
  * route, because some nodes verify what they relay.
  *
  * @param relaying The requirement to relay the packets.
- * @param hopLimits The requirement to apply M2 and M3 to the packets.
+ * @param hopLimits The requirement to decrement the packets' hop limit (M2) and to drop them at 0 (M3).
  */
 function createRelayCheck(relaying: Requirement, hopLimits: Requirement, packets: readonly RelayedPacket[]): Check {
   const subject = packets.map(({ kind }) => `a ${PACKET_NAMES[kind]}`).join(' or ');
@@ -88,7 +89,8 @@ async function expectDropped(harness: Harness, requirement: Requirement, packet:
       .peer(0)
       .packetsOf(packet.kind)
       .find((each) => each.origin === origin);
-  // The second packet shows that a slow node has got to the first packet. The origins identify the packets.
+  // A slow node might not have relayed Zoe's packet yet, and would pass by mistake. Once Cat's later packet has been
+  // relayed, the node has processed Zoe's packet too.
   harness.peer(1).send({ ...packet, origin: 'Zoe', hopLimit: 0 });
   harness.peer(1).send({ ...packet, origin: 'Cat' });
   await harness.waitFor(() => findFrom('Cat'));

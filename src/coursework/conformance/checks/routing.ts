@@ -122,7 +122,8 @@ const routeToSelfCheck: Check = {
     offerRouteToSelf(harness, a);
     await sendAnnRumor(harness, a, 1);
     await harness.tryClient({ text: 'to itself', dest: harness.name });
-    // The second message shows that the node uses its routes, and that a slow node has got to the first message.
+    // The second message shows that the node uses its routes, and that a slow node has already processed the first
+    // message.
     await harness.runClient({ text: 'to Ann', dest: 'Ann' });
     const usesRoutes = await harness.waitFor(() => isSent(harness, 'to Ann'));
     if (await harness.waitFor(() => isSent(harness, 'to itself'), SETTLE_TIME_MS))

@@ -284,9 +284,9 @@ export abstract class Harness {
   }
 
   /**
-   * Returns the error for a rumor that the node did not acknowledge. The error blames requirement G5 if `peer` has
-   * received no Status since datagram index `from`. It blames G2 if Status packets arrived but none of them included
-   * the rumor.
+   * Returns the error for a rumor that the node did not acknowledge. The error blames the requirement to acknowledge
+   * every rumor (G5) if `peer` has received no Status since datagram index `from`. It blames the requirement to track
+   * each origin's next ID (G2) if Status packets arrived but none of them included the rumor.
    */
   createMissingAckError(peer: ScriptedPeer, from: number): InconclusiveError {
     return createFailedPrerequisiteError(peer.statuses(from).length > 0 ? 'G2' : 'G5');
@@ -309,7 +309,8 @@ export abstract class Harness {
 
   /**
    * Sends a rumor from `peer`, so that the node learns a route to the rumor's origin. The method waits for the
-   * acknowledgment but does not require it, because a node that violates G5 can still route packets.
+   * acknowledgment but does not require it, because a node that fails to acknowledge rumors (G5) can still route
+   * packets.
    */
   async announceRoute(peer: ScriptedPeer, rumor: Rumor): Promise<void> {
     const from = peer.received.length;

@@ -125,7 +125,8 @@ class SocketHarness extends Harness {
       throw new InconclusiveError(`the client command has no {${missing}} placeholder`, { kind: 'no-placeholder' });
     const argv = client.expand({ ui: String(this.resources.ports[1]), name: TESTED_NODE_NAME, ...call });
     this.record({ kind: 'client', text: argv.slice(1).join(' ') });
-    // Peerster's client has no sandbox. In the node's directory, it could load a submitted library.
+    // Peerster's own client runs outside the sandbox, so it must not start in the node's directory. There, it could
+    // load a library that the student has submitted, and run that code without the sandbox.
     if (this.clientUnderTest === undefined)
       return programs.supervisor.launch({ argv }).exitWithin(program.limits.client);
     return programs.supervisor.runClient({ argv, ...launchOptionsFor(program, directory) }, program.limits.client);
