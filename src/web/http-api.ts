@@ -43,7 +43,7 @@ let unsavedToken: string | undefined;
 
 /** Moves the token of a login link, `?token=TOKEN`, from the address bar to local storage. */
 function acceptLoginLink(): void {
-  // A plus sign belongs to a Base64 token, and does not stand for a space.
+  // URLSearchParams reads a plus sign as a space, which would corrupt a Base64 token.
   const token = new URLSearchParams(location.search.replaceAll('+', '%2B')).get('token');
   if (token === null) return;
   writeStored(TOKEN_KEY, token);

@@ -198,7 +198,9 @@ export class LessonRunner {
     const { api, name: network } = this.session;
     const { nodes, rumors } = this.model;
     const lists = await Promise.all(nodes.names.map((node) => api.node({ network, node }).listMessages({})));
-    await this.model.enqueueUpdate(() => {}); // Packets bypass the queue, so earlier deliveries may still be in it.
+    // The model applies packet events at once, but queues deliveries until the next render. Wait for that queue, or the
+    // rumors that were delivered last could be missing below.
+    await this.model.enqueueUpdate(() => {});
     const altered = rumors.newest.flatMap((rumor) => {
       const texts = lists.map(
         ({ messages }) => messages.find((each) => originOf(each) === rumor.origin && each.id === rumor.id)?.text,

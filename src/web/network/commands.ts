@@ -232,7 +232,8 @@ export function setLinkQuality(session: NetworkSession, between: LinkScope, qual
   const { api, name: network, model } = session;
   const ids = findEditableFaults(model, between).map(({ id }) => id);
   const faults = toFaults(quality).map((kind) => ({ id: generateFaultId(), kind, selection: toSelection(between) }));
-  // The result is computed in advance, because the model may receive the new faults before the old faults have healed.
+  // Compute the status text in advance. When the command ends, the model may contain the new faults while the old
+  // faults are still active, and the text would describe their combined effect.
   const kept = model.faultsIn(model.changes).filter(({ id }) => !ids.includes(id));
   const result = describeQuality([...kept, ...faults.map((fault) => create(FaultSchema, fault))], between);
   const replace = async (): Promise<CommandResponse> => {

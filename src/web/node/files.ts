@@ -316,7 +316,7 @@ export class FileSearch {
       }
     }
     await wait(LATE_RESULTS_DELAY_MS);
-    // If this check fails, the existing results remain valid.
+    // Ignore a failure of this last request for late results, because the existing results remain valid.
     if (this.id > 0 && !this.detached.signal.aborted) await this.read().catch(() => {});
   }
 

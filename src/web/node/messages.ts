@@ -248,7 +248,8 @@ export class Conversation {
       const page = { newestFirst: true, pageSize: PAGE_SIZE, pageToken: this.nextPage, filter };
       const { messages, nextPageToken, resumeToken, truncated = false } = await client.listMessages(page, { signal });
       end ||= resumeToken;
-      // The cache was cleared or trimmed during the request, so this page could leave a gap.
+      // The cache was cleared or trimmed during the request. Discard this page, because the messages between the page
+      // and the cached messages could be missing.
       if (this.list !== list) return end;
       this.merge(this.partner === undefined ? messages.filter(({ kind }) => kind !== MessageKind.PRIVATE) : messages);
       this.nextPage = nextPageToken;
@@ -420,7 +421,8 @@ export class MessageWatcher {
 
   private handleResponse({ event, resumeToken }: WatchRumorsResponse): void {
     this.state.value = { kind: 'live' };
-    // The conversations mirror the log, which has no best-effort messages.
+    // Skip best-effort messages. They are not in the log, so they lack the offset by which a conversation orders and
+    // deduplicates its messages.
     if (event.case === 'batch') this.inbox.onNew(event.value.messages.filter(({ bestEffort }) => !bestEffort));
     const isLogReset = event.case === 'subscribed' && event.value.logReset;
     this.resumeToken = isLogReset ? '' : resumeToken;

@@ -112,7 +112,8 @@ const EXTENSIONS: Extension = [
   }),
   keymap.of([
     { key: 'Escape', run: releaseTab },
-    { key: 'Mod-Enter', run: () => true }, // The page uses this key to run the strategy.
+    // The page uses this key to run the strategy, so the editor must not also apply its default binding.
+    { key: 'Mod-Enter', run: () => true },
     ...closeBracketsKeymap,
     ...defaultKeymap,
     ...historyKeymap,

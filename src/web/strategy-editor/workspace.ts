@@ -107,7 +107,8 @@ export class Workspace {
     const result = await evaluation.catch((error: unknown) => ({ message: String(error) }));
     const link = await encodeReplay(shared, `${STRATEGY_FRAGMENT}=`).finally(dispose);
     if (stopped.aborted) return;
-    // The URL changes as soon as the user follows a link, but the editor is unmounted and cancels the run only later.
+    // If the user has followed a link during the run, the URL has already changed, but the editor cancels the run only
+    // when it is unmounted. Stop here, or the link to the result would overwrite the new URL.
     if (location.hash !== origin && location.hash !== STRATEGY_FRAGMENT) return this.cancel();
     history.replaceState(null, '', link);
     this.latest.value = { source, challenge, outcome: result, url: location.href };

@@ -39,7 +39,8 @@ export function measureAgreement(
   states: readonly NodeLifecycleState[] = changes.states,
 ): Agreement {
   const running = states.flatMap((state, node) => (state === 'up' ? node : []));
-  // If a node's stop is in the event stream, so are all reports of it. A list without a report has not noticed yet.
+  // If a node stopped after the last missed event, the UI has also received every report of that stop. An observer
+  // without such a report has not noticed the stop yet, even if its member list has not been loaded.
   const stoppedInStream = new Set(
     changes.changes.flatMap((change) => (change.kind === 'node' && change.at > members.gapAt ? change.node : [])),
   );

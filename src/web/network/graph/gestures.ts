@@ -57,7 +57,8 @@ export class Gestures {
 
   private onZoom(event: ZoomEvent): void {
     const { camera, layout } = this.renderer;
-    if (event.transform === camera.transform) return; // The event comes from syncWithCamera.
+    // `syncWithCamera` also causes a zoom event. Ignore it, because the camera already has that transform.
+    if (event.transform === camera.transform) return;
     const [pixel, press] = [this.findSinglePointer(event), this.press];
     if (pixel === undefined || press === undefined) {
       this.press = undefined;

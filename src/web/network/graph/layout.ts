@@ -80,7 +80,7 @@ export class AnimatedLayout {
     this.positions = targets.slice();
     this.positions.set(known.subarray(0, targets.length));
     this.targets = targets;
-    // The worker may not have processed the latest drag yet.
+    // The worker may not have processed the latest drag yet, and its positions would pull a dragged node back.
     for (const [node, { x, y }] of this.pinned) targets.set([x, y], 2 * node);
     this.isAnimating = true;
   }

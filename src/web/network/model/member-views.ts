@@ -164,7 +164,8 @@ export class MemberTrace {
   private apply(observer: number, listing: Listing): void {
     const view = (this.views[observer] ??= new MemberView());
     const before = view.get(listing.member);
-    // `at` undoes the first entry for a member without the log, which keeps the n² joins out of the log.
+    // A member's first entry needs no change record, because `at` removes entries that are newer than the requested
+    // time. This keeps the n² joins of a new cluster out of `changes`.
     if (before.reason !== Reason.UNSPECIFIED)
       append(this.changes, { at: listing.at, observer, before }, MAX_RETAINED.changes);
     view.set(listing);

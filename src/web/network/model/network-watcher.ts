@@ -180,7 +180,8 @@ export class NetworkWatcher {
   private async handleEvents(events: readonly NetworkEvent[]): Promise<void> {
     const { model } = this;
     if (events.length > 0) this.receivedAt = fromDuration(events.at(-1)?.time);
-    // A known ID does not imply a known fault, because the ID of a healed fault can be reused.
+    // Fetch the faults even if their IDs are known. A new fault can reuse the ID of a healed fault, and the UI would
+    // keep showing the old description.
     if (events.some(({ payload }) => payload.case === 'fault' && payload.value.active)) {
       const faults = await this.readFaults();
       void model.enqueueUpdate(() => model.setFaults(faults));

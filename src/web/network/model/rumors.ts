@@ -128,7 +128,8 @@ export class RumorTracker {
 
   /** All retained rumors, sorted by publication time with the newest first. */
   get newest(): readonly TrackedRumor[] {
-    // The sort is stable, so reversing first orders rumors that were published while the clock was stopped.
+    // Rumors that were published while the clock was stopped have the same time. The sort is stable, so reversing the
+    // insertion order first puts the newest of them in front.
     this.sorted ??= [...this.byKey.values()].reverse().sort((a, b) => (b.publishedAt || 0) - (a.publishedAt || 0));
     return this.sorted;
   }
