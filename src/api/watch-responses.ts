@@ -71,7 +71,8 @@ class WatchGroup {
 
   join(): void {
     this.watcherCount++;
-    // The cached responses may be too large for so many watchers.
+    // Responses are smaller from this watcher on, because each stalled watcher holds one in memory. Drop the cached
+    // responses, which may still have the full size.
     if (processWatcherCount++ === MAX_WATCHERS_WITH_FULL_BATCHES) for (const forget of cachedReads.values()) forget();
   }
 
@@ -97,7 +98,8 @@ class WatchGroup {
   }
 
   private remember(position: number, read: WatchRead): void {
-    // A later watcher must find out for itself whether the next entry is available. It only copies the response.
+    // The next entry may have been loaded by the time another watcher gets this read, so the copy is not marked as
+    // blocked. That watcher encodes nothing, so it is charged only a fraction of the bytes against the work budget.
     const shared = { ...read, isBlocked: false, bytes: read.bytes * COPY_COST_FRACTION };
     this.forget(position);
     this.cache.set(position, shared);

@@ -106,7 +106,8 @@ export class AccessControl {
     for (const [call, granted] of this.activeCalls) {
       try {
         const scope = this.check(call) as AccessScope;
-        // The method is still allowed, so the error is one after which a client resumes its watch.
+        // The caller's scope was lowered but still allows the method. The handler keeps the scope that it was given, so
+        // the call must end. The error is CLOSED and not MISSING_SCOPE, so that a client resumes its watch.
         if (!includesScope(scope, granted))
           throw new PeersterError('CLOSED', `the caller's scope has changed from ${granted} to ${scope}; call again`);
       } catch (error) {

@@ -60,7 +60,8 @@ const SCOPES_BY_SERVICE: Readonly<Record<string, Readonly<Record<string, Require
     RunTimeline: 'write',
     Advance: 'write',
     RunUntil: 'write',
-    RunEventLoop: 'write', // The calls of handlers require the scopes of their methods.
+    // Each call that a client's handler makes over this stream also requires the scope of its own method.
+    RunEventLoop: 'write',
     SetSpeed: 'write',
     AwaitConverged: 'write', // Waiting requires `write` because it advances virtual time.
     WatchNetwork: 'read',

@@ -48,7 +48,9 @@ export function createApiHandler(
   const [handleCall, handleFile] = [createCallHandler(methods), createFileHandler(methods)];
   return async (request, response) => {
     const call = new AbortController();
-    if (response.headersSent) return; // The memory budget has ended the call. It can also do so later, with status 429.
+    // The memory budget ends a call by responding with status 429. If that has happened already, the call must not
+    // start. If it happens later, the response finishes normally, but the running handler must still be aborted.
+    if (response.headersSent) return;
     response.once('close', () => (response.writableFinished && response.statusCode !== 429) || call.abort());
     for (const [name, value] of NO_BUFFERING_HEADERS) response.setHeader(name, value);
     try {

@@ -148,7 +148,8 @@ export async function verifyResumeToken(
   field?: string,
 ): Promise<StartPosition> {
   const { log, incarnation } = source;
-  // Passing only the bounds leaves the read to `loadEntry`, which keeps to the work budget.
+  // Given the log itself, `decodeResumeToken` would read the preceding entry at once, outside the work budget that all
+  // log readers share. Pass only the bounds, so that `loadEntry` does the read within that budget.
   const start = decodeResumeToken(token, { oldest: log.oldest, end: log.end }, incarnation, field);
   if (start.logReset || canFollow(token, await loadEntry(source, start.position - 1, signal))) return start;
   return { position: log.oldest, logReset: true };

@@ -64,7 +64,8 @@ export const listMessages: NodeHandler<'listMessages', ReadonlyServiceContext> =
     page = await listPage(context, { ...request, pageToken: page.resumeToken }, call);
     isWatchReady = isEmpty() && canReadWatch(context, watch);
     if (isWatchReady) return true;
-    // In virtual time, this call may be the only one that lets time advance until the disk recovers.
+    // A full disk fails the call instead of letting it wait, except in virtual time. There, this wait may be all that
+    // lets time advance, so failing at once would keep the emulated disk from ever recovering.
     if (isEmpty() && timeout > 0 && !control.clock.isVirtual) checkCanDeliver(context);
     return !isEmpty();
   };
@@ -170,7 +171,9 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
       ? { position: request.fromBeginning ? log.oldest : log.end, logReset: false }
       : await resumeAfter(context, request.resumeToken, filter, signal);
   const watch = readWatchPosition(call);
-  // Real time decides how far a stream lags behind an emulated node, so it must not decide what a crash cuts off.
+  // A stream lags behind an emulated node by an amount that depends on real time. If a crash of the node ended the
+  // stream at once, the client would receive different messages in each run of the same scenario. A stream with a watch
+  // ID therefore sends the rest of the log first.
   const outlastsNode = context.control.clock.isVirtual && watch.watchId !== '';
   const counter = BestEffortCounter.open(watch);
   const group = context.watchGroups.join(filter);
@@ -182,7 +185,8 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
     chargeQueue();
     waiter.wake();
   });
-  // The client's own token has a checksum even if the preceding entry is not in memory.
+  // Until the reader moves, return the client's own token. A new token would have no checksum if the preceding entry is
+  // not in memory, and so could not detect that the log was restored from a backup.
   const currentToken = (): string =>
     (reader.position === start.position && !start.logReset && request.resumeToken) ||
     context.resumeTokenAt(reader.position);

@@ -93,7 +93,8 @@ export const announceRoute: NodeHandler<'announceRoute'> = async ({ control }, _
         'INVALID_STATE',
         'routing is not available in simple mode; start the node without --simple',
       );
-    if (!node.isSettled) node.checkAccepting(); // A drain has ended the wait.
+    // `ready` also resolves if a drain begins before the node has determined its next rumor ID. Fail with CLOSED then.
+    if (!node.isSettled) node.checkAccepting();
     node.issueRoute();
   });
   return {};

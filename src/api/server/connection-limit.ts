@@ -72,7 +72,8 @@ export class ConnectionLimit {
    */
   watchGrpc(listener: TcpServer, streamingPaths: ReadonlySet<string> = new Set()): void {
     this.guard.watch(listener);
-    // Node.js emits `session` from within its own `connection` listener.
+    // `evict` needs the real socket of a session, which the `session` event does not provide. Node.js emits that event
+    // from within its own `connection` listener, so the session belongs to the socket that was accepted last.
     let accepted: Socket;
     listener.prependListener('connection', (socket: Socket) => (accepted = socket));
     (listener as Http2Server).on('session', (session) => {
@@ -122,7 +123,9 @@ export class ConnectionLimit {
     this.unused.add(connection);
     this.idle.add(connection);
     connection.once('close', () => this.remove(connection));
-    // Unused connections go first, unless they are so few that they may belong to clients that are just connecting.
+    // Evict a connection that has never been busy first, so that a flood of such connections does not displace clients
+    // that are between two calls. If there are only a few, they may belong to clients that are just connecting, so
+    // evict the least recently used idle connection instead.
     const [idlest] = this.unused.size > 1 + spare / 2 ? this.unused : this.idle;
     if (this.open.size <= max + spare || idlest === undefined) return;
     this.evict(idlest);
@@ -159,7 +162,7 @@ export class ConnectionLimit {
     const [connection, { calls, anonymous }] = [...this.open].reduce((a, b) =>
       b[1].anonymous.size > a[1].anonymous.size ? b : a,
     );
-    // A proxy may carry authorized calls on the same connection.
+    // A proxy may carry authorized calls on the same connection, so close the connection only if it has none.
     if (calls > 0) for (const each of anonymous) runAfterParsing(() => each.destroy());
     this.anonymousCount -= anonymous.size;
     anonymous.clear();

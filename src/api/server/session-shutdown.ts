@@ -11,7 +11,8 @@ import { interceptStreams, runAfterParsing } from './grpc-streams.js';
 /** Replaces `close` and `destroy` in each session of a server with versions that are safe to call at any time. */
 export function deferSessionShutdown(listener: Server): void {
   const closing = new WeakSet<Http2Session>();
-  // The GOAWAY frame reports later calls as unprocessed, so the client may repeat them.
+  // Ignore calls that arrive while the session is closing. The GOAWAY frame reports them as unprocessed, so the client
+  // may repeat them.
   interceptStreams(listener, ({ session }) => session !== undefined && !closing.has(session));
   (listener as Http2Server).on('session', (session) => {
     const [close, destroy] = [session.close.bind(session), session.destroy.bind(session)];
