@@ -107,7 +107,8 @@ export class ClusterKeyFile {
 
   private checkPermissions(mode: number, owner: number): void {
     if (process.getuid === undefined) return; // Windows has no permission bits.
-    // A node can read another user's file only through the group, as with `fsGroup` in Kubernetes.
+    // Do not warn that the group can read a file that belongs to another user. The node then needs that permission to
+    // read the file, for example with `fsGroup` in Kubernetes.
     const forbidden = owner === process.getuid() ? 0o077 : 0o027;
     if ((mode & forbidden) === 0) return;
     const { path } = this;

@@ -133,7 +133,8 @@ class LocalAddress {
     const remoteHosts = others.filter(isRemote).map(({ host }) => host);
     const hasRemote = remoteHosts.length > 0;
     if (!this.updateCircumstances([this.followsPeers ? remoteHosts : hasRemote, ...hosts].join(' '))) return undefined;
-    // Without a route to follow, a new interface is no better than the current interface.
+    // Without a remote peer, no route shows which interface is the right one. Keep the current address if the machine
+    // still has it, unless it is a loopback address.
     if (!hasRemote && hosts.has(this.current.host) && !isLoopback(this.current.host)) return undefined;
     return chooseRoutedAddress(await resolveAdvertisedAddress(bound, undefined), others);
   }
@@ -202,7 +203,8 @@ class AddressMonitor {
 
   private checkSharing(): void {
     const { address, overlay } = this.membership;
-    // The members of a fixed topology never dial published addresses.
+    // A shared address does no harm in a fixed topology, whose members never dial published addresses. Such members
+    // have no link candidates, so they log no warning.
     const names = this.membership.listNamesAt(address);
     const isShared = names.length > 0 && overlay.listLinkCandidates().length > 0;
     const message = `the published address ${address} is also published by ${formatMembers(names)}; ${ADVICE}`;

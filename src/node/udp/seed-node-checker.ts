@@ -122,7 +122,8 @@ class SeedNodeChecker {
     const { bound, report } = this.environment;
     const socket = createSocket(bound.family === 6 ? 'udp6' : 'udp4');
     const peer = new AddressCheckPeer(seedNode, id, socket);
-    // A load balancer without source NAT may let the reply come from the member's own address.
+    // Attribute every datagram on this socket to the seed address, whatever its source. Behind a load balancer without
+    // source NAT, the reply may come from the member's own address.
     socket.on('message', (bytes) => this.receive(bytes, peer));
     socket.on('error', ({ message }) =>
       report('info', `cannot check a seed: ${message}`, { seed: formatAddress(seedNode) }),

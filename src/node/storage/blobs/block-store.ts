@@ -299,7 +299,8 @@ export class BlockStore {
   private async compact(used: readonly number[]): Promise<void> {
     const { blocks, journal } = this.volume;
     await Promise.allSettled([...this.operations, ...Array.from(this.pages.values(), ({ loading }) => loading)]);
-    // If the last compaction failed, its old journal may still refer to the slots that this one frees.
+    // If the last compaction replaced the journal but could not sync the directory, a power failure can bring back the
+    // old journal. Finish that sync first, because the old journal may refer to slots that this compaction frees.
     await journal?.syncReplacement();
     // Release the end of the file first, because the remaining steps need some space on a full disk.
     const end = (used.at(-1) ?? -1) + 1;

@@ -113,13 +113,14 @@ export class SegmentList {
   isFull(bytes: number, snapshotBytes: number, endPosition: number, now: () => number): boolean {
     const { bytes: maxBytes = Number.POSITIVE_INFINITY, age } = this.retention;
     const limit = Math.max(
-      // A larger segment retains more origins, which enlarge the next snapshot. The retention size ends that cycle.
+      // A segment is normally several times as large as its snapshot. But a larger segment retains more origins, which
+      // enlarge the next snapshot and thus the next segment. A cap based on the retention size stops that growth.
       Math.min(MIN_SEGMENT_TO_SNAPSHOT_RATIO * snapshotBytes, Math.max(maxBytes / 4, 2 * snapshotBytes)),
       Math.min(DEFAULT_SEGMENT_BYTES, maxBytes / MIN_RETAINED_SEGMENTS, this.completableBytes),
     );
     if (bytes >= limit) return true;
     const { position, at } = this.segments.at(-1) as SegmentInfo;
-    // The wall clock may have been set back.
+    // Use the absolute difference. Otherwise, a wall clock that was set back would postpone the end of the segment.
     return age !== undefined && position < endPosition && Math.abs(now() - at) >= age / MIN_RETAINED_SEGMENTS;
   }
 
@@ -154,7 +155,8 @@ export class SegmentList {
     const { bytes = Number.POSITIVE_INFINITY, age = Number.POSITIVE_INFINITY } = this.retention;
     if (store.ages.ageOf(store.catalog.segments[0] as StoredSegment, now) > age) return 'age';
     if (store.bytes <= bytes) return undefined;
-    // A crash would lose the unsaved records, so they cannot take the place of saved ones.
+    // Delete the oldest segment only if the saved records after it reach the size limit. If unsaved records counted, a
+    // crash after the deletion could leave less than the limit.
     if (store.bytes - store.unsavedBytes - (this.segments[0] as SegmentInfo).bytes >= bytes) return 'size';
     // A deletion in progress may free enough space.
     return store.isOutOfSpace && this.removable.length === 0 ? 'full disk' : undefined;

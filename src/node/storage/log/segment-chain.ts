@@ -46,7 +46,8 @@ function findNewest(disk: LogDisk, numbers: readonly number[]): number {
     (number) => number > newest && hasRows(number),
   );
   if (orphan === undefined || newest === 0) return orphan ?? newest;
-  // The files of a copy can be from different times.
+  // An index that is newer than every segment normally shows that its segment was lost. In a copy of the directory, the
+  // index may just have been copied later than the segments, so ignore it if the newest segment is a copy.
   const last = Segment.loadHead(disk, newest);
   return last.readStart()?.identity === last.identity ? orphan : newest;
 }

@@ -134,7 +134,8 @@ export class ConfiguredPeers {
   private check(): void {
     if (!this.options.isRunning()) return;
     const known = new Map(this.options.node.listPeers(performance.now()).map((info) => [info.peer, info]));
-    // The testbed removes peers directly from the core.
+    // The testbed removes peers directly from the core, bypassing this class. Exclude such peers here too, so that the
+    // next lookup of their host name does not add them again.
     for (const { peers } of this.entries.values())
       for (const peer of peers) if (!known.get(peer)?.configured) this.exclude(peer);
     this.removeOwnAddresses();
