@@ -54,7 +54,8 @@ export function readClusterFields(reader: ProtobufReader): readonly [ClusterFiel
   let lastTag = 0;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
-    // The writer starts with the time, continues in ascending order, and omits values that are zero or empty.
+    // The writer starts with the time, continues in ascending order, and omits values that are zero or empty. Encoding
+    // the fields again would not reproduce any other input, so such an input is not exact.
     if (lastTag === 0 ? tag !== PUBLISHED_AT : tag <= lastTag || reader.bytes[reader.offset] === 0)
       reader.exact = false;
     lastTag = tag;

@@ -1,5 +1,6 @@
-// Keeps clusters and protocol versions apart (N3 to N5 in docs/reference/protocol.md). An unencrypted datagram states
-// both in its envelope (envelope.ts). The datagrams of a node with a cluster key start with the cluster header instead:
+// Keeps clusters and protocol versions apart. A node drops a datagram of another cluster or version, and does not learn
+// its source as a peer (N3 to N5 in docs/reference/protocol.md). An unencrypted datagram states its cluster and version
+// in its envelope (envelope.ts). The datagrams of a node with a cluster key start with the cluster header instead:
 //
 //   0x07 | format (1 byte) | name length (1 byte) | cluster name | payload
 //
@@ -74,7 +75,8 @@ export function checkClusterHeader(
   if (header.cluster !== encodeClusterName(mode)) return { ...dropped, reason: 'wrong-cluster', header };
   if (header.format === EncryptedFormat.hello) return hasKey ? undefined : { ...dropped, reason: 'no-key', header };
   if (!hasKey) return { ...dropped, reason: 'unknown-kind', header };
-  // Anyone can forge a header, so the encryption layer authenticates another version before reporting it.
+  // Let a datagram of another protocol version pass. Anyone can forge a header, so the encryption layer authenticates
+  // the datagram before it reports the version mismatch.
   return hasOtherVersion(header, mode) ? undefined : { ...dropped, reason: 'unknown-kind' };
 }
 

@@ -22,7 +22,7 @@ const VERSION_TAG = (ENVELOPE_FIELD_NUMBERS.version << 3) | WireType.varint;
 export interface Envelope {
   readonly cluster: string;
   readonly version: number;
-  /** Whether the envelope is a version notice, which has no nested packet (N9). */
+  /** Whether the envelope is a version notice: a reply to an unsupported version, without a nested packet (N9). */
   readonly isNotice: boolean;
   /** Offsets of the nested packet in the datagram. The range is empty in a version notice. */
   readonly start: number;

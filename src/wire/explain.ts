@@ -278,7 +278,8 @@ class DatagramParser {
     if (this.failure !== undefined) return undefined;
     if (number === 0) return this.fail(offset, 'invalid field number 0');
     if (wireType === undefined) return this.fail(offset, `unsupported wire type ${tag % 8}`);
-    // Nodes skip the fields of an envelope in every other packet, which also bounds the depth of the recursion.
+    // In a packet that is not an envelope, nodes skip the envelope's field numbers, so show them as unknown fields.
+    // This also keeps deeply nested packets from causing unbounded recursion.
     const isSkipped = message === 'GossipPacket' && !isEnvelope && ENVELOPE_FIELDS.includes(number);
     const known = isSkipped ? undefined : findField(message, number, this.dialect);
     const value = this.value(known, wireType, end, offset);

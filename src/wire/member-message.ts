@@ -71,7 +71,8 @@ export function readMemberUpdate(reader: ProtobufReader): MemberUpdate {
 function readInternedRecord(reader: ProtobufReader): MemberRecord {
   const { bytes, offset, end } = reader;
   if (end - offset <= SEQUENCE_OFFSET || end - offset > MAX_INTERNED_BYTES) return readRecord(reader);
-  // An epoch has two slots, because two versions of a record often travel at the same time.
+  // Hash the member's epoch and the lowest bit of the sequence number. Two consecutive versions of a record often
+  // travel at the same time, and would keep evicting each other from a single cache slot.
   let hash = (bytes[offset + SEQUENCE_OFFSET] as number) & 1;
   for (let at = offset; at < offset + SEQUENCE_OFFSET; at++) hash = Math.imul(hash ^ (bytes[at] as number), 0x01000193);
   const slot = (hash ^ (hash >>> 15)) & (RECORD_SLOTS - 1);

@@ -90,7 +90,7 @@ export class PathLayer {
   maxPacketBytes(to: Peer, wantedBytes: number): number {
     const { node } = this;
     if (!node.peers.hasCapability(to, Capability.fragments)) return Number.POSITIVE_INFINITY;
-    // Probes would exceed the amplification limit.
+    // Path probes are large, so sending them to an unvalidated peer would exceed the amplification limit.
     if (!node.peers.isValidated(to)) return SAFE_PACKET_BYTES;
     let sizes = this.paths.get(to);
     if (sizes === undefined) this.paths.set(to, (sizes = PROBE_SIZES.map((bytes) => new ProbedSize(bytes))));
@@ -123,7 +123,8 @@ export class PathLayer {
     const { node } = this;
     if (!node.settings.extensions) return 'unknown-kind';
     if (packet.kind === 'pathProbe') return this.onProbe(packet, from);
-    // On a slow path, one packet can take longer than `linkTimeout`.
+    // On a slow path, the fragments of one packet can take longer than `linkTimeout` to arrive. Count each fragment as
+    // a sign of life, so that the member link does not time out in the meantime.
     if (node.peers.hasMemberLink(from)) node.peers.onHeard(from);
     const bytes = (node.peers.isValidated(from) ? this.validated : this.unvalidated).add(
       packet,
@@ -139,7 +140,9 @@ export class PathLayer {
   private probeIfDue(size: ProbedSize, to: Peer, wantedBytes: number): void {
     const { now } = this.node.context;
     const requiredBytes = TRAFFIC_PER_PROBE_BYTE * size.bytes;
-    // If the lease has expired during a pause, the end of the last burst pays for the first probe of the next burst.
+    // A path probe normally needs `requiredBytes` of traffic within one period. If the permission for this size has
+    // expired during a pause, the traffic at the end of the last burst still counts, so the next burst is probed at
+    // once. During a steady transfer, such credit would make probes more frequent and reduce the throughput.
     const isPrepaid = now >= size.allowedUntil && size.attempts === 0 && size.demandBytes >= requiredBytes;
     if (!isPrepaid && now - size.demandSince >= DEMAND_PERIOD_MS) [size.demandBytes, size.demandSince] = [0, now];
     size.demandBytes += wantedBytes;

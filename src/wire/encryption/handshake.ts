@@ -104,7 +104,10 @@ export class Handshaker {
     return concatenate([body, this.crypto.mac(key.helloKey, concatenate([body, theirs]))]);
   }
 
-  /** Returns the version notice for a hello of another protocol version, or the reason for not replying (N9). */
+  /**
+   * Returns the version notice for a hello of another protocol version, or the reason for not replying. The notice
+   * states the version that this node supports (N9).
+   */
   refuseHello(hello: Uint8Array, source: Peer, keys: readonly ClusterKey[], now: number): Uint8Array | DropReason {
     const notice = this.createHeader(VERSION_NOTICE_TYPE);
     const nonceAt = notice.length;

@@ -56,7 +56,8 @@ export class EncryptedSession {
     if (!this.window.isFresh(counter)) return 'replayed';
     const plaintext = this.parameters.receiver.open(counter, datagram, headerBytes);
     if (plaintext === undefined) return 'forged';
-    // Only an authentic counter may move the window.
+    // Move the replay window only after authentication. Otherwise, one forged datagram with a high counter would make
+    // the peer's real datagrams look like replays.
     this.window.add(counter);
     return plaintext;
   }
