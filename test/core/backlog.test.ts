@@ -99,7 +99,7 @@ describe('a neighbor that has skipped rumors', () => {
     const origins = [
       { origin: originOf('Me'), nextId, saved: [], discarded: [], retained: { from: firstId, to: nextId } },
     ];
-    return { kind: 'checkpointReport', number: 1, entries: [], progress: { origins, holder: 'Bob' } };
+    return { kind: 'checkpointReport', number: 1, entries: [], progress: { origins, replica: 'Bob' } };
   };
 
   /** Returns a node with 10 messages. Neighbor `a` has the first two, and `b` reports all of them but has gaps. */

@@ -29,7 +29,7 @@ function partsOf({ node }: NodeHarness): NodeComponents {
 
 function progressReport(entry: Partial<ProgressEntry>): Checkpoint {
   const origins = [{ origin, nextId: 3, saved: [], discarded: [], ...entry }];
-  return { kind: 'checkpointReport', number: 1, entries: [], progress: { origins, holder: 'Me' } };
+  return { kind: 'checkpointReport', number: 1, entries: [], progress: { origins, replica: 'Me' } };
 }
 
 function confirmation(nextId: number): Checkpoint {

@@ -26,7 +26,7 @@ describe('removing an origin', () => {
     const node = new NodeHarness({ peers: [a] }).receive(a, rumorFrom('Ann', 1, 'x'));
     node.run((core) => core.rumors.remove([originOf('Ann')]));
     const origins = [{ origin: originOf('Ann'), nextId: 0, saved: [], discarded: [] }];
-    node.clear().receive(a, { kind: 'checkpoint', number: 1, entries: [], progress: { origins, holder: '' } });
+    node.clear().receive(a, { kind: 'checkpoint', number: 1, entries: [], progress: { origins, replica: '' } });
     expect(node.takePackets('checkpointReport')).toMatchObject([
       { packet: { progress: { origins: [{ nextId: 2 }] } } },
     ]);

@@ -29,12 +29,12 @@ const range: MessageRange = {
 };
 
 function query(saved = [range]): Packet {
-  const progress = { origins: [{ origin: originOf('Ann'), nextId: 0, saved, discarded: [] }], holder: '' };
+  const progress = { origins: [{ origin: originOf('Ann'), nextId: 0, saved, discarded: [] }], replica: '' };
   return { kind: 'checkpoint', number: 1, entries: [], progress };
 }
 
-function report(holder: string, saved = [range], number = 1): Packet {
-  const progress = { origins: [{ origin: originOf('Ann'), nextId: 4, saved, discarded: [] }], holder };
+function report(replica: string, saved = [range], number = 1): Packet {
+  const progress = { origins: [{ origin: originOf('Ann'), nextId: 4, saved, discarded: [] }], replica };
   return { kind: 'checkpointReport', number, entries: [], progress };
 }
 
@@ -44,12 +44,12 @@ describe('ProgressReporter', () => {
   const confirmationsOf = (node: NodeHarness) =>
     node
       .takePackets('checkpointReport')
-      .map(({ packet: { progress } }) => ({ ranges: progress?.origins[0]?.saved, holder: progress?.holder }))
+      .map(({ packet: { progress } }) => ({ ranges: progress?.origins[0]?.saved, replica: progress?.replica }))
       .filter(({ ranges }) => ranges?.length !== 0);
 
   test('a node without a disk confirms the messages that it has in memory', () => {
     const node = open().receive(a, ...messages('x', 'y', 'z'), query());
-    expect(confirmationsOf(node)).toEqual([{ ranges: [range], holder: 'Me' }]);
+    expect(confirmationsOf(node)).toEqual([{ ranges: [range], replica: 'Me' }]);
   });
 
   test('a node confirms messages only after they are durable', () => {
@@ -200,7 +200,7 @@ describe('ReplicaTracker', () => {
     const { node, replicas } = open();
     const progress = {
       origins: [{ origin: originOf('Ann'), nextId: 4, saved: [], discarded: [range] }],
-      holder: 'Bob',
+      replica: 'Bob',
     };
     node.receive(a, report('Bob'), { kind: 'checkpointReport', number: 2, entries: [], progress });
     expect([replicas.count(), replicas.isFutile(1), replicas.isFutile(2)]).toEqual([0, false, true]);

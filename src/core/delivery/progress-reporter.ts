@@ -34,7 +34,7 @@ export class ProgressReporter {
     }));
     const report = (isSaved: boolean): void => {
       const origins = answers.map((each) => this.describe(isSaved ? each : { ...each, saved: [] }, from));
-      const progress = { origins, holder: context.name };
+      const progress = { origins, replica: context.name };
       context.outbox.send({ kind: 'checkpointReport', number, entries: [], progress }, from);
     };
     if (durable === undefined || durable.persistedEnd >= next) return report(true);

@@ -187,12 +187,12 @@ function isValidKeepalive({ type, stamp, echo }: Keepalive): boolean {
   return Math.max(stamp, echo) < SHORT_STAMP_RANGE && type <= KeepaliveType.close;
 }
 
-function isValidProgress({ origins, holder }: ProgressMessage, isAnswer: boolean): boolean {
+function isValidProgress({ origins, replica }: ProgressMessage, isAnswer: boolean): boolean {
   const ranges = origins.flatMap(({ saved, discarded }) => [...saved, ...discarded]);
   return (
     origins.length <= MAX_CHECKPOINT_ENTRIES &&
     ranges.length <= MAX_CHECKPOINT_RANGES &&
-    (!isAnswer || (isValidName(holder) && origins.every(({ nextId }) => nextId >= 1))) &&
+    (!isAnswer || (isValidName(replica) && origins.every(({ nextId }) => nextId >= 1))) &&
     origins.every(
       ({ origin, retained }) =>
         isValidName(origin) && (!retained || (retained.from >= 1 && retained.from <= retained.to)),

@@ -354,7 +354,7 @@ export class PeersterSender extends Sender implements Timer {
       discarded: [],
     }));
     if (this.traffic !== undefined) this.traffic.query = undefined;
-    const progress = { origins, holder: '' };
+    const progress = { origins, replica: '' };
     this.parts.context.outbox.send({ kind: 'checkpoint', number, entries: [], progress }, this.peer);
   }
 

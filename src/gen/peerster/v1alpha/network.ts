@@ -848,7 +848,7 @@ export interface Network {
   cluster: string;
   /** Whether the nodes are in the course mode, because the network selects that mode or uses a feature that implies it. */
   course: boolean;
-  /** The names of the seeds, if the network is a self-organizing cluster. */
+  /** The names of the seed nodes, if the network is a self-organizing cluster. */
   join: string[];
   /** True if the nodes keep member lists and detect failures. */
   membership: boolean;
@@ -1374,10 +1374,10 @@ export interface CreateNetworkRequest {
    */
   course: boolean;
   /**
-   * Optional. The names of the seeds of a self-organizing cluster. Every node joins through the seeds whenever it starts,
-   * and chooses its own neighbors. Any node can reach any other node unless a fault prevents it, and requests to add or
-   * remove links fail with UNSUPPORTED. Specify the nodes with `nodes`, or with a `topology` that has no name. This
-   * field implies `membership`.
+   * Optional. The names of the seed nodes of a self-organizing cluster. Every node joins through the seed nodes
+   * whenever it starts, and chooses its own neighbors. Any node can reach any other node unless a fault prevents it,
+   * and requests to add or remove links fail with UNSUPPORTED. Specify the nodes with `nodes`, or with a `topology`
+   * that has no name. This field implies `membership`.
    */
   join: string[];
   /**
@@ -2391,7 +2391,7 @@ export interface NetworkEventBatch {
 
 /** An event that occurred in a network. */
 export interface NetworkEvent {
-  /** The position of the event in the network's event history, starting at 1. */
+  /** The position of the event in the network's event trace, starting at 1. */
   offset: bigint;
   /** The network time at which the event occurred. */
   time:
@@ -20919,7 +20919,7 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
-     * Returns the propagation history of a rumor, including when each node received it and from which neighbor.
+     * Returns the propagation trace of a rumor, including when each node received it and from which neighbor.
      *
      * Errors:
      *
@@ -21318,7 +21318,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<ListRumorsResponse>>;
   /**
-   * Returns the propagation history of a rumor, including when each node received it and from which neighbor.
+   * Returns the propagation trace of a rumor, including when each node received it and from which neighbor.
    *
    * Errors:
    *
@@ -21683,7 +21683,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
     options?: CallOptions & CallOptionsExt,
   ): Promise<ListRumorsResponse>;
   /**
-   * Returns the propagation history of a rumor, including when each node received it and from which neighbor.
+   * Returns the propagation trace of a rumor, including when each node received it and from which neighbor.
    *
    * Errors:
    *

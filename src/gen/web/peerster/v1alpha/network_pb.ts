@@ -175,7 +175,7 @@ export type Network = Message<"peerster.v1alpha.Network"> & {
   course: boolean;
 
   /**
-   * The names of the seeds, if the network is a self-organizing cluster.
+   * The names of the seed nodes, if the network is a self-organizing cluster.
    *
    * @generated from field: repeated string join = 15;
    */
@@ -1266,10 +1266,10 @@ export type CreateNetworkRequest = Message<"peerster.v1alpha.CreateNetworkReques
   course: boolean;
 
   /**
-   * Optional. The names of the seeds of a self-organizing cluster. Every node joins through the seeds whenever it starts,
-   * and chooses its own neighbors. Any node can reach any other node unless a fault prevents it, and requests to add or
-   * remove links fail with UNSUPPORTED. Specify the nodes with `nodes`, or with a `topology` that has no name. This
-   * field implies `membership`.
+   * Optional. The names of the seed nodes of a self-organizing cluster. Every node joins through the seed nodes
+   * whenever it starts, and chooses its own neighbors. Any node can reach any other node unless a fault prevents it,
+   * and requests to add or remove links fail with UNSUPPORTED. Specify the nodes with `nodes`, or with a `topology`
+   * that has no name. This field implies `membership`.
    *
    * @generated from field: repeated string join = 22;
    */
@@ -3943,7 +3943,7 @@ export const NetworkEventBatchSchema: GenMessage<NetworkEventBatch> = /*@__PURE_
  */
 export type NetworkEvent = Message<"peerster.v1alpha.NetworkEvent"> & {
   /**
-   * The position of the event in the network's event history, starting at 1.
+   * The position of the event in the network's event trace, starting at 1.
    *
    * @generated from field: uint64 offset = 1;
    */
@@ -6919,7 +6919,7 @@ export const NetworkService: GenService<{
     output: typeof ListRumorsResponseSchema;
   },
   /**
-   * Returns the propagation history of a rumor, including when each node received it and from which neighbor.
+   * Returns the propagation trace of a rumor, including when each node received it and from which neighbor.
    *
    * Errors:
    *
