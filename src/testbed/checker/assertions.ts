@@ -99,7 +99,7 @@ function describeUnsent({ unsent, names }: RecordedRun): string | undefined {
 export function measureMiss(assertion: Assertion, run: RecordedRun, endedAt: number): number {
   const deadline = deadlineOf(assertion);
   if (deadline === undefined) return 0;
-  // If the nodes published nothing, they missed the whole run.
+  // If the nodes published nothing, there is no delivery to measure, so a stall would have to explain the whole run.
   if (run.recorder.deliveryTable.published.length === 0) return run.report().durationMs;
   let shortest = Infinity;
   for (const delivery of listDeliveries(deadline, run)) {

@@ -121,7 +121,8 @@ function listMessages({ recorder: { deliveryTable: table }, names, unsent, heldS
       const origin = names[node] as string;
       const unseen = new RumorRecord(origin, 0, 0);
       const isHeld = dueAt === undefined;
-      // A node without a neighbor cannot show that it has its own message.
+      // The testbed infers an external node's messages from its packets, and a node without a neighbor sends none.
+      // Count the message as stored at its publisher, which would otherwise appear to be missing its own message.
       if (isHeld) unseen.accept(node, acceptedAt, NO_NODE);
       const rumor = table.find(origin, id) ?? unseen;
       return { rumor, source: node, acceptedAt, publishedAt: dueAt ?? acceptedAt, isHeld };
@@ -152,11 +153,13 @@ function findDecisiveDelivery(
     if (!uptime.isResumed) startedAt = Math.max(startedAt, uptime.since);
     const dueAt = roundToMicroseconds(Math.min(startedAt + allowedMs, warmUpEnd + by));
     if (!lastsPast(uptime, dueAt)) continue;
-    // A deadline that passed during a pause counts if the node is running at the time `by`, or else at the end.
+    // If the deadline passed while the node was paused, the pause does not excuse a late delivery. The deadline is
+    // skipped only if the node is not running at the time `by`, or at the end of the run if there is no `by`.
     if (dueAt < uptime.since && !lastsPast(uptime, warmUpEnd + by)) continue;
     while (next < possessions.length && !lastsPast(possessions[next] as Possession, dueAt)) next++;
     const since = possessions[next]?.since;
-    // A publisher also has its message while it waits for a neighbor.
+    // An external node can accept a message long before it has a neighbor to send it to. The publisher has the message
+    // from the earlier of these times.
     const storedAt = node === source && since === publishedAt ? acceptedAt : since;
     const skippedAt = acceptsGaps && rumor.id > 0 ? recorder.deliveryTable.skippedAt(rumor, node, dueAt) : undefined;
     const receivedAt = skippedAt === undefined ? storedAt : Math.min(skippedAt, storedAt ?? Infinity);
@@ -177,7 +180,8 @@ function findDecisiveDelivery(
  */
 function findFirstRelevantUptime(uptimes: readonly Uptime[], publishedAt: number, earliestDueAt: number): number {
   let index = lowerBound(0, uptimes.length, (at) => !lastsPast(uptimes[at] as Uptime, earliestDueAt));
-  // The allowed time may have started at a restart before the pause.
+  // The time for `within` starts again at a restart, but not when a paused node resumes. Go back to the uptime in which
+  // that time started, because the deadline would otherwise be computed from the publication.
   while (index > 0 && uptimes[index]?.isResumed && (uptimes[index] as Uptime).since > publishedAt) index--;
   return index;
 }

@@ -125,7 +125,7 @@ export function computeResult(
   misses: { readonly failures?: number; readonly assertions?: readonly number[] } = {},
 ): Result {
   const violations = observations?.violations ?? [];
-  // A harness often passes on the error of a failure that the run has recorded itself.
+  // Remove duplicates, because a harness often reports a failure that the run has already recorded.
   const allFailures = [...new Set([...crashes, ...failures])];
   const reasons = [
     ...allFailures,

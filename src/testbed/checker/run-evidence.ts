@@ -119,7 +119,8 @@ export class RunEvidence implements NetworkObserver {
   /** Returns the periods in which a node has been running. */
   readonly uptimesOf = (node: number): readonly Uptime[] => {
     const uptimes = this.uptimes.get(node) ?? ALWAYS_UP;
-    // On real sockets, a node that is starting or has failed to start has not caused a notification.
+    // On real sockets, a node that is still starting or has failed to start is not up, although no observer has been
+    // notified. Drop its open uptime, so that the assertions do not expect deliveries at that node.
     return this.engine.state(node) === 'up' ? uptimes : uptimes.filter(({ until }) => until < Infinity);
   };
 
@@ -163,7 +164,7 @@ export class RunEvidence implements NetworkObserver {
       ...this.errors,
     ]);
     const exits = this.describeExits();
-    // An exit explains the actions that failed.
+    // If a program has exited, report only the exit. The errors of the failed actions are usually its consequences.
     const describe = (kind: ErrorKind): string[] => {
       const error = exits.length === 0 ? errors.get(kind) : undefined;
       return error === undefined ? [] : [error.message];

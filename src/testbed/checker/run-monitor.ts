@@ -109,7 +109,10 @@ export class RunMonitor {
     return this.checker?.violations.all ?? [];
   }
 
-  /** Whether the traffic checker has examined a datagram. It checks requirement W2 for each datagram that it can read. */
+  /**
+   * Whether the traffic checker has examined a datagram. It checks requirement W2 (exactly one message per datagram)
+   * for each datagram that it can read.
+   */
   get hasCheckedTraffic(): boolean {
     return this.checker?.violations.checked.has('W2') === true;
   }

@@ -147,7 +147,7 @@ export class UnicastDiagnoser {
     if (exchange.isEmpty) return lacksFile(`${source} replied that it does not have the requested block`);
     if (exchange.reply.length > 0) {
       const reply = this.withLastDeparture(this.follow(exchange.reply, source, node, 'the reply'), replies, startedAt);
-      // The block is pending although its reply arrived if the node was paused at the time.
+      // If the node was paused when the reply arrived, the block is still pending. Report the reply as in flight.
       const status = reply.status === 'arrived' ? 'in-flight' : reply.status;
       return { ...reply, status, path: [...path, ...reply.path.slice(reply.path[0] === source ? 1 : 0)] };
     }

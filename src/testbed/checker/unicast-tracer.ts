@@ -154,7 +154,8 @@ export class UnicastTracer implements NetworkObserver {
 
   /** Returns the blocks that `node` has requested and not received. */
   pendingBlocks(node: string): readonly PendingBlock[] {
-    // A record without the node's own hop comes from a duplicate that was in transit when its block arrived.
+    // A duplicate request can still be in transit when the block arrives, and its next hop then starts a new record.
+    // Such a record has no hop from `node`, and its block is not pending.
     const isOwn = ({ from }: Hop): boolean => this.engine.names[from] === node;
     return [...this.pending.values()].flat().filter((block) => block.node === node && block.latest.request.some(isOwn));
   }
@@ -400,7 +401,9 @@ function withHop(hops: readonly Hop[], hop: Hop): readonly Hop[] {
   const isRetransmission = hops.some((earlier) => isRepeatedBy(earlier, hop));
   const isSameHop = ({ from, to, hopLimit }: Hop): boolean =>
     from === hop.from && to === hop.to && hopLimit === hop.hopLimit;
-  // A relay forwards no retransmission while its link still has the first copy, so the loss of that copy is the cause.
+  // Suppose that A's packet reached the relay B and was lost after B. B does not forward A's retransmission while it
+  // still has the first copy. Keep the earlier hops, because a path that ends at B would blame a missing route instead
+  // of the loss.
   const wasLostLater = hops.some(({ hopLimit, fate }) => hopLimit < hop.hopLimit && fate !== 'received');
   if (wasLostLater && hops.some((earlier) => isSameHop(earlier) && earlier.fate === 'received')) return hops;
   const kept = isRetransmission

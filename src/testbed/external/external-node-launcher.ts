@@ -60,7 +60,8 @@ async function launchExternalNode(
     try {
       return await launchOnce(init, program, programs, ports);
     } catch (error) {
-      // The other program may already have released the port. A false report gains a node only further attempts.
+      // Another process may have held a port only briefly, so also check the node's error, even if the ports are free
+      // now. A node that falsely reports a conflict only gets a few more attempts to start.
       const hasConflict = PORT_IN_USE.test(String(error)) || !(await arePortsFree(ports));
       if (start === MAX_START_ATTEMPTS || !hasConflict) throw error;
     }

@@ -181,7 +181,8 @@ export class HttpInstance extends SupervisedInstance {
       isSlow: true,
       validate: (response) => !response.includes(name) && 'does not list the file',
     };
-    // A faulty node may respond at once. `send` throws when the node has stopped.
+    // Pause between searches, because a faulty node may respond at once and would then be polled in a tight loop. The
+    // loop also ends when the node stops, because `send` then throws.
     while ((await this.send(search)).isInvalid) await setTimeout(MIN_POLL_INTERVAL_MS);
     const metahash = await this.call({
       path: `/datasharing/naming?name=${name}`,

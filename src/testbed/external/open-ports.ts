@@ -68,7 +68,7 @@ function readNetstat(): Promise<string> {
 const NETSTAT_TIMEOUT_MS = 30_000;
 
 async function runNetstat(): Promise<string> {
-  // This is the location on macOS, which a minimal PATH omits.
+  // On macOS, netstat is in /usr/sbin, which a minimal PATH omits.
   const program = existsSync('/usr/sbin/netstat') ? '/usr/sbin/netstat' : 'netstat';
   try {
     const options = { maxBuffer: Number.POSITIVE_INFINITY, timeout: NETSTAT_TIMEOUT_MS, windowsHide: true };

@@ -456,14 +456,16 @@ export class RumorRecord {
   accept(node: number, at: number, from: number): boolean {
     if (this.isStoredAt(node)) return false;
     if (this.firstAcceptedAt(node) === Infinity) this.acceptFirst(node, at, from);
-    // A node reports a rumor from its disk with the original time, which precedes the restart.
+    // A restarted node reports a rumor from its disk with the original time, which precedes the restart. The node never
+    // lost that copy, so reopen the period in which it had the rumor instead of adding a new period.
     else if (at <= this.lostAt(node)) this.copies?.setUntil(node, Infinity);
     else this.copies?.add(node, at, Infinity, this.hopsVia(from));
     return true;
   }
 
   private acceptFirst(node: number, at: number, from: number): void {
-    // On real sockets, a rumor from an unknown address has no sender either, so only the first such node is the source.
+    // The publisher has no `from`, but on real sockets neither has a node that received the rumor from an unknown
+    // address. Only the first node without `from` therefore counts as the source.
     if (from === NO_NODE && this.source === NO_NODE) [this.source, this.publishedAt] = [node, at];
     this.firstTimes[node] = at;
     this.senders[node] = from;
@@ -510,7 +512,8 @@ export class RumorRecord {
    * node's report can arrive before the report of the node that sent it the rumor.
    */
   private countHops(node: number): number {
-    // The senders can form a cycle if a node was killed before it reported its first copy.
+    // Limit the hops, because the chain can form a cycle. A node that is killed before it reports its first copy can
+    // later receive the rumor back from a node to which it had forwarded the rumor.
     for (let at = node, hops = 0; at >= 0 && hops < this.senders.length; at = this.deliveredBy(at), hops++) {
       const known = this.hopCounts[at] ?? Number.NaN;
       if (!Number.isNaN(known)) return hops + known;

@@ -29,7 +29,8 @@ export function* planScenario(scenario: Scenario, random: Random): Incremental<S
       ? undefined
       : yield* planMobility(scenario.mobility, names, random.fork('mobility'));
   const churned: TimelineEntry[][] = [];
-  // The contents of a trace are not hashed, because a trace can be long and uses no random numbers.
+  // Each model's random generator is named after a hash of the model. For a trace, hash only its kind, because a trace
+  // can be long and uses no random numbers.
   const churnNames = stableNames(scenario.churn.map((churn) => (churn.kind === 'trace' ? churn.kind : churn)));
   for (const [at, churn] of scenario.churn.entries())
     churned.push(yield* planChurn(churn, names, random.fork(`churn ${churnNames[at]}`)));

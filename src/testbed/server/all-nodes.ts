@@ -224,7 +224,8 @@ class AllNodesWatch {
     const { signal } = this.call;
     const { engine, closing } = this.hosted;
     const wake = (): void => this.waiter.wake();
-    // The nodes' streams do the counting. This reference preserves the count while all nodes are down.
+    // The nodes' streams count this watch's best-effort messages in a shared counter, which is discarded when its last
+    // user closes it. Keep the counter open here, so that the count survives while all nodes are down.
     const counter = BestEffortCounter.open(readWatchPosition(this.call));
     for (const each of [signal, closing]) each.addEventListener('abort', wake, { once: true });
     const stop = engine.observe({
@@ -365,7 +366,8 @@ class AllNodesWatch {
         this.streamControllers.delete(controller);
         this.starting.delete(node);
         this.waiter.wake();
-        // After a restart, a delay would let real time decide which best-effort messages the watch misses.
+        // Delay only a retry on a node whose state has not changed. The delay is in real time, so after a restart the
+        // speed of the machine would decide which best-effort messages the watch misses.
         const isRetry = engine.state(node) === 'up' && !this.changed.has(node);
         if (isRetry && !this.hasEnded) await setTimeout(RETRY_DELAY_MS);
         this.followed.delete(node);
@@ -403,7 +405,8 @@ class AllNodesWatch {
     const messages =
       response.event?.$case === 'subscribed' ? createNotices(response.event.value, response.resumeToken) : [];
     if (messages.length > 0) {
-      // The node's token changes only with the notices, so that a client cannot resume past them unnoticed.
+      // If the node's log was reset or truncated, deliver the notices as a batch, which also carries the node's new
+      // token. If the token were stored first, a client could resume from it and never receive the notices.
       this.starting.delete(node);
       return this.enqueue(node, name, { ...response, event: { $case: 'batch', value: { messages } } });
     }
@@ -461,8 +464,8 @@ async function awaitUnread(
   limit: number,
 ): Promise<boolean> {
   const hasUnread = makeUnreadCheck(hosted, poll, call);
-  // A wait processes the events of the current instant. That must not happen if a message is already available, because
-  // real time decides whether a client skips such a poll.
+  // Check before waiting, because even a wait that ends at once processes the events of the current instant. A client
+  // skips this poll if its stream has already delivered the message, so the run would then depend on real time.
   return hasUnread() || hosted.engine.time.until(hasUnread, limit, AbortSignal.any([call.signal, hosted.closing]));
 }
 
@@ -475,9 +478,10 @@ function makeUnreadCheck(hosted: WatchedNetwork, poll: api.ListMessagesRequest, 
   const watch = readWatchPosition(call);
   const { pageToken, filter } = poll;
   const tokens = parseResumeTokens(pageToken, engine);
-  // In the course mode, the watch that accompanies this call refuses a topic.
+  // Allow a topic in every mode. In the course mode, the client's WatchRumors call already rejects the topic.
   const wanted = toEntryFilter(filter, true);
-  const scanned = new WeakMap<object, number>(); // By log, because a node can restart during the wait.
+  // The scan position of each log. The key is the log instead of the node, because a node can restart during the wait.
+  const scanned = new WeakMap<object, number>();
   const hasMore = (): boolean =>
     engine.names.some((name, node) => {
       const control = engine.state(node) === 'up' ? engine.control(node) : undefined;

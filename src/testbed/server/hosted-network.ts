@@ -186,7 +186,8 @@ export class HostedNetwork {
 
   /** Runs a command after all earlier commands have finished. Throws CLOSED if the network is closing by then. */
   runExclusively<T>(command: () => T | Promise<T>): Promise<T> {
-    // If a command stopped a node that has just died, the exit would count as requested.
+    // A process may have died without its exit having been reported yet. Wait for such exits first. Otherwise, a
+    // command that stops or restarts the node would make the crash look requested, and the test would pass.
     const previous = this.engine.awaitPendingExits
       ? this.lastCommand.then(() => this.engine.awaitPendingExits?.())
       : this.lastCommand;

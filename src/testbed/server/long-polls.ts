@@ -107,7 +107,9 @@ async function* runPoll(
         try {
           const signal = AbortSignal.any([call.signal, attempt.signal]);
           for await (const response of forward(poll.encodeRequest(remainingMs()), signal)) {
-            // If the node only reports that the outage has ended the stream, the client would start its timeout over.
+            // A crash ends the client's stream, which the node reports as something to read. If the stream has no
+            // unread messages, drop that response and keep waiting, because the client would otherwise start its
+            // timeout over.
             const isEndOfStream = recovery !== undefined && call.trailer.has(WATCH_READY_TRAILER_KEY);
             if (isEndOfStream && !streamedPositions.hasUnread(poll.token, call))
               call.trailer.delete(WATCH_READY_TRAILER_KEY);

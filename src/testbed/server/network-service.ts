@@ -318,7 +318,8 @@ function findAffectedNetwork(
 ): HostedNetwork | undefined {
   try {
     if (path.startsWith(`/${NodeServiceDefinition.fullName}/`)) return findNetwork(networks, call);
-    // Every command has the name of its network in the same field as DeleteNetwork.
+    // Every command request has the network's name in the same field as DeleteNetworkRequest, so that type can decode
+    // the name from any of them.
     return getRequiredScope(path) === 'write' ? networks.find(DeleteNetworkRequest.decode(request).network) : undefined;
   } catch {
     return undefined;

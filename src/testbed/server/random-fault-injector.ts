@@ -163,7 +163,8 @@ export class RandomFaultInjector {
   private tryStartRaces(limits: RandomFaultLimits, schedule: Schedule): boolean {
     const { engine, eventLoopCount } = this.hosted;
     if (!engine.time.isVirtual || eventLoopCount === 0) return false;
-    // All calls draw the same values, so that repeated calls do not mix both schedules in one run.
+    // Use a new generator with the same seed in every call. Otherwise, a test that starts random faults twice could get
+    // a race schedule from one call and ordinary faults from the other.
     const races = drawRaceSchedule(limits, new Random(engine.seed).fork('races'));
     if (races === undefined) return false;
     const { endTime } = schedule;

@@ -63,7 +63,8 @@ export class ShrinkSupport {
       if (format === FailureReportFormat.FAILURE_REPORT_FORMAT_DIGEST_ONLY)
         this.log({ kind: 'digest', network, digest, expected });
     };
-    // A test without fixtures requests no report, and a test can close its network before it fails.
+    // Capture a report when the network closes, unless the test has requested one. A test without fixtures never
+    // requests a report, and a test can close its network before it fails.
     closing.addEventListener('abort', () => {
       if (!isReported && hosted.randomFaults.scheduleCount > 0) report('');
     });

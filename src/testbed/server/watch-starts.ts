@@ -33,7 +33,7 @@ export class WatchStarts {
   get(id: string): WatchStart {
     const start = this.starts.get(id);
     if (start === undefined) return new Map();
-    this.starts.delete(id); // A map is ordered by insertion.
+    this.starts.delete(id); // Reinsert the entry, so that the map orders it as the most recently used.
     this.starts.set(id, start);
     return start;
   }

@@ -205,8 +205,9 @@ export class SupervisorClient {
    * @param program Path of the bundled Peerster executable.
    */
   static open(program: string): SupervisorClient {
-    // `peerster node --ignore-env` cannot replace this. External programs do not take that flag, although they may run
-    // Peerster, and an inherited PEERSTER_EXIT_ON_STDIN_CLOSE would stop a node that has no standard input.
+    // Remove the user's PEERSTER_ variables, which the nodes would inherit. For example, PEERSTER_EXIT_ON_STDIN_CLOSE
+    // would stop a node that has no standard input. `peerster node --ignore-env` is not enough, because an external
+    // program does not take that flag but may run Peerster.
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('PEERSTER_')));
     const stdio: StdioOptions = ['ignore', 'ignore', 'inherit', 'ipc'];
     return new SupervisorClient(fork(program, ['network', 'supervisor'], { detached: true, execArgv: [], env, stdio }));

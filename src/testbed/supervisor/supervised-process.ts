@@ -194,7 +194,8 @@ export function raisePriority(): void {
 /** Calls `start` at the original priority, because a child process inherits the priority of its parent. */
 function startAtNormalPriority<T>(start: () => T): T {
   const own = getPriority();
-  if (own >= normalPriority) return start(); // Only root can undo a reduction of the priority.
+  // If a user has lowered the priority of the supervisor, `setPriority` would fail, because only root can raise it.
+  if (own >= normalPriority) return start();
   setPriority(normalPriority);
   try {
     return start();

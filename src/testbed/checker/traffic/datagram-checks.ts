@@ -36,7 +36,11 @@ const VIOLATIONS: Partial<Record<DropReason, readonly [TrafficRequirement, what:
  */
 const MAX_FIELD_ORDER_CHECKS = 20;
 
-/** Checks that datagrams are well-formed (W2, W5, W12, W17, X9 and I1). Also applies to nodes in simple mode. */
+/**
+ * Checks that each datagram contains exactly one message (W2), has its fields in ascending order (W5), can be decoded
+ * (W12), fits in a UDP payload (W17), has no Status with conflicting fields (X9), and uses valid node names (I1). Also
+ * applies to nodes in simple mode.
+ */
 export class DatagramCheck extends BaseTrafficCheck {
   /** Number of datagrams whose field order has been checked, keyed by packet kind and node. */
   private readonly checked = new Map<string, number>();
@@ -80,7 +84,10 @@ const MAX_TRACKED_PACKETS = 4_096;
 /** Maximum number of other hop limits tracked per packet. Relays cap the hop limit at this value. */
 const MAX_TRACKED_HOP_LIMITS = 255;
 
-/** Checks the hop limit and forwarding of unicast packets (M2, M3 and M6). */
+/**
+ * Checks that a node decrements the hop limit of a unicast packet (M2), drops a packet for another node if its hop
+ * limit is 0 (M3), and does not forward a packet that is addressed to the node itself (M6).
+ */
 export class HopLimitCheck extends BaseTrafficCheck implements TrafficCheck {
   /** The unicast packets that each node has received, keyed by their content. */
   readonly records = new CheckStateTable<Map<string, readonly ObservedPacket<UnicastPacket>[]>>(KEEP_RECORD);

@@ -133,7 +133,8 @@ export class AttachedEngine extends SocketEngine<AttachedLinks> {
     const { seed, storage } = this.options;
     const { course, cluster = '' } = toModeOptions(this.options.mode);
     const requested = {
-      // The attachment outlasts restarts, so the node derives the settings of each instance itself.
+      // Send the node's general settings instead of those of its first instance, because the attachment outlasts
+      // restarts. With the first instance's settings, a restarted node would not wait for its earlier messages.
       settings: toNumericSettings(resolveNodeSettings(this.slotOf(node).scenarioNode, this.options.settings)),
       strategy: strategy.name,
       course,

@@ -289,7 +289,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     this.invariants?.allowHops(settings.hopLimit);
     node.program = this.stdioNodes?.create(index, options);
     node.core = (node.program as Node | undefined) ?? this.createCore(index, options);
-    // Files survive a restart only on a node with a disk, and must then be served before their first local use.
+    // Files survive a restart only on a node with a disk. A node creates its file service on first use, so read `files`
+    // now. Otherwise, the restarted node would not serve its stored files to its peers.
     if (this.logDisks?.of(index) === undefined) node.fileDisk = undefined;
     else if (node.fileDisk !== undefined) void node.core.files;
     if (!options.simple && (settings.maxLogEntries < LIMITS.logEntries || settings.maxLogBytes < LIMITS.logBytes))

@@ -151,7 +151,9 @@ export class InvariantChecker {
         fail(1, node, `reported a gap at ${this.formatOrigin(origin)}:${firstId} too late`, now);
       firstChecked.set(origin, id + 1);
       gapEnds.set(origin, id + 1);
-      // Only in the course mode is a node's name also its origin.
+      // If a node's own rumor is damaged on disk, its peers may advance past that ID without accepting a message. Treat
+      // the ID like that of a route rumor, so that `checkAccepted` does not report it. This applies only in the course
+      // mode, in which the origin is the node's name.
       if (origin === node.name && entry.gap.reason === 'damaged') setOf(this.routes, origin).add(id);
       return;
     }

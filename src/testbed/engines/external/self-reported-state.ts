@@ -166,7 +166,8 @@ export class OutputInferredState extends SelfReportedState {
     if (text === undefined || this.reported.has(text)) return;
     const { table, name } = this.context;
     const { origin, id } = table.find(text) ?? table.add(table.submittedTo.get(text) ?? name, text, text);
-    const isNew = table.replicas.get(text)?.size === 0; // A restarted node may receive its own old messages from peers.
+    // A restarted node may receive its own old message from a peer, which must not count as a new publication.
+    const isNew = table.replicas.get(text)?.size === 0;
     if (origin === name && isNew && !this.arrivals.has(text)) this.arrivals.set(text, { from: -1, at });
     this.reported.add(text);
     this.accept(text, at);

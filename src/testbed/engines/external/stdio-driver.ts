@@ -114,7 +114,8 @@ export class StdioNodeDriver implements SimulatedCore {
   }
 
   removePeer(peer: Peer): void {
-    // A neighbor that added this node with AddPeer is not in the list, but the program may have discovered it.
+    // If the peer added this node with AddPeer, the peer is not in `neighbors`. Send the event anyway, because the
+    // program may have discovered the peer from its packets.
     if (this.neighbors.includes(peer)) this.neighbors.splice(this.neighbors.indexOf(peer), 1);
     this.runStep({ event: 'peer', now: this.now, remove: this.host.addresses.format(peer.port) });
   }

@@ -121,7 +121,8 @@ export class TrafficInference implements PacketObserver {
   }
 
   arrived(packet: Packet, { at, from, to, bytes }: ObservedDatagram): void {
-    if (isRumor(packet)) this.payloads.add(packet, false); // Corruption in transit may have changed the ID.
+    // Cache the payload on arrival too, because corruption in transit may have changed the rumor's ID.
+    if (isRumor(packet)) this.payloads.add(packet, false);
     const { state, record } = this.trafficInferred.get(to) ?? {};
     if (state === undefined || record === undefined) return;
     const via = this.links.addressOf(from, to);
@@ -272,7 +273,8 @@ export class TrafficDecoder implements DatagramObserver {
   arrived(at: number, from: number, to: number, bytes: Uint8Array, _sent: Uint8Array, isAltered: boolean): void {
     const decoded = this.read(from, bytes);
     if (typeof decoded === 'object' && decoded.kind === 'fragment') {
-      // A packet that matches its ID is intact, whatever happened to its fragments.
+      // The packet ID in a fragment is a hash of the whole packet. A reassembled packet matches that hash, so it counts
+      // as unaltered even if a fault corrupted one of the datagrams.
       const whole = this.arrivedFragments.add(decoded, `${from} ${to}`, at);
       return whole instanceof Uint8Array ? this.arrived(at, from, to, whole, whole, false) : undefined;
     }

@@ -53,7 +53,7 @@ export class LocalEngine extends SocketEngine {
         name,
         ...toModeOptions(mode),
         membership: membership !== undefined,
-        // A seed is recognized by finding itself in the list.
+        // Pass the complete list to the seed nodes too, because a node acts as a seed node if it finds itself there.
         join: this.membership?.seedNodes,
         tags: membership?.tags,
         clusterKey,

@@ -127,7 +127,8 @@ export function buildNodeFlags(
     `--peers=${peers.join(',')}`,
     `--seed=${seed}`,
     `--set=${formatChangedSettings(requested, mode)}`,
-    // Without an explicit size, the node would take the emulated links for loopback paths.
+    // Always pass the size, even if it is the default. The emulated links run over loopback, where a node without an
+    // explicit size would send much larger bundles than on a real network.
     `--set=maxBundleBytes=${requested.maxBundleBytes}`,
     '--ready',
     '--output=text', // Print the same lines as on the other engines, in every mode.

@@ -216,7 +216,8 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       const isGraceful = slot.state === 'up' && this.membership !== undefined;
       slot.state = 'removed';
       this.chosenLinks?.update(node, []);
-      // Observers must learn of the removal before the first member reports it.
+      // Notify the observers before the node leaves. Otherwise, another member could report the departure while the
+      // observers still consider the node to be running.
       if (isGraceful) this.reportChange(node, 'removed');
       const left = isGraceful ? await Promise.allSettled([slot.instance?.leave?.()]) : [];
       this.socketLinks.attach(node, undefined);
@@ -620,7 +621,8 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   private onPeerChange(node: number, peer: Peer | undefined): void {
     void this.refreshChosenLinks(node);
-    // A node reports no event for a peer that a client adds through its UIPort, but that peer then discovers the node.
+    // If a client adds a peer through a node's UIPort, that node reports no event. The peer then discovers the node and
+    // reports an event, so refresh the links of both nodes.
     const other = peer && this.nodeOf(peer);
     if (other !== undefined) void this.refreshChosenLinks(other);
   }

@@ -456,7 +456,8 @@ const search: NodeHandler<'searchFiles', ExternalNode> = async function* (
         if (line.kind === 'search-finished') return yield end(api.SearchEndReason.SEARCH_END_REASON_FOUND);
         if (line.kind !== 'found') continue;
         const chunkCount = node.record.chunkCount(line.metahash);
-        // A node may print a match again in each round. A file of unknown size is never a full match.
+        // Skip duplicates, because a node may print a match again in each round of the search. An unknown chunk count
+        // becomes Infinity, so that the file does not count as a full match.
         if (!results.add({ ...line, chunkCount: chunkCount || Infinity })) continue;
         idleDeadline = performance.now() + SEARCH_IDLE_TIMEOUT_MS;
         yield { event: { $case: 'found', value: toSearchMatch({ ...line, chunkCount }) } };

@@ -220,7 +220,7 @@ class CounterexampleBuilder {
 
   /**
    * Compares the external node's response with the reference response. A missing Status is ignored because the node may
-   * send it later, unless the node is known to violate requirement G5.
+   * send it later, unless the node is known to violate requirement G5 (acknowledge every rumor with a Status).
    */
   private differenceOf(input: Input, own: NodeResponse, correct: NodeResponse): Difference {
     const difference = differenceOf(input, own, correct);

@@ -114,7 +114,8 @@ function classifyFailure(assertion: Assertion, run: RecordedRun, paths: Reachabi
   if (assertion.kind === 'inOrder') return { category: 'out of order', reachableMs: 0 };
   if (isBounded(assertion)) {
     const isTooLow = checkAssertion({ ...assertion, atLeast: undefined }, run).passed;
-    // A failure is worth shrinking only if coverage is too low or another metric is too high.
+    // A failure is worth shrinking only if coverage is too low or another metric is too high. In the opposite cases,
+    // for example too few packets, even a trivial network would fail, so the result would explain nothing.
     if (isTooLow !== (assertion.kind === 'coverage')) return { category: FAILS_AT_ANY_SIZE, reachableMs: 0 };
   }
   const deadline = deadlineOf(assertion) ?? (deliveries === 0 ? FULL_DELIVERY : undefined);

@@ -144,7 +144,8 @@ const PROGRESS_INTERVAL_MS = 100;
  * there is none. The process also ends when the parent does.
  */
 export function serveTasks(findTask: (name: string) => Promise<Task<never, unknown>>): Promise<never> {
-  for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => {}); // Job schedulers signal every process.
+  // Job schedulers signal every process of a job. Ignore the signals, so that the parent decides how to stop.
+  for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => {});
   process.once('disconnect', () => process.exit());
   limitHeapGrowth();
   // Ignore send errors. They mean that the parent is gone, and the disconnect handler then exits.

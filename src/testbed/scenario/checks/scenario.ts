@@ -512,7 +512,8 @@ function* ineffectiveDiskFaults({ storage, timeline, churn }: Scenario): Generat
   if (storage === undefined) return;
   if (storage.bitFlips > 0 && storage.powerLoss === 0)
     yield '"bitFlips" has no effect because bits flip only in a power failure; set "powerLoss"';
-  // A node whose disk has failed loses its memory in any restart.
+  // With "syncErrors", a disk can fail, and its node then loses its memory even in a restart that should keep it.
+  // "powerLoss" can therefore have an effect, and the notes below could be wrong.
   if (storage.powerLoss === 0 || storage.syncErrors > 0) return;
   const restarts = listRestarts({ timeline, churn });
   if (restarts.length === 0)

@@ -76,7 +76,8 @@ export class HandlerCalls {
     task.call = controller;
     const release = time.hold?.();
     try {
-      // In real time, a node can be paused while its handler runs. The process of a paused node makes no calls.
+      // In real time, a node can be paused while its handler runs. Delay the call until the pause ends, because an
+      // application that was paused together with its node could not make calls.
       if (task.isPaused) await this.awaitState(task, (state) => state !== 'paused', Number.POSITIVE_INFINITY);
       const result = await this.invoke(call, controller);
       if (result.error?.code === Status.UNAVAILABLE) await this.awaitOwnStop(task, call);

@@ -179,7 +179,8 @@ export class LoopSession {
   }
 
   private async refreshBatch(): Promise<Reply> {
-    // A test may send a message and run the loop any number of times at one instant.
+    // Start livelock detection again. A test may send a message and run the loop any number of times at one instant,
+    // and those rounds together would look like a livelock.
     this.detector = new LivelockDetector(this.time.now);
     this.lastRoundAt = -1;
     return { batch: await this.offer() };

@@ -81,7 +81,8 @@ export class LoopTracer {
 
   private stamp(): Stamp {
     if (this.backdatedCount === undefined) return this.trace.stamp();
-    // The fractions lie between the response and the next event of the trace.
+    // Add a small fraction to the sequence number of the response. The backdated events then keep their order, and sort
+    // after the response but before the next event of the trace.
     const { at, sequence } = this.responded;
     return { at, sequence: sequence + ++this.backdatedCount / 2 ** 20 };
   }

@@ -34,7 +34,8 @@ export class ReplyDetector {
     if (payload.$case === 'started') this.startTimes.set(task, engine.time.now);
     if (task.node === undefined || payload.$case === 'resumed') return;
     this.current.delete(task);
-    // An application receives its node's stored log when it starts. Restarts for these messages would be a livelock.
+    // Ignore the events at the instant of a start. An application receives its node's stored log when it starts. If a
+    // reply to those messages caused a restart, the application would receive them again, and could restart forever.
     if (!randomFaults.restartsAfterReplies(task.node) || this.startTimes.get(task) === engine.time.now) return;
     if (payload.$case === 'message' && payload.value.origin !== engine.names[task.node])
       this.latestSenders.set(task, payload.value.origin);

@@ -190,7 +190,7 @@ export class Scheduler {
       for (const payload of task.inbox.slice(offset, offset + Math.min(count, limit - events.length))) {
         events.push({ taskId: task.id, payload });
         this.offered.push(turn);
-        // The result of a call can be as large as a whole response may be.
+        // End the batch after a large result, because one result can already fill the maximum size of a response.
         if (payload.$case === 'resumed' && isLarge(payload.value)) return events;
       }
       if (events.length === limit) break;

@@ -278,7 +278,7 @@ class Diagram {
     this.symbols.add('fault');
     const x = TIME_X + 6 + lane * 14;
     const parts = [rect(x, y, 13, end - y, 'bar')];
-    // In a tall diagram, the label of the fault is often out of sight.
+    // Repeat the fault's label along its bar, because in a tall diagram the first label is often out of sight.
     for (let top = y + REPEAT_DISTANCE / 2; top < end - 80; top += REPEAT_DISTANCE) {
       const label = shorten(fault.text, Math.floor(Math.min(end - top, REPEAT_DISTANCE - 40) / CHARACTER_WIDTH));
       parts.push(`<g transform="translate(${x + 3} ${top}) rotate(90)">${text(0, 0, 'fault', label)}</g>`);

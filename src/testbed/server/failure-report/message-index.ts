@@ -78,7 +78,8 @@ export class SentMessageIndex {
     const key = rumor ? `${rumor.id} ${rumor.origin}` : toKey(origin, destination, payload.hash);
     const identical = this.get(key);
     if (identical.push(message) > MAX_IDENTICAL) identical.shift();
-    // Messages that move to a new generation count again, so that memory stays bounded.
+    // If the key was only in `previous`, its whole list moves to `current`. Count all of those messages, because
+    // `current` could otherwise grow far beyond `GENERATION_SIZE`.
     this.size += this.current.has(key) ? 1 : identical.length;
     this.current.set(key, identical);
     if (this.size < GENERATION_SIZE) return;

@@ -44,7 +44,7 @@ export function sampleMessages(messages: readonly Send[], options: SampleOptions
   const series = groupSimilar(messages, isNodeName);
   const runs = series.flatMap((similar) => splitIntoRuns(similar, situationOf));
   const [firsts, lasts] = [new Set(runs.map((run) => run[0])), new Set(runs.map((run) => run.at(-1)))];
-  // The message before a run is often its cause.
+  // Also keep the message just before a run of similar messages, because that message often caused the run.
   const notable = messages.filter((each, at) => firsts.has(each) || lasts.has(each) || firsts.has(messages[at + 1]));
   const novel = new Set(series.map(([first]) => first as Send));
   const recent = messages.slice(-Math.ceil(limit * RECENT_FRACTION)).toReversed();

@@ -173,7 +173,7 @@ export class Trace {
     engine.observe({
       onNodeChange: (at, node, change) => this.recordNode(at, node, change),
       onLinkChange: (at, a, b, isUp) => {
-        if (isSelfOrganizing(engine)) return; // Such nodes open and close links routinely.
+        if (isSelfOrganizing(engine)) return; // Omit these changes, because members open and close links routinely.
         const [action, link] = [isUp ? 'link added' : 'link removed', `${this.nameOf(a)}-${this.nameOf(b)}`];
         this.links.add(this.stamp(at), action, link);
         this.digest.add(at, `${action} ${link}`);
@@ -183,7 +183,7 @@ export class Trace {
         if (event.kind === 'member') this.recordMember(at, this.nameOf(node), event.member.name, event.reason);
       },
       onAccepted: (at, node, origin, id, from, content) => {
-        // On real sockets, a message from an unknown address has no sending node either.
+        // Check the origin too. On real sockets, `from` is also NO_NODE for a message from an unknown address.
         const isPublication = from === NO_NODE && nodeNameOf(origin) === this.nameOf(node);
         if (isPublication && content !== undefined) this.recordBroadcast(at, node, origin, id, content);
       },

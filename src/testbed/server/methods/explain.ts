@@ -321,17 +321,20 @@ async function* recordShutdown({ hosted, node, call, forward }: RoutedCall) {
   const index = node === undefined ? undefined : hosted.engine.find(resolveName(hosted, node));
   if (index === undefined) return yield* forward();
   if (hosted.engine.awaitPendingExits !== undefined) {
-    // The exit of a node that has just died must not count as requested. `to` throws if the node is down.
+    // Wait for exits that have not been reported yet, so that this Shutdown does not excuse a node that has already
+    // died. `to` then throws if the node is down.
     await hosted.engine.awaitPendingExits();
     hosted.nodeRoutes.to(index);
   }
   hosted.stoppingNodes.add(index);
   try {
-    // A node stops even if the client cancels the call, and only the response shows whether a process is stopping.
+    // A node stops even if the client cancels the call. For a node in another process, only the response shows whether
+    // the node is stopping, so forward the call without the client's cancellation and deadline.
     yield* forward(hosted.engine.kind === 'processes' ? withoutCancellation(call) : call);
   } catch (error) {
     const isDraining = hosted.engine.control(index)?.query((each) => each.isDraining) === true;
-    // A node in another process has no control. It exits with status 1 after a failed handover.
+    // Keep expecting the exit if the node stops despite the error. A node in another process has no `NodeControl` to
+    // query, but it exits with status 1 after a failed handover.
     if (!isDraining && !hasReason(error, 'HANDOVER_FAILED', call)) hosted.stoppingNodes.delete(index);
     throw error;
   }

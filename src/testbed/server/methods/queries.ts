@@ -169,7 +169,8 @@ export const listNodeFailures: NetworkHandler<'listNodeFailures'> = async ({ net
     kind: api.NodeFailureKind.NODE_FAILURE_KIND_EXIT,
     description: `at ${formatSeconds(at)}, ${description}`,
   }));
-  // The error would end a node in its own process. Here, all nodes share the strategy's module and keep running.
+  // An error in a custom strategy would end a node that has its own process. Nodes that share a process keep running,
+  // so list the error as an exit. Otherwise, a test would pass although its strategy has failed.
   if (network.strategyError !== undefined)
     exits.push({
       node: '*',

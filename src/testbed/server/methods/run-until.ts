@@ -263,7 +263,8 @@ async function waitForReportedVectors(
         engine.state(node) !== 'up' || origins.every((each) => engine.nextId(node, originOf(each)) > each.lastId),
     );
   if (await engine.time.until(isReported, LOG_REPORT_DELAY_MS, signal)) return;
-  // The missing rumors probably appear in no log.
+  // The engine learns of rumors from the nodes' logs. The rumors that it is still missing probably appear in no log, as
+  // is the case for route rumors, so make it fetch the version vectors.
   void engine.refreshVectors?.();
   await engine.time.until(isReported, MAX_REPORT_TIMEOUT_MS, signal);
 }

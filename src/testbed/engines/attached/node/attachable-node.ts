@@ -88,7 +88,8 @@ export class RunAttachment {
     return {
       course,
       cluster,
-      // The run defines the links, and its other nodes do not have this node's key.
+      // Clear the node's own seed nodes and cluster key, because the run defines the links, and the run's other nodes
+      // do not have that key.
       membership,
       join: [],
       tags,

@@ -124,7 +124,8 @@ export function chooseNode<T extends Source>(candidates: readonly T[], what: str
   const names = candidates.map(({ path }) => path || 'the top-level directory').join(', ');
   const { path } = candidates[0] as T;
   const command = path.endsWith('.py') ? `python3 ${path}` : `./${joinPath(path, 'Peerster')}`;
-  // Only the Go and Python recipes can be directed by the node command alone.
+  // Suggest a `node` command only for a Python script or a Go package, because only those recipes use the command to
+  // choose among several programs.
   const isSelectable = path.endsWith('.py') || !SOURCE_FILE.test(path);
   throw noRecipeError(
     `found more than one ${what}: ${names}`,
@@ -182,7 +183,8 @@ function flagsOf(texts: readonly string[]): readonly string[] {
   const optional = Object.entries(programs.optionalFlags).filter(([name]) =>
     isInAnySource((text) => definesFlag(text, name)),
   );
-  // Any quoted UIPort counts. A node that rejects the flag says so, but a node that lacks it just seems unresponsive.
+  // Pass -UIPort if any source has that name in quotes. A node that does not accept the flag prints a clear error,
+  // whereas a node that needs the flag and does not get it only appears unresponsive.
   const hasUi = isInAnySource((text) => /["'`]-{0,2}UIPort["'`]/.test(text) || findFlag(text, 'UIPort') !== undefined);
   return [...(hasUi ? [ui] : []), ...Object.values(required), ...optional.map(([, flag]) => flag)];
 }

@@ -297,7 +297,8 @@ function createBuildToolRecipe(
       `built ${node}${client === undefined ? '' : ` and ${client}`} with ${command.split(' ')[0]}, using ${file}`,
     ],
     // The default target does not always build the programs. For example, it may only print help. Build any missing
-    // programs by name. A name without a rule was detected wrongly, which is not a build failure.
+    // programs by name. If `make -n` finds no rule for a name, this recipe guessed the name wrongly, so the build must
+    // not fail.
     build: [
       convertLineEndings(nameOf(file)),
       command,

@@ -19,7 +19,8 @@ import type { Course, DatagramFormat } from './course.js';
  * - submissions: github.com/ageapps/Peerster, the 2018 node from which this project descends, and most of the 13 other
  *   submissions that were checked.
  * - codec: github.com/dedis/protobuf, the library that course nodes use to decode packets.
- * - hopLimits: M2 and M3, applied to the packets of file sharing and search.
+ * - hopLimits: M2 (decrement the hop limit) and M3 (drop at hop limit 0), applied to the packets of file sharing and
+ *   search.
  */
 export const REQUIREMENT_SOURCES: Readonly<Record<string, readonly string[]>> = {
   scripts: ['W8', 'P1', 'S1', 'S2', 'G1', 'G2', 'G4', 'C2', 'C4', 'O3', 'O5', 'O6', 'O7', 'O8', 'O9', 'O10', 'O11'],

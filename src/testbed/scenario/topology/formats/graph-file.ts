@@ -123,7 +123,8 @@ function chooseRows(text: string, detected: readonly TextRow[]): readonly TextRo
   const distinct = regular.filter((one) => one === regular.find((other) => haveSameEnds(one.links, other.links)));
   const numeric = distinct.filter(({ links }) => links.every(({ fields }) => fields.slice(2).every(isWeight)));
   const weighted = numeric.filter(({ links }) => links.some(({ fields }) => fields.length > 2));
-  // A reading with only two columns competes with the weights, because `Room 1,Room 2` also ends with a number.
+  // Prefer a reading with weights only if no other reading is numeric, including one with only two columns. For
+  // example, `Room 1,Room 2` is a link between two rooms, although splitting it at the spaces also yields a weight.
   if (numeric.length === 1 && weighted[0] !== undefined) return weighted[0].rows;
   const [connected, ...others] = distinct.filter(({ links }) => sharesNodes(links));
   if (connected !== undefined && others.length === 0) return connected.rows;
