@@ -163,6 +163,14 @@ describe('DiskSegments', () => {
     expect([log.seekBack(999, { origin: 'Cat' }), reads.bytes]).toEqual([-1, 0]);
   });
 
+  test('lets a reader advance whose entry is in memory, even if the cache has evicted the index', () => {
+    const { ann, disk, log } = restartWithMessages();
+    startReader(log, 0, 1);
+    disk.run();
+    vi.spyOn(ann.storage.segments as unknown as { indexOf(): undefined }, 'indexOf').mockReturnValue(undefined);
+    expect(log.seek(0, { origin: 'Bob' })).toBe(0);
+  });
+
   test('finds a message that was logged in a later segment than higher IDs', () => {
     const disk = new TestLogDisk();
     const ann = new StorageHarness(disk, SMALL);
