@@ -3,8 +3,9 @@
 import { routeRumor, rumor } from '../../../../src/core/protocol/packet.js';
 import type { LogDisk } from '../../../../src/node/storage/log/log-disk.js';
 import { LogStore, type LogStoreOptions } from '../../../../src/node/storage/log/log-store.js';
-import { type LogContents, type LogVisitor, readLog } from '../../../../src/node/storage/log/read-log.js';
+import { type LogContents, readLog } from '../../../../src/node/storage/log/read-log.js';
 import type { MessageRecord, StoredEntry } from '../../../../src/node/storage/log/records.js';
+import type { LogVisitor } from '../../../../src/node/storage/log/segment-scan.js';
 import { textOf } from '../../../support/messages.js';
 import type { TestLogDisk } from './test-log-disk.js';
 
