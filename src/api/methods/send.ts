@@ -1,12 +1,11 @@
 // The handlers of SendMessage and BatchSendMessages. Both publish a `PublishRequest`, which SendMessage fills with a
-// single message.
+// single message. replicas.ts implements the waits for `min_replicas`.
 //
 // Invariant: a request is published at a single instant, after every check that could reject one of its
 // messages. The messages therefore get consecutive IDs, and a rejected request has no effect.
 
 import type { CallContext } from 'nice-grpc-common';
 import { rangeDigest } from '../../core/delivery/progress-reporter.js';
-import type { ReplicaRequest } from '../../core/delivery/progress-tracker.js';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import type { Node } from '../../core/node.js';
 import {
@@ -19,7 +18,6 @@ import {
 import { joinOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest, limitError, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import type { MessageRange } from '../../core/protocol/packet.js';
 import {
   checkPlainText,
   validateAttributes,
@@ -35,16 +33,16 @@ import type {
 } from '../../gen/peerster/v1/node.js';
 import { awaitRoute, DEFAULT_ROUTE_TIMEOUT_MS } from '../../node/control/await-route.js';
 import { withBackpressure } from '../../node/control/backpressure.js';
-import { awaitChange, shareTimeout, type WaitOptions } from '../../node/control/change-notifier.js';
-import type { NodeControl } from '../../node/control/node-control.js';
+import { shareTimeout, type WaitOptions } from '../../node/control/change-notifier.js';
 import { loadEntry } from '../../node/log-reader.js';
 import { splitOrigin } from '../../text/origin.js';
-import { apiError, type ErrorMessageBuilder } from '../api-error.js';
+import { apiError } from '../api-error.js';
 import { getDeadline } from '../call-context.js';
 import { encodeResumeToken } from '../messages/resume-token.js';
 import { fitRequestId, IdempotencyCache } from '../server/idempotency-cache.js';
 import type { ServiceContext } from '../service-context.js';
 import { toWaitOptions } from './messages.js';
+import { awaitReadyToReplicate, awaitReplicas, checkMinReplicas, isReadyToReplicate } from './replicas.js';
 
 /** The messages of one request. If `destination` is set, `messages` contains exactly one private message. */
 export interface PublishRequest extends Pick<BatchSendMessagesRequest, 'requestId' | 'minReplicas' | 'timeout'> {
@@ -113,7 +111,8 @@ export class MessageSender {
         'INVALID_REQUEST',
         (term) => `${term('request_id')} cannot be used with best-effort messages, which are not deduplicated`,
       );
-    if (request.minReplicas > 1 && request.destination !== '') checkMinReplicas(control, request);
+    if (request.minReplicas > 1 && request.destination !== '')
+      checkMinReplicas(control, request.minReplicas, request.destination);
     control.command(({ services }) => services.sendBestEffort(content, request.destination));
     return { origin: control.info.name, id: 0, resumeToken: resumeTokenAt(log.end) };
   }
@@ -139,69 +138,24 @@ export class MessageSender {
 
   /** Publishes a request, unless it is a retry, and waits until `min_replicas` nodes have stored all its messages. */
   private async sendReplicated(request: PublishRequest, wait: SendWait): Promise<SendMessageResponse> {
-    const { minReplicas, requestId, messages } = request;
-    checkMinReplicas(this.context.control, request);
-    if (!this.responses.has(requestId)) {
-      // Wait until the node has finished recovering the rumor IDs that it used before a restart. Otherwise, it might
-      // reuse an ID, and a course node that has the older message with that ID would be counted as a replica.
-      // In a named cluster, also wait for enough neighbors, so that a call that fails for lack of them publishes nothing.
-      const isReady = (node: Node): boolean => node.areIdsFinal && !lacksNeighbors(node, minReplicas);
-      if (!this.context.control.query(isReady)) await this.awaitReplicas(undefined, minReplicas, isReady, wait);
-    }
+    const { context } = this;
+    const { minReplicas, requestId, messages, destination } = request;
+    checkMinReplicas(context.control, minReplicas, destination);
+    // The first call of a retried request may have published the messages, so a retry must not fail with "nothing was
+    // published".
+    const isRetry = this.responses.has(requestId);
+    if (!isRetry && !context.control.query((node) => isReadyToReplicate(node, minReplicas)))
+      await awaitReadyToReplicate(context, minReplicas, wait);
     const response = await this.publishOnce(request, wait);
     const range = {
       origin: joinOrigin(response.origin, response.epoch ?? ''),
       firstId: response.id - messages.length + 1,
       lastId: response.id,
+      // A neighbor that has other messages under these IDs computes another digest, and does not confirm the range.
       digest: rangeDigest(messages[0] as Content, messages.at(-1) as Content),
     };
-    await this.awaitReplicas(range, minReplicas, (_, replicas) => 1 + replicas.count() >= minReplicas, wait);
+    await awaitReplicas(context, range, minReplicas, wait);
     return response;
-  }
-
-  /**
-   * Asks the neighbors to store a range of this node's messages, and waits until `isDone` returns true. Without a
-   * range, the neighbors are only asked which rumors they have. Throws REPLICAS_UNAVAILABLE, MESSAGE_DISCARDED or
-   * TIMED_OUT, or CLOSED as soon as the node starts to drain.
-   */
-  private async awaitReplicas(
-    range: MessageRange | undefined,
-    minReplicas: number,
-    isDone: (node: Node, replicas: ReplicaRequest) => boolean,
-    wait: WaitOptions,
-  ): Promise<void> {
-    const { control, notifier } = this.context;
-    const replicas = control.command((node) => node.progress.requestReplicas(range));
-    let isSatisfied = false;
-    let isFutile = false;
-    const check = (): boolean =>
-      control.query((node) => {
-        isSatisfied = isDone(node, replicas);
-        isFutile = replicas.isFutile(minReplicas - 1);
-        return isSatisfied || isFutile || node.isDraining;
-      });
-    await awaitChange(control, notifier, check, wait).finally(() => replicas.cancel());
-    if (isSatisfied) return;
-    const isDraining = control.query((node) => node.isDraining);
-    // A drain ends the wait before the neighbors have had time to confirm.
-    const isFinal = isFutile || (!isDraining && !replicas.isRetained());
-    if (range !== undefined && isFinal) throw discardedError(range, replicas, minReplicas);
-    if (range === undefined) control.query((node) => node.checkAccepting());
-    if (range === undefined && control.query((node) => lacksNeighbors(node, minReplicas)))
-      throw control.query((node) => replicasUnavailableError(node, minReplicas));
-    const replicaCount = range === undefined ? 0 : 1 + replicas.count();
-    const metadata = { replicaCount: String(replicaCount), id: String(range?.lastId ?? 0) };
-    if (isDraining)
-      throw new PeersterError(
-        'CLOSED',
-        `the node is stopping; it has published the message and is handing it over, but only ${replicaCount} of ${minReplicas} nodes have stored it so far`,
-        metadata,
-      );
-    const buildMessage: ErrorMessageBuilder = (term) =>
-      range === undefined
-        ? `the message was not published because too few neighbors responded; it is safe to retry with the same ${term('request_id')}`
-        : `${replicaCount} of ${minReplicas} nodes have stored the message so far; retry with the same ${term('request_id')} to keep waiting`;
-    throw apiError('TIMED_OUT', buildMessage, metadata);
   }
 
   private publishOnce(submission: PublishRequest, wait: SendWait): Promise<SendMessageResponse> {
@@ -376,62 +330,6 @@ function interruptedBatchError(stored: number, count: number): PeersterError {
       `the node crashed while writing this batch and published only the first ${stored} of ${count} messages; send the remaining messages with a new ${term('request_id')}`,
     { index: String(stored) },
   );
-}
-
-/**
- * Validates `min_replicas`. Throws TOO_FEW_PEERS if waiting cannot give the node enough neighbors, and INVALID_REQUEST
- * for simple and private messages, which are not replicated.
- */
-function checkMinReplicas(control: NodeControl, { minReplicas, destination }: PublishRequest): void {
-  const { simple, neighbors, maxNeighborCount, mode } = control.query((node) => node);
-  if (simple || destination !== '')
-    throw apiError(
-      'INVALID_REQUEST',
-      (term) =>
-        `${term('min_replicas')} cannot be used with ${simple ? 'simple' : 'private'} messages, which are not replicated`,
-    );
-  if (minReplicas <= maxNeighborCount + 1) return;
-  const [neighborhood, remedy] =
-    mode.kind === 'cluster'
-      ? [`at most ${maxNeighborCount} neighbors`, 'raise the minNeighbors and maxNeighbors settings']
-      : ['its neighbors', 'add peers'];
-  const buildMessage: ErrorMessageBuilder = (term) =>
-    `${term('min_replicas')} is ${minReplicas}, but the maximum is ${maxNeighborCount + 1} (this node and ${neighborhood}); request fewer replicas, or ${remedy}`;
-  throw apiError('TOO_FEW_PEERS', buildMessage, { peerCount: String(neighbors.length) });
-}
-
-/** Returns whether a node in a named cluster has too few neighbors for `minReplicas` at the moment. */
-function lacksNeighbors({ mode, neighbors }: Node, minReplicas: number): boolean {
-  return mode.kind === 'cluster' && neighbors.length + 1 < minReplicas;
-}
-
-function discardedError(
-  { firstId, lastId }: MessageRange,
-  replicas: ReplicaRequest,
-  minReplicas: number,
-): PeersterError {
-  const isRetained = replicas.isRetained();
-  const replicaCount = Number(isRetained) + replicas.count();
-  const [subject, part] = firstId === lastId ? ['message', 'it'] : ['batch', 'some of its messages'];
-  const cause = isRetained
-    ? `too many neighbors have deleted or skipped ${part}`
-    : `this node no longer stores ${part}`;
-  return new PeersterError(
-    'MESSAGE_DISCARDED',
-    `the ${subject} was published and may have been delivered, but ${cause}, and ${replicaCount} of ${minReplicas} replicas are confirmed; do not retry this request, and raise the retention limits if this happens often`,
-    { replicaCount: String(replicaCount), id: String(lastId) },
-  );
-}
-
-function replicasUnavailableError({ neighbors, membership, settings }: Node, minReplicas: number): PeersterError {
-  const needed = minReplicas - 1;
-  const remedy =
-    membership !== undefined && needed > settings.minNeighbors
-      ? `raise the minNeighbors setting (${settings.minNeighbors}) to ${needed}`
-      : 'check that enough nodes are running and reachable';
-  const buildMessage: ErrorMessageBuilder = (term) =>
-    `nothing was published because ${term('min_replicas')} is ${minReplicas}, but this node and its neighbors can store only ${neighbors.length + 1} at the moment; retry later, or ${remedy}`;
-  return apiError('REPLICAS_UNAVAILABLE', buildMessage, { peerCount: String(neighbors.length) });
 }
 
 /**

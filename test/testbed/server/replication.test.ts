@@ -151,6 +151,18 @@ test('a member waits for neighbors, and fails with a retryable error if they sta
   expect(await node('n1').sendMessage(request)).toMatchObject({ id: 2 });
 });
 
+test('a member without neighbors does not tell the retry of a published message that nothing was published', async () => {
+  const { networks, node } = await startCluster(3);
+  const request = { text: 'first', minReplicas: 3, requestId: 'r', timeout: toDuration(5_000) };
+  await node('n1').sendMessage(request);
+  await networks.pauseNodes({ nodes: { names: ['n2', 'n3'] } });
+  await networks.advance({ duration: toDuration(10_000) });
+  expect(await callError(node('n1').sendMessage(request))).toMatchObject({
+    reason: 'TIMED_OUT',
+    metadata: { id: '1' },
+  });
+});
+
 test('a member states how many replicas it can confirm', async () => {
   const { node } = await startCluster(3);
   const timeout = toDuration(5_000);
