@@ -1,32 +1,61 @@
 // One memory budget for all calls in progress on a server, over gRPC and HTTP.
 //
-// Each call has an account for its fixed overhead, its requests, its unsent responses and its queue of events. If a
-// charge does not fit, the budget first ends stalled calls, then the read-only calls of a connection that has more than its
-// share, and otherwise refuses the charge. Streams and large calls may use only a part of the budget, so that they cannot
-// lock out small calls. server/call-memory.ts connects the accounts to the transports.
+// Limits per call and per connection do not bound the sum. A thousand watches whose clients have stopped reading could
+// still exhaust the heap. Each call therefore has an account, which is charged for a fixed overhead, the call's
+// requests, its unsent responses and its queue of events. If a charge does not fit, `CallBudget.tryMakeRoom` takes
+// these steps:
+//
+// 1. It evicts stalled calls, which means that it ends them with RESOURCE_EXHAUSTED. A call is stalled if it has waited
+//    for `STALL_TIMEOUT_MS` for its client to read a response or to complete a request. A long poll counts too.
+// 2. It evicts read-only calls of another connection whose read-only calls use more than `MAX_READER_FRACTION`.
+// 3. It refuses the charge, which ends the call that needed the memory.
+//
+// Streams and large calls may fill only a part of the budget. The rest is a reserve, so that an operator's small calls
+// still work while watches have taken all they can get.
+//
+// Read `CallAccount.tryResize` first. server/call-memory.ts connects the accounts to the transports.
 
 import type { CallContext } from 'nice-grpc-common';
 import { limitError, type PeersterError } from '../core/protocol/errors.js';
 import type { LimitMonitor } from '../node/limit-monitor.js';
 
-/** Metadata key for the ID of a call's account. The server overwrites any value from the client. */
+/**
+ * Metadata key for the ID of a call's account, by which a handler finds the account that the transport has opened. The
+ * server overwrites any value from the client.
+ */
 export const ACCOUNT_METADATA_KEY = 'peerster-account';
 
-/** The fraction of the budget up to which each class of call is admitted. A failed probe would restart the server. */
-const FRACTIONS = { bulk: 3 / 4, publish: 7 / 8, poll: 1, brief: 1, healthProbe: Number.POSITIVE_INFINITY };
+/** For each class, the fraction of the budget that all calls together may use after a charge of that class. */
+const FRACTIONS = {
+  /** A stream or a large call. The budget beyond this fraction is the reserve. */
+  bulk: 3 / 4,
+  /** A send. Many sends can be waiting for the backlog or for replicas, so they get only a part of the reserve. */
+  publish: 7 / 8,
+  /** A List or Await call. It may wait for a long time, and is safe to evict because it changes nothing. */
+  poll: 1,
+  /** Any other call with one request and one response. */
+  brief: 1,
+  /** A health check, which the budget never refuses, because a failed liveness probe would restart the server. */
+  healthProbe: Number.POSITIVE_INFINITY,
+};
 
-/** `bulk` is a stream or a large call. A `poll` may wait for a long time, and is safe to end because it changes nothing. */
 export type CallClass = keyof typeof FRACTIONS;
 
 /** Estimated memory of a call with tiny messages, in bytes. */
 const OVERHEAD_BYTES = 16_384;
-/** Size of the messages that `OVERHEAD_BYTES` includes, so that the confirmation of a change is never refused. */
+/**
+ * Size up to which each part of an account is free, because `OVERHEAD_BYTES` includes it. Otherwise, a full budget
+ * could refuse the small response of a send that has already published its message.
+ */
 const INCLUDED_BYTES = 2_048;
-/** Size above which any call counts as `bulk`, in bytes. */
+/** Size of an account above which the call is large, in bytes. */
 const MAX_SMALL_CALL_BYTES = 65_536;
-/** Size up to which a stream with one full batch of messages may use half of the reserve, in bytes. */
+/** Size of an account that is enough for a stream with one full response of messages, in bytes. */
 const MAX_BATCH_CALL_BYTES = 1_048_576;
-/** Maximum charge for one part of an account, as a fraction of the budget. An idle server can thus answer any call. */
+/**
+ * Maximum charge for one part of an account, as a fraction of the budget. Without this cap, a server with little memory
+ * would refuse a large response even if it had no other calls.
+ */
 const MAX_PART_FRACTION = 1 / 2;
 /** Fraction of the budget beyond which the read-only calls of one connection give way to other connections. */
 const MAX_READER_FRACTION = 1 / 2;
@@ -59,6 +88,7 @@ export class CallBudget {
   readonly accounts = new Set<CallAccount>();
   /** The total charge of the read-only calls of each connection that has any. */
   private readonly readerBytes = new Map<object, number>();
+  /** Time before which `evictStalled` does nothing. A flood of refused calls would otherwise each scan all accounts. */
   private nextSearchAt = 0;
 
   constructor(
@@ -66,11 +96,12 @@ export class CallBudget {
     readonly limits?: LimitMonitor,
   ) {}
 
-  /** Returns whether a class of call may use `bytes` more, after ending other calls if necessary. */
-  makeRoom(bytes: number, callClass: CallClass, connection: object): boolean {
+  /** Evicts calls if a charge of `bytes` for a call on `connection` does not fit. Returns whether it fits afterward. */
+  tryMakeRoom(bytes: number, callClass: CallClass, connection: object): boolean {
     const maxUsed = FRACTIONS[callClass] * this.limitBytes - bytes;
+    // A health check always fits, but it still evicts stalled calls once the budget is exceeded.
     const target = Math.min(maxUsed, this.limitBytes);
-    if (this.usedBytes > target) this.evictStalled(target - HEADROOM_FRACTION * this.limitBytes, callClass !== 'bulk');
+    if (this.usedBytes > target) this.evictStalled(target - HEADROOM_FRACTION * this.limitBytes, callClass);
     if (this.usedBytes > maxUsed) this.evictExcess(connection);
     return this.usedBytes <= maxUsed;
   }
@@ -98,13 +129,15 @@ export class CallBudget {
       if (account.profile.isReadOnly && hasExcess(account.profile.connection)) account.evict();
   }
 
-  /** Ends stalled calls, largest first, until at most `targetBytes` are in use. */
-  private evictStalled(targetBytes: number, includesPolls: boolean): void {
+  /** Evicts stalled calls for a charge of `callClass`, largest first, until at most `targetBytes` are in use. */
+  private evictStalled(targetBytes: number, callClass: CallClass): void {
     const now = performance.now();
     if (now < this.nextSearchAt) return;
+    // The client of a long poll is not at fault, so the poll does not give way to a stream or a large call.
+    const mayEvictPolls = callClass !== 'bulk';
     const stalled = [...this.accounts].filter(
       ({ waitingSince, incompleteSince, isPolling }) =>
-        (includesPolls || !isPolling) && now - Math.min(waitingSince, incompleteSince) >= STALL_TIMEOUT_MS,
+        (mayEvictPolls || !isPolling) && now - Math.min(waitingSince, incompleteSince) >= STALL_TIMEOUT_MS,
     );
     for (const account of stalled.toSorted((a, b) => b.bytes - a.bytes)) {
       account.evict();
@@ -116,16 +149,22 @@ export class CallBudget {
 
 type Part = 'requests' | 'responses' | 'queue';
 
-/** The memory that one call uses. */
+/** The memory that one call uses. An account is open from `tryOpen` until `close` or `evict`. */
 export abstract class CallAccount {
   readonly id = String(++lastId);
   /** The current charge, which is 0 unless the account is open. */
   bytes = 0;
-  /** Time since which the call has been waiting in a state in which it may be ended, or Infinity. */
+  /**
+   * Time since which the call has been waiting for its client to send the request or to read a response, or has been
+   * polling. Infinity while the handler of a call other than a poll is running and no response is unsent.
+   */
   waitingSince = performance.now();
-  /** Time since which a part of the next streamed request has been buffered, or Infinity. */
+  /**
+   * Time since which a part of the next streamed request has been buffered, or Infinity. The handler of such a call is
+   * already running, so `waitingSince` does not notice a client that stops in the middle of a request.
+   */
   incompleteSince = Number.POSITIVE_INFINITY;
-  /** Whether the call is waiting for the node instead of its client. Such a call gives way only to small calls. */
+  /** Whether the call is a `poll` whose handler has started and has not responded yet. */
   isPolling = false;
   private readonly parts: Record<Part, number> = { requests: 0, responses: 0, queue: 0 };
 
@@ -139,8 +178,8 @@ export abstract class CallAccount {
   }
 
   /** Admits the call and returns true, or refuses it and returns false. */
-  open(): boolean {
-    if (this.budget.makeRoom(OVERHEAD_BYTES, this.profile.callClass, this.profile.connection)) {
+  tryOpen(): boolean {
+    if (this.budget.tryMakeRoom(OVERHEAD_BYTES, this.profile.callClass, this.profile.connection)) {
       this.add(OVERHEAD_BYTES);
       this.budget.accounts.add(this);
       accountsById.set(this.id, this);
@@ -174,17 +213,26 @@ export abstract class CallAccount {
     if (!this.isOpen) return false;
     const charge = Math.min(Math.max(0, bytes - INCLUDED_BYTES), MAX_PART_FRACTION * this.budget.limitBytes);
     const growth = charge - this.parts[part];
-    const { callClass: ownClass, connection } = this.profile;
-    // The reserve keeps open watches alive, but the requests of a stream must not fill it.
-    const smallClass = part === 'requests' ? ownClass : 'brief';
-    const isBatch = ownClass === 'bulk' && part === 'responses' && this.bytes + growth <= MAX_BATCH_CALL_BYTES;
-    const largeClass = isBatch ? 'publish' : 'bulk';
-    const callClass = this.bytes + growth > MAX_SMALL_CALL_BYTES ? largeClass : smallClass;
-    // Making room can end this very call.
-    if (growth > 0 && !(this.budget.makeRoom(growth, callClass, connection) && this.isOpen)) return false;
+    if (growth > 0) {
+      const callClass = this.classifyCharge(part, this.bytes + growth);
+      // Making room can evict this very call if it is stalled. A charge to its closed account would never be released.
+      if (!this.budget.tryMakeRoom(growth, callClass, this.profile.connection) || !this.isOpen) return false;
+    }
     this.parts[part] = charge;
     this.add(growth);
     return true;
+  }
+
+  /** Returns the class whose fraction of the budget applies if a part grows and the account then has `totalBytes`. */
+  private classifyCharge(part: Part, totalBytes: number): CallClass {
+    const { callClass } = this.profile;
+    // Once idle watches have filled the fraction for `bulk`, an open watch needs the reserve to deliver its next
+    // message. The requests of a stream get no such help, because their client could fill the reserve with them.
+    if (totalBytes <= MAX_SMALL_CALL_BYTES) return part === 'requests' ? callClass : 'brief';
+    // After a burst of messages, one response of a healthy watch exceeds a small call. It may use as much of the
+    // reserve as a send, or the burst would end the watch.
+    const isStreamedBatch = callClass === 'bulk' && part === 'responses' && totalBytes <= MAX_BATCH_CALL_BYTES;
+    return isStreamedBatch ? 'publish' : 'bulk';
   }
 
   private add(bytes: number): void {

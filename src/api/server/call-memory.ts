@@ -1,8 +1,20 @@
 // Charges the requests and responses of gRPC and HTTP calls to the server's `CallBudget`.
 //
-// The gRPC and Connect libraries report neither partial requests nor unsent responses, so this file observes the
-// underlying Node.js streams. A handler produces its next response only when little remains unsent. A stalled stream
-// therefore holds one response, instead of the 16 that the gRPC library would queue.
+// The gRPC library and the Connect library of the HTTP gateway report neither partial requests nor unsent responses, so
+// this file observes the underlying Node.js streams. ../call-budget.ts explains accounts and eviction. A call goes
+// through these steps:
+//
+// 1. Its headers arrive. Before a library sees the call, `admit` opens an account and adds its ID to the headers.
+// 2. Its body arrives. `meterBody` charges each chunk, so an incomplete request counts too.
+// 3. The library starts the handler. `meterMethod` finds the account by its ID, and `MeteredCall.run` charges each
+//    response until it has been sent. The handler of a stream produces its next response only when little remains
+//    unsent. A stalled stream therefore keeps one large response in memory, instead of the 16 that the gRPC library
+//    would queue.
+// 4. The stream or the response closes, which closes the account.
+//
+// The budget can evict the call at any step. `abort` then ends the call, and the later steps find a closed account.
+//
+// Read `MeteredCall` first. `GrpcCall` and `HttpCall` add what is specific to their transport.
 
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { constants, type ServerHttp2Stream } from 'node:http2';
@@ -33,7 +45,7 @@ import { pathOf, rejectRequest } from './http-handler.js';
 const MEMORY_FRACTION = 1 / 4;
 /** Size of the unsent responses at which a gRPC handler is suspended, in bytes. */
 const MAX_UNSENT_BYTES = 8_192;
-/** Size of the prefix of each gRPC message, in bytes. */
+/** Size of the prefix of each gRPC message, in bytes. It consists of a compression flag and a big-endian length. */
 const PREFIX_BYTES = 5;
 /** Charge for the objects in which the gRPC library queues one request message, in bytes. */
 const MESSAGE_OVERHEAD_BYTES = 256;
@@ -70,6 +82,7 @@ export class CallMemory {
     return new HttpCall(this.budget, this.profileOf(pathOf(request), request.socket, 'bulk'), response).admit(request);
   }
 
+  /** `defaultClass` applies to a path that is not a method, for example a file of the web UI. */
   private profileOf(path: string, connection: object, defaultClass: CallClass): CallProfile {
     return {
       callClass: this.classes.get(path) ?? defaultClass,
@@ -91,58 +104,48 @@ export function meterMethod(method: RpcMethod): RpcMethod {
   const call: RpcMethod['call'] = (requests, context) => {
     const account = findAccount(context);
     if (account instanceof MeteredCall) return account.run(method, requests, context);
-    // A call that was refused must not take effect.
+    // An ID without an account means that the call ended before its handler started. A send whose client has received
+    // RESOURCE_EXHAUSTED must not publish its message after all. In-process calls have no ID.
     if (context.metadata.has(ACCOUNT_METADATA_KEY)) throw new PeersterError('CLOSED', 'the call has already ended');
     return method.call(requests, context);
   };
   return { ...method, call };
 }
 
-/** The accounts of the gRPC calls that have announced compression. */
-const compressedCalls = new WeakMap<ServerHttp2Stream, GrpcCall>();
-
-/**
- * Charges compressed messages by their inflated size. The library would inflate all messages at once as they arrive,
- * before any interceptor receives them, and has no option to limit that. No earlier interceptor may wrap the call.
- */
-export const meterInflation: ServerInterceptor = (_method, intercepted) => {
-  const call = intercepted as LibraryCall;
-  const account = compressedCalls.get(call.stream);
-  if (account !== undefined)
-    call.decompressMessage = (message, encoding) => {
-      const contents = message.subarray(PREFIX_BYTES);
-      return encoding === 'identity' ? contents : account.inflate(contents);
-    };
-  return intercepted as ServerInterceptingCall;
-};
-
 /** The accounting that both transports have in common. */
 abstract class MeteredCall extends CallAccount {
+  /** Size of the responses that the handler has produced and the transport has not sent yet. */
   protected unsentBytes = 0;
   private headerBytes = 0;
   /** Size of the buffered part of the request body. */
   protected receivedBytes = 0;
   /** Charge for each buffered request message in addition to its size, in bytes. */
   protected messageOverhead = 0;
-  private isStreamed = false;
+  /** Whether the handler has started and reads a stream of requests. */
+  private hasRequestStream = false;
   /** Number of forms in which a message is in memory at the same time, for example encoded and decoded. */
   protected abstract readonly copies: number;
 
+  /** Runs the handler of the call, and charges its requests and responses. */
   async *run(method: RpcMethod, requests: RequestBytes, context: CallContext): AsyncGenerator<Uint8Array, void> {
     this.isPolling = this.profile.callClass === 'poll';
+    // The call no longer waits for its client. A poll keeps its time, so that it can be evicted after a long wait.
     if (!this.isPolling) this.waitingSince = Number.POSITIVE_INFINITY;
     try {
       for await (const response of method.call(this.meterRequests(requests), context)) {
         if (!this.isOpen && method.responseStream) return;
         if (this.isOpen) this.onQueued(response.length + PREFIX_BYTES);
         yield response;
+        // Awaiting only if necessary saves a promise for each response.
         const flushed = method.responseStream ? this.flush() : undefined;
         if (flushed !== undefined) await flushed;
       }
     } catch (error) {
+      // Another node may still have space, but a load balancer moves a client only when the client reconnects.
       if (error instanceof PeersterError && error.code === 'DISK_FULL') this.closeConnection();
       throw error;
     } finally {
+      // The handler has ended, so a call that stays open is waiting for its client again.
       if (!Number.isFinite(this.waitingSince)) this.waitingSince = performance.now();
     }
   }
@@ -150,13 +153,13 @@ abstract class MeteredCall extends CallAccount {
   /** Waits until the handler of a stream may produce its next response. Returns undefined if it may do so now. */
   protected abstract flush(): Promise<void> | undefined;
 
-  /** Closes the connection once its calls have ended. A load balancer moves a client only on a new connection. */
+  /** Closes the connection once its calls have ended. */
   protected abstract closeConnection(): void;
 
-  /** Like `open`, but also charges the request headers and adds the ID of the account to them. */
-  protected openWith(headers: IncomingHttpHeaders): boolean {
+  /** Like `tryOpen`, but also charges the request headers and adds the ID of the account to them. */
+  protected tryOpenWith(headers: IncomingHttpHeaders): boolean {
     for (const name in headers) this.headerBytes += name.length + String(headers[name]).length;
-    if (this.open()) this.setReceived(0);
+    if (this.tryOpen()) this.setReceived(0);
     headers[ACCOUNT_METADATA_KEY] = this.id;
     return this.isOpen;
   }
@@ -164,25 +167,31 @@ abstract class MeteredCall extends CallAccount {
   /**
    * Charges incoming data as it arrives, even while `body` is paused. Discards the data of a call that has ended.
    *
-   * @param add Returns the charged size of the body after a chunk has arrived.
+   * @param sizeAfter Returns the charged size of the body after a chunk has arrived.
    */
-  protected meterBody(body: Readable, add = (chunk: Buffer) => this.receivedBytes + chunk.length): void {
+  protected meterBody(body: Readable, sizeAfter = (chunk: Buffer) => this.receivedBytes + chunk.length): void {
     // The first request of a connection can already have buffered data when the server emits the request.
-    for (const chunk of Reflect.get(body, 'readableBuffer') as Iterable<Buffer>) this.setReceived(add(chunk));
+    for (const chunk of Reflect.get(body, 'readableBuffer') as Iterable<Buffer>) this.setReceived(sizeAfter(chunk));
+    // Node.js passes each incoming chunk to `push`. A `data` listener would miss the chunks that a paused stream
+    // buffers.
     const push = body.push.bind(body);
     body.push = (chunk: Buffer | null) => {
       if (chunk === null) return push(chunk);
-      this.setReceived(add(chunk));
+      this.setReceived(sizeAfter(chunk));
       return !this.isOpen || push(chunk);
     };
   }
 
+  /**
+   * Releases the charge for sent bytes. The client is reading, so the time until the call counts as stalled restarts.
+   */
   protected onSent(bytes: number): void {
     this.unsentBytes -= bytes;
     this.resize('responses', this.copies * this.unsentBytes);
     this.waitingSince = this.unsentBytes > 0 ? performance.now() : Number.POSITIVE_INFINITY;
   }
 
+  /** Charges a response that the handler has produced. Throws MEMORY_BUDGET_EXCEEDED if it does not fit. */
   private onQueued(bytes: number): void {
     this.isPolling = false;
     if (this.unsentBytes === 0) this.waitingSince = performance.now();
@@ -197,7 +206,8 @@ abstract class MeteredCall extends CallAccount {
       if (this.isOpen) return requests;
       throw this.budget.createError();
     }
-    this.isStreamed = true;
+    this.hasRequestStream = true;
+    // Starts `incompleteSince` for the bytes that have arrived before the handler.
     this.setReceived(this.receivedBytes);
     return mapStream(requests, (request) => {
       this.incompleteSince = Number.POSITIVE_INFINITY;
@@ -206,14 +216,15 @@ abstract class MeteredCall extends CallAccount {
     });
   }
 
-  /** The limit on the size of a request. */
+  /** The name of the limit on the size of a request. A health check needs no credentials, so its limit is lower. */
   protected get sizeLimit(): 'publicRequestBytes' | 'requestBytes' {
     return this.profile.callClass === 'healthProbe' ? 'publicRequestBytes' : 'requestBytes';
   }
 
+  /** Sets the size of the buffered requests. Evicts the call if they do not fit. */
   protected setReceived(bytes: number): void {
     this.receivedBytes = bytes;
-    if (this.isStreamed && bytes > 0) this.incompleteSince = Math.min(this.incompleteSince, performance.now());
+    if (this.hasRequestStream && bytes > 0) this.incompleteSince = Math.min(this.incompleteSince, performance.now());
     const total = this.headerBytes + bytes;
     // The gRPC library and the gateway enforce `requestBytes` themselves.
     if (this.sizeLimit === 'publicRequestBytes' && total > LIMITS.publicRequestBytes) this.refuseSize();
@@ -226,33 +237,9 @@ abstract class MeteredCall extends CallAccount {
   }
 }
 
-/** Finds the message boundaries in a gRPC request body without buffering the body. */
-class MessageCounter {
-  private prefixOffset = 0;
-  /** Number of bytes of the current message that have not arrived. Incomplete while `prefixOffset` is positive. */
-  private remainingBytes = 0;
-
-  /** Returns the number of messages whose prefix ends in the next chunk of the body. */
-  count(chunk: Buffer): number {
-    let messages = 0;
-    for (let offset = 0; offset < chunk.length; ) {
-      if (this.prefixOffset === 0 && this.remainingBytes > 0) {
-        const skipped = Math.min(this.remainingBytes, chunk.length - offset);
-        this.remainingBytes -= skipped;
-        offset += skipped;
-        continue;
-      }
-      const byte = chunk.readUInt8(offset++);
-      if (this.prefixOffset > 0) this.remainingBytes = 256 * this.remainingBytes + byte;
-      this.prefixOffset = (this.prefixOffset + 1) % PREFIX_BYTES;
-      if (this.prefixOffset === 0) messages++;
-    }
-    return messages;
-  }
-}
-
 class GrpcCall extends MeteredCall {
   protected readonly copies = 2;
+  /** Wakes `flush` when a write completes or the account closes. */
   private readonly waiter = new Waiter();
 
   constructor(
@@ -263,10 +250,13 @@ class GrpcCall extends MeteredCall {
     super(budget, profile);
   }
 
+  /** Opens the account and starts to observe the stream. Returns false if the call was refused. */
   admit(headers: IncomingHttpHeaders): boolean {
-    if (!this.openWith(headers)) return false;
+    if (!this.tryOpenWith(headers)) return false;
     this.stream.once('close', () => this.close());
-    // Writers are exempt because a publisher may fill its whole receive window with tiny messages.
+    // An empty message has only a prefix on the wire, but takes far more memory in the library's queue, so a flood of
+    // them would exceed the budget unnoticed. Calls that may write are exempt, because a legitimate publisher can fill
+    // its whole receive window with tiny messages.
     if (this.profile.isReadOnly || this.profile.callClass === 'healthProbe')
       this.messageOverhead = MESSAGE_OVERHEAD_BYTES;
     const counter = new MessageCounter();
@@ -279,10 +269,15 @@ class GrpcCall extends MeteredCall {
     return this.isOpen;
   }
 
-  /** Inflates a message and charges its new size. Throws a gRPC status if the message is invalid or the call has ended. */
+  /**
+   * Inflates a message and charges its new size. Throws a gRPC status if the message is invalid or the call has ended.
+   */
   inflate(compressed: Buffer): Buffer {
     const otherBytes = this.receivedBytes - compressed.length;
     const maxBytes = Math.min(LIMITS[this.sizeLimit], MAX_INFLATION_FACTOR * compressed.length);
+    // The inflated size is unknown in advance. Charging `maxBytes` first would make a short message count as a large
+    // call, which may not use the reserve. So only a message that proves to be large is charged before it is inflated
+    // in full.
     let message = this.tryInflate(compressed, Math.min(maxBytes, MAX_UNCHARGED_INFLATION_BYTES));
     if (message === undefined) {
       this.setReceived(otherBytes + maxBytes);
@@ -321,7 +316,8 @@ class GrpcCall extends MeteredCall {
     const hasResponded = stream.headersSent;
     if (!stream.writableEnded) endCall(stream, error);
     if (!hasResponded) return;
-    // The trailers may queue behind the unread data. gRPC clients report this reset as RESOURCE_EXHAUSTED.
+    // If the client does not read, the status queues behind the unread responses, and their memory stays in use. A
+    // reset frees that memory. gRPC clients report this reset code as RESOURCE_EXHAUSTED.
     runAfterParsing(() => {
       stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
       stream.destroy();
@@ -345,6 +341,52 @@ class GrpcCall extends MeteredCall {
   }
 }
 
+/** The accounts of the gRPC calls that have announced compression. */
+const compressedCalls = new WeakMap<ServerHttp2Stream, GrpcCall>();
+
+/**
+ * Charges compressed messages by their inflated size. The library would inflate all messages at once as they arrive,
+ * before any interceptor receives them, and has no option to limit that. No earlier interceptor may wrap the call,
+ * because this one replaces a private method of the library's own call object.
+ */
+export const meterInflation: ServerInterceptor = (_method, intercepted) => {
+  const call = intercepted as LibraryCall;
+  const account = compressedCalls.get(call.stream);
+  if (account !== undefined)
+    call.decompressMessage = (message, encoding) => {
+      const contents = message.subarray(PREFIX_BYTES);
+      return encoding === 'identity' ? contents : account.inflate(contents);
+    };
+  return intercepted as ServerInterceptingCall;
+};
+
+/** Finds the message boundaries in a gRPC request body without buffering the body. */
+class MessageCounter {
+  /** Number of bytes of the current prefix that have arrived, or 0 outside a prefix. */
+  private prefixOffset = 0;
+  /** Number of bytes of the current message that have not arrived. Incomplete while `prefixOffset` is positive. */
+  private remainingBytes = 0;
+
+  /** Returns the number of messages whose prefix ends in the next chunk of the body. */
+  count(chunk: Buffer): number {
+    let messages = 0;
+    for (let offset = 0; offset < chunk.length; ) {
+      if (this.prefixOffset === 0 && this.remainingBytes > 0) {
+        const skipped = Math.min(this.remainingBytes, chunk.length - offset);
+        this.remainingBytes -= skipped;
+        offset += skipped;
+        continue;
+      }
+      const byte = chunk.readUInt8(offset++);
+      // The first byte of a prefix is the compression flag, and the others are the length.
+      if (this.prefixOffset > 0) this.remainingBytes = 256 * this.remainingBytes + byte;
+      this.prefixOffset = (this.prefixOffset + 1) % PREFIX_BYTES;
+      if (this.prefixOffset === 0) messages++;
+    }
+    return messages;
+  }
+}
+
 /** Returns an error that the gRPC library sends as the status of the call, unless the call has already ended. */
 function inflationError(): Error {
   return Object.assign(new Error(), { code: status.INTERNAL, details: 'cannot decompress the request' });
@@ -361,9 +403,12 @@ class HttpCall extends MeteredCall {
     super(budget, profile);
   }
 
+  /** Opens the account and starts to observe the request. Returns false if the account could not be opened. */
   admit(request: IncomingMessage): boolean {
-    if (!this.openWith(request.headers)) return false;
-    // A pipelined response that is still queued does not report the end of its connection.
+    if (!this.tryOpenWith(request.headers)) return false;
+    // If a client pipelines requests and disconnects, the responses that are still queued emit no `close`, and their
+    // accounts would stay open forever. Each call therefore also listens to the socket, which can have many such
+    // listeners.
     const { socket } = request;
     const close = (): void => {
       socket.off('close', close);
@@ -375,7 +420,7 @@ class HttpCall extends MeteredCall {
     const isCompressed = ENCODING_HEADERS.some((name) => (request.headers[name] ?? 'identity') !== 'identity');
     const addInflated = (chunk: Buffer): number =>
       Math.min(this.receivedBytes + MAX_INFLATION_FACTOR * chunk.length, LIMITS.requestBytes);
-    // A file upload is not buffered, because TCP slows the client down.
+    // PUT is a file upload. Its body is streamed instead of collected in memory, and TCP slows a fast client down.
     if (request.method !== 'PUT') this.meterBody(request, isCompressed ? addInflated : undefined);
     return true;
   }
