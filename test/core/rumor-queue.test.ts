@@ -47,7 +47,7 @@ function openQueue(counts: Record<string, number>) {
     const origin = find(name);
     queue.add(origin, 1, origin.nextId, cause);
     queue.plan(INITIAL_WINDOW_BYTES);
-    return queue.cursors.get(origin)?.isBackground === false;
+    return queue.cursors.get(origin)?.priority === 'foreground';
   };
   return { queue, addMessage };
 }
@@ -75,7 +75,7 @@ describe('RumorQueue', () => {
 
   test('queues only stored rumors to a neighbor that was ahead and has lost its data', () => {
     const { queue, origins } = openEpochs(() => 'Ann');
-    const cursor = queue.open(origins[0] as Origin, 10);
+    const cursor = queue.openCursor(origins[0] as Origin, 10);
     queue.add(cursor.origin, 1, 2, 'repair');
     expect(cursor).toMatchObject({ next: 1, end: 2 });
   });
@@ -86,7 +86,7 @@ describe('RumorQueue', () => {
     for (const origin of origins.slice(0, -1)) queue.add(origin, 1, 2, 'push');
     queue.add(last, 1, 2, 'repair');
     queue.plan(INITIAL_WINDOW_BYTES);
-    for (const cursor of queue.cursors.values()) queue.refresh(Object.assign(cursor, { next: 2, peerNextId: 2 }));
+    for (const cursor of queue.cursors.values()) queue.updateTurn(Object.assign(cursor, { next: 2, peerNextId: 2 }));
     queue.plan(INITIAL_WINDOW_BYTES);
     expect([...queue.cursors.keys()]).toEqual([last]);
   });
@@ -109,7 +109,7 @@ describe('RumorQueue', () => {
     queue.add(origins[0] as Origin, 1, 2, 'repair');
     for (const origin of origins.slice(-LIMITS.heldEpochs)) queue.add(origin, 1, 2, 'relay');
     queue.plan(INITIAL_WINDOW_BYTES);
-    expect([...queue.cursors.values()].some((cursor) => !queue.isAhead(cursor))).toBe(true);
+    expect([...queue.cursors.values()].some((cursor) => !cursor.waitsForSlice(queue.order))).toBe(true);
   });
 
   test('sends only as many old epochs of a node at a time as the neighbor can defer, but also the latest epoch', () => {
@@ -129,7 +129,7 @@ test('RumorQueue does not queue a finished epoch again after an earlier epoch ha
     return parts.rumors.find(name) as Origin;
   }) as [Origin, ...Origin[]];
   const queue: RumorQueue = new RumorQueue(parts, DEFAULT_SETTINGS, (origin) => queue.remove(origin));
-  for (const origin of later) queue.open(origin, origin.nextId).isBackfill = true;
+  for (const origin of later) queue.openCursor(origin, origin.nextId).kind = 'backfill';
   queue.add(first, 1, first.nextId, 'repair');
   expect(queue.cursors.has(first)).toBe(true);
   expect(later.filter((origin) => queue.hasUnsent(origin)).map(({ name }) => name)).toEqual([]);

@@ -1,21 +1,27 @@
-// Decides which part of the backfill a neighbor receives next. See "Terms" in docs/design/sender.md.
-//
 // Sending backfill origin by origin would read each page of the log once per origin, and a neighbor with a small log
-// would end up with old messages. Backfill therefore goes out in slices of the log that fit in the cache. Within a
-// slice, each origin's rumors stay together, because rumor batches are cheaper to acknowledge and to store.
+// would end up with old messages. Backfill therefore goes out in the order of the log, one "slice" at a time. A slice
+// is a range of log positions that fits in the cache. Within a slice, each origin's rumors stay together, because rumor
+// batches are cheaper to acknowledge and to store. See "Terms" in docs/design/sender.md.
 //
-// A new message can be delivered only after the earlier rumors of its origin. If these rumors are few, they overtake the
-// backfill of other origins. Each of them may cost a page read, so all origins of a sender share one budget.
+//   log:  | passed | slice | waits for the slice | new messages, which never wait
+//                start    end               backfillEnd
+//
+// A new message can be delivered only after the earlier rumors of its origin. If these rumors are few, they overtake
+// the backfill of other origins. Each of them may cost a page read, so all origins of a sender share one budget.
 
 import { lowerBound } from '../../collections.js';
 import type { IdRange } from '../../protocol/packet.js';
 import type { Origin } from '../../rumors/origin.js';
 import type { RumorStore } from '../../rumors/rumor-store.js';
 
-/** The slice of the log that is being sent to one neighbor. Messages that are newer than this object never wait. */
+/** Stands for the position of rumors that do not wait for the slice. It precedes all positions, so it is always due. */
+export const UNORDERED = -1;
+
+/** The slice of the log that is being sent to one neighbor. */
 export class LogOrder {
   private start = 0;
   private end = 0;
+  /** The end of the log when this object was created. Later messages count as new. */
   private readonly backfillEnd: number;
   /** Moving average of the size of the sent rumors, in bytes. */
   private rumorBytes = INITIAL_RUMOR_BYTES;
@@ -26,10 +32,10 @@ export class LogOrder {
     this.backfillEnd = rumors.log.next;
   }
 
-  /** Returns the log position of an origin's rumor, or -1 if the rumor is not part of the backfill. */
+  /** Returns the log position of an origin's rumor, or `UNORDERED` if the rumor is new. */
   positionOf(origin: Origin, id: number): number {
     const position = origin.positionFrom(id);
-    return position < this.backfillEnd ? position : -1;
+    return position < this.backfillEnd ? position : UNORDERED;
   }
 
   /**
@@ -44,18 +50,19 @@ export class LogOrder {
 
   /** Charges the backfill of a range to the budget, and returns its IDs. The caller must check `mayOvertake` first. */
   overtake(origin: Origin, from: number, to: number): IdRange {
-    const firstNewId = lowerBound(from, to, (id) => this.positionOf(origin, id) >= 0);
+    const firstNewId = lowerBound(from, to, (id) => this.positionOf(origin, id) !== UNORDERED);
     this.overtakingBudget -= firstNewId - from;
     return { from, to: firstNewId };
   }
 
+  /** Returns whether the slice has reached or passed a position, so that its rumor may be sent. */
   isDue(position: number): boolean {
     return position < this.end;
   }
 
   /** Returns whether the slice has moved past a position of the backfill. */
   hasPassed(position: number): boolean {
-    return position >= 0 && position < this.start;
+    return position !== UNORDERED && position < this.start;
   }
 
   /** Returns whether a position is at most one slice away, so that the sender should prepare to send it. */
@@ -63,7 +70,7 @@ export class LogOrder {
     return position < this.end + this.maxLength;
   }
 
-  /** Returns how far this node may run ahead of another node that is supplying the rumor at `position`. */
+  /** Returns the position up to which the slice may move while another node supplies the rumor at `position`. */
   leadOver(position: number): number {
     return position + Math.floor((this.backfillEnd - position) * MAX_LEAD_FRACTION);
   }
@@ -78,7 +85,7 @@ export class LogOrder {
    * @param positions The position of each origin's first unsent rumor.
    */
   advance(positions: readonly number[]): void {
-    const first = Math.min(...positions.filter((position) => position >= 0));
+    const first = Math.min(...positions.filter((position) => position !== UNORDERED));
     if (first >= this.backfillEnd || (first >= this.start && first < this.end)) return;
     this.start = first;
     this.end = first + Math.ceil(Math.min(this.maxLength, (this.backfillEnd - first) * MAX_REMAINDER_FRACTION));

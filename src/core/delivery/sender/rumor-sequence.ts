@@ -1,7 +1,18 @@
-// The stream of a `PeersterSender`. See "Terms" in docs/design/sender.md.
+// A neighbor may be missing more rumors than the window has room for, some get lost on the way, and other nodes may be
+// sending the same rumors. `RumorSequence` is the stream of a `PeersterSender`. It sends queued rumors as the window
+// and the neighbor's grants allow, and resends the IDs that a report lists as missing. See "Terms" in
+// docs/design/sender.md. In this exchange, the node has Ann's IDs 1..100, and the neighbor has sent an empty Status:
 //
-// Rumors need no sequence numbers besides their IDs. Only the IDs that a report lists as missing are sent again. A
-// report also grants or refuses each origin (see `SendCause`).
+//   node      checkpoint  next_id 101            The cursor asks for a grant.
+//   neighbor  report      next_id 41             It grants Ann, and has received 1..40 from another node by now.
+//   node      rumors      41..51                 They fill the window, and form a span.
+//   node      checkpoint  next_id 101, 41..51    The listing records the span.
+//   neighbor  report      next_id 42, 42         The rest of the span leaves the window, and the grant is renewed.
+//
+// The node resends ID 42 once a report proves that the checkpoint has not merely overtaken the rumor (`resolveSpan`).
+//
+// `RumorQueue` chooses the cursor that goes next, and cursor.ts describes the states of a cursor. Start with
+// `sendTurn`, `takeListing` and `onReport`.
 //
 // Invariant: each unresolved span is either in `unlisted` or in the `RumorListing` of an unanswered checkpoint.
 
@@ -21,28 +32,20 @@ import type { NodeComponents } from '../components.js';
 import { offerHistory, sendableRange } from '../statuses.js';
 import { Cursor, mergeRanges, type Span } from './cursor.js';
 import { RumorQueue } from './rumor-queue.js';
-import { CHECKPOINT_DELAY_MS, type SendWindow, TURN_BYTES } from './send-window.js';
+import { type SendWindow, TURN_BYTES } from './send-window.js';
 import { type Flight, rumorSize } from './sender.js';
 
 /** Maximum number of IDs in one span, so that a checkpoint has room for several spans. */
 const MAX_SPAN_IDS = MAX_CHECKPOINT_IDS / 4;
-/** Maximum number of earlier rumors that the repair of an overdue rumor sends without a grant. */
-const MAX_UNGRANTED_IDS = 4;
 /** Number of entries at the end of the log that are assumed to be in memory. */
 const RECENT_LOG_ENTRIES = 4_096;
-/**
- * Number of times in a row that the neighbor's first missing rumor may be lost or deferred before the cursor pauses.
- */
-const MAX_QUICK_RETRIES = 3;
-/** First pause of a cursor that was refused or makes no progress, in milliseconds. It doubles up to `ackTimeout`. */
-const MIN_PAUSE_MS = 25;
 /**
  * Size of one origin's new rumors after which the next origin goes first. Short rumor batches would fragment the
  * neighbor's log.
  */
 const MAX_RUMOR_BATCH_BYTES = 65_536;
-/** Number of bytes of new rumors that may overtake each byte of waiting backfill. */
-const FRESH_WEIGHT = 3;
+/** Number of bytes that the foreground may send for each byte of the background, if both have rumors. */
+const FOREGROUND_WEIGHT = 3;
 /** Number of origins of one priority that may wait for the disk before a flush stops trying others. */
 const MAX_LOADING_ORIGINS = 16;
 
@@ -60,6 +63,9 @@ interface RumorRequest {
   bytes: number;
 }
 
+/** How a turn has ended. `loading` means that the next rumor is being read from disk. */
+type TurnResult = 'served' | 'loading';
+
 /** The parts of the sender that the sequence uses. */
 interface RumorSender {
   readonly peer: Peer;
@@ -69,6 +75,7 @@ interface RumorSender {
   readonly ackTimeout: number;
   /** Sends a rumor that has no grant, unless it is still in transit. */
   sendUngranted(origin: Origin, rumor: Rumor): void;
+  /** Returns the number of bytes that a rumor takes in the window. */
   charge(rumor: Rumor): number;
   onRetransmitted(): void;
   /** Called with the neighbor's next ID. `last` is the last queued rumor if all queued rumors have just arrived. */
@@ -81,8 +88,8 @@ export class RumorSequence {
   /** The cursors and requests whose next rumor is being read from disk. The sender clears the set before each flush. */
   readonly loading = new Set<Cursor | RumorRequest>();
   private readonly requests = new Map<Origin, RumorRequest>();
-  /** Number of bytes by which backfill has fallen short of its share of the window. */
-  private backfillDeficit = 0;
+  /** Number of bytes by which requests and the background have fallen short of their share of the window. */
+  private backgroundDeficit = 0;
   /** The spans that the next checkpoint must list. */
   private unlisted: Span[] = [];
 
@@ -114,25 +121,27 @@ export class RumorSequence {
   // Sending.
 
   /**
-   * Gives one turn to the most urgent rumors: new rumors, then requested rumors, then backfill. Returns false if
-   * nothing can be sent.
+   * Gives one turn to the foreground, or else to a request, or else to the background. Returns false if nothing can be
+   * sent.
    */
   sendTurn(): boolean {
     const { queue, loading, window } = this;
-    const fresh = findReady(queue.fresh, loading);
-    const old = findReady(this.requests.values(), loading) ?? findReady(queue.background, loading);
-    const next = this.backfillDeficit >= TURN_BYTES ? (old ?? fresh) : (fresh ?? old);
+    const foreground = findReady(queue.foreground, loading);
+    const background = findReady(this.requests.values(), loading) ?? findReady(queue.background, loading);
+    // Without the deficit, a steady flow of new rumors would starve the backfill.
+    const next = this.backgroundDeficit >= TURN_BYTES ? (background ?? foreground) : (foreground ?? background);
     if (next === undefined) return false;
     const before = window.usedBytes;
-    if (!(next instanceof Cursor ? this.sendGranted(next) : this.sendRequested(next))) loading.add(next);
+    const result = next instanceof Cursor ? this.serveCursor(next) : this.serveRequest(next);
+    if (result === 'loading') loading.add(next);
     const bytes = window.usedBytes - before;
-    if (old !== undefined)
-      this.backfillDeficit = Math.max(0, this.backfillDeficit + (next === old ? -bytes : bytes / FRESH_WEIGHT));
+    const change = next === background ? -bytes : bytes / FOREGROUND_WEIGHT;
+    if (background !== undefined) this.backgroundDeficit = Math.max(0, this.backgroundDeficit + change);
     return true;
   }
 
-  /** Sends a cursor's lost rumors and then its unsent ones. Returns false if a rumor is being read from disk. */
-  private sendGranted(cursor: Cursor): boolean {
+  /** Sends a cursor's lost rumors and then its unsent ones, for one turn. */
+  private serveCursor(cursor: Cursor): TurnResult {
     const { queue, window } = this;
     const { origin } = cursor;
     const flight = this.sender.flights.get(origin);
@@ -144,31 +153,34 @@ export class RumorSequence {
       isLoading = rumor === undefined && isStored(origin, id);
       if (isLoading) break;
       // If the rumor has been deleted or damaged, the next report shows whether the neighbor still needs it.
-      if (rumor === undefined) this.pause(cursor);
+      if (rumor === undefined) cursor.pause(this.parts.context.now, this.parts.settings.ackTimeout);
+      // A cursor starts at the neighbor's next ID, so its first rumors may have been sent at once and be in flight.
       else if (cursor.lost.length === 0 && Number.isFinite(flight?.sentAt(id))) cursor.advance();
       else this.transmit(cursor, rumor);
     }
-    if (cursor.isBackground ? !isLoading : cursor.rumorBatchBytes >= MAX_RUMOR_BATCH_BYTES) queue.suspend(cursor);
-    queue.refresh(cursor);
-    return !isLoading;
+    // A background cursor yields after each turn, but keeps its place while it waits for the disk.
+    const mustYield = cursor.priority === 'foreground' ? cursor.rumorBatchBytes >= MAX_RUMOR_BATCH_BYTES : !isLoading;
+    if (mustYield) queue.endTurn(cursor);
+    queue.updateTurn(cursor);
+    return isLoading ? 'loading' : 'served';
   }
 
-  /** Sends the next rumor of a request, or queues the rest. Returns false if the rumor is being read from disk. */
-  private sendRequested(request: RumorRequest): boolean {
+  /** Sends the next rumor of a request. Once the request's bytes are spent, queues the rest as a repair. */
+  private serveRequest(request: RumorRequest): TurnResult {
     const { origin, id } = request;
     const { from, to } = sendableRange(this.parts, origin, id, this.sender.peer);
     const isAvailable = from <= id && id < to;
     if (!isAvailable || request.bytes <= 0) {
       this.requests.delete(origin);
       if (isAvailable) this.queue.add(origin, id, to, 'repair');
-      return true;
+      return 'served';
     }
     const rumor = origin.get(id);
-    if (rumor === undefined) return false;
+    if (rumor === undefined) return 'loading';
     this.sender.sendUngranted(origin, rumor);
     request.id++;
     request.bytes -= rumorSize(this.parts, rumor);
-    return true;
+    return 'served';
   }
 
   private transmit(cursor: Cursor, rumor: Rumor): void {
@@ -176,20 +188,19 @@ export class RumorSequence {
     const { peer } = this.sender;
     const bytes = this.sender.charge(rumor);
     if (cursor.lost.length > 0) this.sender.onRetransmitted();
-    cursor.advance();
-    cursor.hasSent = true;
-    cursor.rumorBatchBytes += bytes;
+    cursor.onSent(bytes);
     outbox.send(rumor, peer);
     if (outbox.wants('mongering')) outbox.emit({ kind: 'mongering', rumor, to: peer });
-    this.record(cursor, rumor.id, bytes, now);
-    if (cursor.isBackfill) this.queue.onBackfillSent(cursor, bytes);
+    this.addToSpan(cursor, rumor.id, bytes, now);
+    if (cursor.kind === 'backfill') this.queue.onBackfillSent(cursor, bytes);
     this.window.onSent(bytes);
   }
 
-  private record(cursor: Cursor, id: number, bytes: number, sentAt: number): void {
+  /** Appends a sent rumor to the last unlisted span if possible, and otherwise starts a span. */
+  private addToSpan(cursor: Cursor, id: number, bytes: number, sentAt: number): void {
     const last = this.unlisted.at(-1);
     const isContinued = last?.cursor === cursor && last.to === id && last.bytes > 0 && !last.wasMissing;
-    if (isContinued && id - last.from < MAX_SPAN_IDS && cursor.spans.has(last)) {
+    if (isContinued && id - last.from < MAX_SPAN_IDS && isUnresolved(last)) {
       last.to++;
       last.bytes += bytes;
       last.sentAt = Math.max(last.sentAt, sentAt);
@@ -207,20 +218,15 @@ export class RumorSequence {
   adopt({ origin, inFlight }: Flight, peerNextId: number): void {
     const unlisted = inFlight.filter(({ bytes }) => bytes > 0);
     if (unlisted.length === 0) return;
-    const cursor = this.queue.open(origin, peerNextId);
-    if (cursor.isDone) {
-      cursor.progressAt = this.parts.context.now;
-      cursor.isStream = cursor.isBackfill = false;
-    }
+    const cursor = this.queue.openCursor(origin, peerNextId);
     for (const sent of unlisted) {
-      const { id } = sent.rumor;
-      if (cursor.next >= cursor.end || cursor.next === id) cursor.next = Math.max(cursor.next, id + 1);
-      cursor.end = Math.max(cursor.end, id + 1);
-      this.record(cursor, id, sent.bytes, sent.sentAt);
+      cursor.adopt(sent.rumor.id, this.parts.context.now);
+      this.addToSpan(cursor, sent.rumor.id, sent.bytes, sent.sentAt);
+      // The bytes move from the flight to the span, so that a Status and a report do not both free them.
       this.window.congestion.bytesInFlight += sent.bytes;
       sent.bytes = 0;
     }
-    this.queue.refresh(cursor);
+    this.queue.updateTurn(cursor);
   }
 
   /** Takes as many spans and requests for grants as fit in one checkpoint. */
@@ -229,9 +235,10 @@ export class RumorSequence {
     const [spans, rest]: [Span[], Span[]] = [[], []];
     let ids = 0;
     for (const span of this.unlisted) {
-      if (!span.cursor.spans.has(span)) continue;
+      if (!isUnresolved(span)) continue;
       const hasRoom = ranges.size < MAX_CHECKPOINT_ENTRIES && spans.length < MAX_CHECKPOINT_RANGES;
-      if (hasRoom && (ids += span.to - span.from) <= MAX_CHECKPOINT_IDS) {
+      if (hasRoom) ids += span.to - span.from;
+      if (hasRoom && ids <= MAX_CHECKPOINT_IDS) {
         spans.push(span);
         ranges.set(span.cursor, [...(ranges.get(span.cursor) ?? []), { from: span.from, to: span.to }]);
       } else rest.push(span);
@@ -241,8 +248,10 @@ export class RumorSequence {
     this.unlisted = rest;
     if (rest.length > 0) this.window.requestCheckpoint(this.parts.context.now);
     const entries = Array.from(ranges, ([cursor, listed]): CheckpointEntry => {
-      cursor.askAt = Number.POSITIVE_INFINITY;
-      const nextId = cursor.isStream ? cursor.end : 0;
+      cursor.onListed();
+      // A `nextId` of 0 claims no role as supplier. If asking about an overdue rumor made this node the supplier, the
+      // neighbor would refuse other nodes that could repair the origin sooner.
+      const nextId = cursor.kind === 'flight' ? 0 : cursor.end;
       return {
         origin: cursor.origin.name,
         nextId,
@@ -254,16 +263,17 @@ export class RumorSequence {
     return { entries, cursors: [...ranges.keys()], spans };
   }
 
-  private isOnDisk({ position }: Cursor): boolean {
+  /** Returns whether a cursor reads from disk. The neighbor prefers one supplier for all such origins. */
+  private isOnDisk({ priority, position }: Cursor): boolean {
     const { log } = this.parts.rumors;
-    return log.durable !== undefined && position >= 0 && position < log.next - RECENT_LOG_ENTRIES;
+    return log.durable !== undefined && priority === 'logOrder' && position < log.next - RECENT_LOG_ENTRIES;
   }
 
   /** Asks again about the rumors of a checkpoint that was lost, or whose report was lost. */
   onUnanswered({ cursors, spans }: RumorListing): void {
     const { now } = this.parts.context;
-    const unresolved = spans.filter((span) => span.cursor.spans.has(span));
-    for (const cursor of cursors) cursor.askAt = Math.min(cursor.askAt, now);
+    const unresolved = spans.filter(isUnresolved);
+    for (const cursor of cursors) cursor.onUnanswered(now);
     this.queue.reportDueAt = now;
     this.unlisted.push(...unresolved);
     if (unresolved.length > 0) this.window.requestCheckpoint(now);
@@ -275,13 +285,14 @@ export class RumorSequence {
   onReport({ cursors, spans }: RumorListing, entries: readonly CheckpointEntry[], askedAt: number): void {
     const byCursor = new Map(cursors.map((cursor, at) => [cursor, entries[at] as CheckpointEntry]));
     for (const span of spans)
-      if (span.cursor.spans.has(span)) this.resolve(span, byCursor.get(span.cursor) as CheckpointEntry, askedAt);
+      if (isUnresolved(span)) this.resolveSpan(span, byCursor.get(span.cursor) as CheckpointEntry, askedAt);
+    // A cursor may have been removed or replaced since the checkpoint.
     for (const [cursor, entry] of byCursor)
-      if (this.queue.cursors.get(cursor.origin) === cursor) this.update(cursor, entry);
+      if (this.queue.cursors.get(cursor.origin) === cursor) this.updateCursor(cursor, entry);
   }
 
   /** Decides the fate of a span from the ranges that the neighbor was missing when the checkpoint arrived. */
-  private resolve(span: Span, { nextId, ranges }: CheckpointEntry, askedAt: number): void {
+  private resolveSpan(span: Span, { nextId, ranges }: CheckpointEntry, askedAt: number): void {
     const { now } = this.parts.context;
     const { congestion, rtt } = this.window;
     const { cursor, bytes, sentAt } = span;
@@ -295,52 +306,49 @@ export class RumorSequence {
     const missingBytes = missing.reduce((sum, range) => sum + sizeOf(range), 0);
     cursor.spans.delete(span);
     if (bytes > missingBytes) congestion.onAcknowledged(bytes - missingBytes, sentAt);
-    // A neighbor that has received its next rumor has deferred that rumor until it has an earlier epoch.
-    if (span.from === nextId && missing[0]?.from !== nextId) cursor.failures++;
+    // If the neighbor wants a rumor but is not missing it, the rumor is deferred until the previous epoch has arrived.
+    // If this did not count as a failure, the cursor would ask about the rumor once per round trip and never pause.
+    if (span.from === nextId && missing[0]?.from !== nextId) cursor.onFailure();
     if (missing.length === 0) rtt.hasSeenReordering ||= span.wasMissing === true;
     else if (this.window.confirmLoss(sentAt, askedAt)) {
-      cursor.lost = mergeRanges([...cursor.lost, ...missing]);
+      cursor.onLost(missing);
+      // A span without bytes was not in flight, so its missing rumors are no sign of congestion.
       if (bytes > 0) congestion.onLost(missingBytes, sentAt, now);
-      if (bytes > 0 && missing[0]?.from === nextId) cursor.failures++;
-    } else for (const range of missing) this.addSpan({ ...span, ...range, bytes: sizeOf(range), wasMissing: true });
+      if (bytes > 0 && missing[0]?.from === nextId) cursor.onFailure();
+    } else {
+      // The checkpoint may have overtaken the rumors, so `confirmLoss` has requested another one for them.
+      for (const range of missing) this.addSpan({ ...span, ...range, bytes: sizeOf(range), wasMissing: true });
+    }
   }
 
-  /** Moves a cursor to the neighbor's next ID, and applies the grant or refusal. */
-  private update(cursor: Cursor, { nextId, isRefused }: CheckpointEntry): void {
-    const { now } = this.parts.context;
-    const { origin, peerNextId } = cursor;
-    if (nextId !== peerNextId || this.queue.isAhead(cursor)) cursor.progressAt = now;
-    // The neighbor is missing more than the rumors that this sender has just sent.
-    if (nextId < peerNextId - (cursor.isStream ? 0 : MAX_UNGRANTED_IDS)) cursor.isBackfill = cursor.isStream = true;
-    if (nextId > peerNextId) cursor.failures = 0;
-    if (nextId > peerNextId && !isRefused) cursor.pauses = 0;
-    cursor.peerNextId = nextId;
-    cursor.askAt = now + CHECKPOINT_DELAY_MS;
-    cursor.next = Math.max(cursor.next, nextId);
-    const sendable = sendableRange(this.parts, origin, nextId, this.sender.peer);
-    cursor.end = Math.min(cursor.end, sendable.to);
-    cursor.lost = cursor.lost
-      .map(({ from, to }) => ({ from: Math.max(from, nextId), to: Math.min(to, origin.nextId) }))
-      .filter(({ from, to }) => from < to);
-    if (nextId < sendable.from) offerHistory(this.parts, [{ origin, from: nextId }], this.sender.peer);
-    if (nextId < sendable.from || (!cursor.isDone && now - cursor.progressAt > this.sender.stallTimeout))
-      return this.removeCursor(origin);
-    // A cursor that has only asked about rumors in flight needed no grant, so a refusal must not delay the next burst.
-    const neededGrant = cursor.isBackfill || cursor.hasSent || !cursor.isDone;
-    if ((isRefused && neededGrant) || cursor.failures >= MAX_QUICK_RETRIES) this.pause(cursor);
-    else if (!isRefused) {
-      cursor.grantedUntil = now + this.sender.ackTimeout + this.parts.peers.lagOf(this.sender.peer);
-      if (nextId < cursor.next) this.askAboutMissing(cursor);
-    }
-    this.queue.refresh(cursor);
-    const hasFinished = !isRefused && nextId > peerNextId && cursor.isDone && cursor.hasSent;
-    if (cursor.isDone) cursor.hasSent = false;
-    this.sender.onReported(origin, nextId, hasFinished ? origin.get(cursor.end - 1, 'cached') : undefined);
+  /** Moves a cursor to the neighbor's next ID, and then abandons the cursor or applies the grant or refusal. */
+  private updateCursor(cursor: Cursor, entry: CheckpointEntry): void {
+    const { parts, queue, sender } = this;
+    const { now } = parts.context;
+    const { origin, peerNextId: previousNextId } = cursor;
+    const { nextId, isRefused } = entry;
+    const sendable = sendableRange(parts, origin, nextId, sender.peer);
+    cursor.onReport(entry, sendable.to, queue.order, now);
+    // If this node cannot send the neighbor's next rumor, an offer states which rumors it can send instead.
+    if (nextId < sendable.from) offerHistory(parts, [{ origin, from: nextId }], sender.peer);
+    const isStalled = !cursor.isDone && now - cursor.progressAt > sender.stallTimeout;
+    if (nextId < sendable.from || isStalled) return this.removeCursor(origin);
+
+    const grantedUntil = now + sender.ackTimeout + parts.peers.lagOf(sender.peer);
+    cursor.updatePermission(entry, now, grantedUntil, parts.settings.ackTimeout);
+    if (!isRefused && cursor.isGranted(now) && nextId < cursor.next) this.askAboutMissing(cursor);
+    queue.updateTurn(cursor);
+
+    const hasFinished = !isRefused && nextId > previousNextId && cursor.isDone && cursor.hasSent;
+    if (cursor.isDone) cursor.onDone();
+    sender.onReported(origin, nextId, hasFinished ? origin.get(cursor.end - 1, 'cached') : undefined);
   }
 
   /**
-   * Asks about the neighbor's first missing rumors if nothing else accounts for them. Such rumors were not passed to
-   * this sender, or the neighbor has dropped them from its buffer.
+   * Asks about the neighbor's first missing rumors if they are neither in a span nor lost. Suppose that the cursor
+   * started at ID 100, and the neighbor reports the next ID 1. The cursor resends only what a report lists as missing,
+   * and a report covers only spans, so IDs 1..99 need a span. Rumors that the neighbor has dropped from its reorder
+   * buffer need a new span too.
    */
   private askAboutMissing(cursor: Cursor): void {
     const { now } = this.parts.context;
@@ -350,14 +358,6 @@ export class RumorSequence {
     if (from >= to) return;
     this.addSpan({ cursor, from, to, bytes: 0, sentAt: Number.NEGATIVE_INFINITY });
     this.window.requestCheckpoint(now);
-  }
-
-  /** Stops sending an origin until the neighbor has granted it again, which the cursor asks for after a backoff. */
-  private pause(cursor: Cursor): void {
-    const { context, settings } = this.parts;
-    cursor.grantedUntil = Number.NEGATIVE_INFINITY;
-    cursor.failures = 0;
-    cursor.askAt = context.now + Math.min(settings.ackTimeout, MIN_PAUSE_MS * 2 ** cursor.pauses++);
   }
 
   // Invariants.
@@ -395,6 +395,11 @@ function findReady<T>(candidates: Iterable<T>, loading: ReadonlySet<unknown>): T
     if (++skipped >= MAX_LOADING_ORIGINS) break;
   }
   return undefined;
+}
+
+/** Returns false if a report has resolved the span, or if its cursor has been removed. */
+function isUnresolved(span: Span): boolean {
+  return span.cursor.spans.has(span);
 }
 
 function isStored(origin: Origin, id: number): boolean {
