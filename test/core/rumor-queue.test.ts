@@ -52,6 +52,14 @@ function openQueue(counts: Record<string, number>) {
   return { queue, addMessage };
 }
 
+/** Returns an empty queue, and the origins of a log in which each origin's rumors follow those of the previous one. */
+function openLog(counts: readonly number[]) {
+  const harness = new NodeHarness({ peers: [a] });
+  for (const [at, count] of counts.entries())
+    harness.receive(a, ...Array.from({ length: count }, (_, index) => rumorFrom(`n${at}`, index + 1, 'x'.repeat(200))));
+  return { queue: createQueue(harness), origins: harness.node['parts'].rumors.origins as [Origin, ...Origin[]] };
+}
+
 describe('RumorQueue', () => {
   test.each(['push', 'relay', 'repair'] as const)('gives priority to a new message with the cause %s', (cause) => {
     expect(openQueue({ Ann: 300 }).addMessage('Ann', cause)).toBe(true);
@@ -61,6 +69,51 @@ describe('RumorQueue', () => {
     const { queue, addMessage } = openQueue(Object.fromEntries(Array.from('ABCDEFGH', (name) => [name, 100])));
     queue.plan(INITIAL_WINDOW_BYTES);
     expect(addMessage('Ann', 'repair')).toBe(true);
+  });
+
+  test('admits all long origins of the slice although they exceed the room', () => {
+    const { queue } = openQueue(Object.fromEntries(Array.from('ABCDEFGH', (name) => [name, 100])));
+    queue.plan(INITIAL_WINDOW_BYTES);
+    expect(queue.cursors.size).toBe(8);
+  });
+
+  test('admits the oldest origin although cursors that wait for the slice exceed the room', () => {
+    const { queue, origins } = openLog([20, 100, 100, 100, 100, 100, 100]);
+    const [oldest, ...later] = origins;
+    for (const origin of later) queue.add(origin, 1, origin.nextId, 'relay');
+    queue.add(oldest, 1, oldest.nextId, 'repair');
+    queue.plan(INITIAL_WINDOW_BYTES);
+    expect(queue.cursors.has(oldest)).toBe(true);
+  });
+
+  test('admits a short origin while the neighbor refuses the origins that fill the room', () => {
+    const { queue } = openQueue({ A: 100, B: 100, C: 100, D: 100, E: 1 });
+    queue.plan(INITIAL_WINDOW_BYTES);
+    expect(queue.cursors.size).toBe(4);
+    for (const cursor of queue.cursors.values()) {
+      cursor.pause(0, DEFAULT_SETTINGS.ackTimeout);
+      queue.updateTurn(cursor);
+    }
+    queue.plan(INITIAL_WINDOW_BYTES);
+    expect(queue.cursors.size).toBe(5);
+  });
+
+  test('lets a push go without a grant after the refusal of a flight that has arrived', () => {
+    const { queue, origins } = openLog([2]);
+    const [origin] = origins;
+    const refusal = { origin: origin.name, nextId: 2, ranges: [], isRefused: true };
+    queue.openCursor(origin, 2).updatePermission(refusal, 0, DEFAULT_SETTINGS.ackTimeout, DEFAULT_SETTINGS.ackTimeout);
+    queue.add(origin, 2, 3, 'push');
+    expect(queue.readyCount).toBe(1);
+  });
+
+  test('delays a recent origin while another node supplies an old origin', () => {
+    const { queue, origins } = openLog([300, 40]);
+    for (const origin of origins) queue.add(origin, 1, origin.nextId, 'relay');
+    const [old, recent] = queue.cursors.values();
+    old?.pause(0, DEFAULT_SETTINGS.ackTimeout);
+    queue.plan(INITIAL_WINDOW_BYTES);
+    expect(recent?.waitsForSlice(queue.order)).toBe(true);
   });
 
   test('keeps a long backfill in the order of the log although its origin has a new message', () => {

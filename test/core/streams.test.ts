@@ -221,6 +221,16 @@ describe('the sender of a stream', () => {
     expect(idsOf(node.takeSent())).toEqual([11, 12]);
   });
 
+  test('asks about the earlier rumors that a report reveals as missing', () => {
+    const { node } = queueRumors();
+    // The sender gives up on its unanswered checkpoints, so the next Status starts a new cursor.
+    node.wait(100_000).receive(b, vector('Ann', 51));
+    const sent = report(node, lastCheckpointOf(node.takeSent()).number, entry(1));
+    expect(
+      sent.flatMap(({ packet }) => (packet.kind === 'checkpoint' ? packet.entries : []))[0]?.ranges,
+    ).toContainEqual({ from: 1, to: 51 });
+  });
+
   /** Returns a node that waits for a replica of its 15th message, which does not fit in the window. */
   function awaitQueuedMessage(): NodeHarness {
     const node = sendDirectly().publish(...Array.from({ length: 5 }, () => 'x'.repeat(1_000)));
