@@ -1,6 +1,6 @@
 // Tests external programs as nodes in networks that are created through NetworkService.
 // test/testbed/server/access.test.ts covers the requests that the server rejects.
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { NetworkEngine, NewNode, NodeFailureKind } from '../../src/gen/peerster/v1alpha/network.js';
 import { MachineMonitor } from '../../src/testbed/checker/machine/machine-monitor.js';
 import { callError } from '../api/test-server.js';
@@ -74,23 +74,43 @@ test('ListNodeFailures keeps every exit of a program after a restart or a remova
   );
 });
 
-test.for(['listNodeFailures', 'getReport', 'restartNodes', 'shutdown'] as const)(
-  '%s notices that a stdio node has exited after its last step',
-  async (method) => {
+describe('a stdio node that has exited after its last step', () => {
+  const DESCRIPTION = 'at 0.000 s, n2 exited: exit status 3; last output:\n  the bug';
+
+  async function startAndAwaitExit() {
     const { networks, node } = await startServer();
     await networks.createNetwork(externalLineRequest({ ...STDIO_NODE, directory, node: 'sh quit.sh' }));
     const [line] = (await networks.listOutputLines({ node: 'n2' })).lines;
     await vi.waitFor(() => expect(() => process.kill(Number(line), 0)).toThrow('ESRCH'), 10_000);
-    if (method === 'getReport') expect((await networks.getReport({})).json).toContain('n2 exited: exit status 3');
-    if (method === 'restartNodes') await networks.restartNodes({ nodes: { names: ['n2'] } });
-    if (method === 'shutdown')
-      expect((await callError(node('n2').shutdown({}))).message).toBe(
-        'n2 is down (Exited with status 3 after printing "the bug"); use RestartNodes to restart it',
-      );
-    const { failures } = await networks.listNodeFailures({});
-    expect(failures[0]?.description).toBe('at 0.000 s, n2 exited: exit status 3; last output:\n  the bug');
-  },
-);
+    const describeFailure = async () => (await networks.listNodeFailures({})).failures[0]?.description;
+    return { networks, node, describeFailure };
+  }
+
+  test('ListNodeFailures lists the exit', async () => {
+    const { describeFailure } = await startAndAwaitExit();
+    expect(await describeFailure()).toBe(DESCRIPTION);
+  });
+
+  test('GetReport reports the exit', async () => {
+    const { networks, describeFailure } = await startAndAwaitExit();
+    expect((await networks.getReport({})).json).toContain('n2 exited: exit status 3');
+    expect(await describeFailure()).toBe(DESCRIPTION);
+  });
+
+  test('RestartNodes does not hide the exit', async () => {
+    const { networks, describeFailure } = await startAndAwaitExit();
+    await networks.restartNodes({ nodes: { names: ['n2'] } });
+    expect(await describeFailure()).toBe(DESCRIPTION);
+  });
+
+  test('Shutdown fails with the cause of the exit', async () => {
+    const { node, describeFailure } = await startAndAwaitExit();
+    expect((await callError(node('n2').shutdown({}))).message).toBe(
+      'n2 is down (Exited with status 3 after printing "the bug"); use RestartNodes to restart it',
+    );
+    expect(await describeFailure()).toBe(DESCRIPTION);
+  });
+});
 
 test('AddNodes rejects a stdio node unless the network was created with an external program', async () => {
   const { networks, node } = await startServer();

@@ -32,7 +32,8 @@ def await_exit(node):
 def run_suite(pytester: pytest.Pytester, source: str) -> str:
     """Checks that the name of each test states its outcome, and returns the output."""
     pytester.makepyfile(HEADER + source)
-    result = pytester.runpytest_inprocess("-v")
+    # In CI, pytest's short summary would repeat each failure in full.
+    result = pytester.runpytest_inprocess("-v", "-rN")
     result.assert_outcomes(failed=source.count("def test_fails"), passed=source.count("def test_passes"))
     result.stdout.no_re_match_line(r".*::(test_fails.* PASSED|test_passes.* FAILED)")
     return result.stdout.str()
@@ -228,7 +229,7 @@ def test_fails_after_the_restart_of_a_standalone_node(peerster_node):
     os.kill((node := peerster_node()).process.pid, signal.SIGALRM)
     node.restart()
 """
-    assert run_suite(pytester, source).count("\nIf the test expects an exit") >= 5
+    assert run_suite(pytester, source).count("\nIf the test expects an exit") == 5
 
 
 def test_skip_does_not_hide_an_exit(pytester: pytest.Pytester) -> None:
