@@ -333,10 +333,10 @@ type MemberState int32
 const (
 	// Default value. Indicates that the field is not set.
 	MemberState_MEMBER_STATE_UNSPECIFIED MemberState = 0
-	// A path of working links connects the node to the member.
+	// A path of working member links connects the node to the member.
 	MemberState_MEMBER_STATE_ALIVE MemberState = 1
-	// No path of working links connects the node to the member. The member may have crashed, or may be running on the
-	// other side of a partition.
+	// No path of working member links connects the node to the member. The member may have crashed, or may be running on
+	// the other side of a partition.
 	MemberState_MEMBER_STATE_FAILED MemberState = 2
 	// The member announced that it is leaving the cluster.
 	MemberState_MEMBER_STATE_LEFT MemberState = 3
@@ -399,7 +399,7 @@ const (
 	MemberChangeReason_MEMBER_CHANGE_REASON_RESTARTED MemberChangeReason = 3
 	// The member's tags or address changed. Its state is the same as before.
 	MemberChangeReason_MEMBER_CHANGE_REASON_UPDATED MemberChangeReason = 4
-	// The member failed because no path of working links leads to it any more.
+	// The member failed because no path of working member links leads to it any more.
 	MemberChangeReason_MEMBER_CHANGE_REASON_UNREACHABLE MemberChangeReason = 5
 	// The member shut down gracefully, or ForceLeave retired it.
 	MemberChangeReason_MEMBER_CHANGE_REASON_LEFT MemberChangeReason = 6
@@ -2904,7 +2904,7 @@ func (x *UnconfirmedPrivateMessages) GetDestinations() []string {
 // A summary of a node's view of its cluster. The member counts include the node itself.
 type MembershipSummary struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// True if the node has reached a seed or needs none, for example because it is a seed itself.
+	// True if the node has reached a seed node or needs none, for example because it is a seed node itself.
 	Joined bool `protobuf:"varint,1,opt,name=joined,proto3" json:"joined,omitempty"`
 	// The number of members that are alive.
 	AliveCount uint32 `protobuf:"varint,2,opt,name=alive_count,json=aliveCount,proto3" json:"alive_count,omitempty"`
@@ -2912,7 +2912,7 @@ type MembershipSummary struct {
 	FailedCount uint32 `protobuf:"varint,3,opt,name=failed_count,json=failedCount,proto3" json:"failed_count,omitempty"`
 	// The number of members that have left and have not been forgotten yet.
 	LeftCount uint32 `protobuf:"varint,4,opt,name=left_count,json=leftCount,proto3" json:"left_count,omitempty"`
-	// The number of members to which the node has a working link.
+	// The number of members to which the node has a working member link.
 	NeighborCount uint32 `protobuf:"varint,5,opt,name=neighbor_count,json=neighborCount,proto3" json:"neighbor_count,omitempty"`
 	// The node's own tags.
 	Tags          map[string]string `protobuf:"bytes,6,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
@@ -3632,7 +3632,7 @@ type Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the member. A list contains each name at most once.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The identifier of the member's run, which changes at every start (see `NodeMessage.epoch`).
+	// The member's epoch, which changes at every start (see `NodeMessage.epoch`).
 	Epoch string `protobuf:"bytes,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// The member's gossip address, as `ip:port`. On the emulated and local engines, this is the member's name.
 	Address string `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
@@ -3644,8 +3644,8 @@ type Member struct {
 	ChangeTime *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=change_time,json=changeTime,proto3" json:"change_time,omitempty"`
 	// The member's tags, for example `role: worker`.
 	Tags map[string]string `protobuf:"bytes,7,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// The names of the members to which this member has a link, in ascending order. Empty unless the member is alive.
-	// WatchMembers does not report changes that affect only this field.
+	// The names of the members to which this member has a member link, in ascending order. Empty unless the member is
+	// alive. WatchMembers does not report changes that affect only this field.
 	Neighbors []string `protobuf:"bytes,8,rep,name=neighbors,proto3" json:"neighbors,omitempty"`
 	// True if the member is the node that serves the call.
 	Local         bool `protobuf:"varint,9,opt,name=local,proto3" json:"local,omitempty"`
@@ -6414,7 +6414,7 @@ type AwaitRumorsRequest struct {
 	//   - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
 	//     origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
 	//   - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
-	//     message from an earlier run of the origin, even if the origin has a data directory.
+	//     message from an earlier epoch of the origin, even if the origin has a data directory.
 	VersionVector []*VersionVectorEntry `protobuf:"bytes,1,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
 	// Optional. The maximum time to wait. If unset, the call waits until its deadline.
 	Timeout       *durationpb.Duration `protobuf:"bytes,2,opt,name=timeout,proto3" json:"timeout,omitempty"`

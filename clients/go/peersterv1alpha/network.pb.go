@@ -825,7 +825,7 @@ type Network struct {
 	Cluster string `protobuf:"bytes,14,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	// Whether the nodes are in the course mode, because the network selects that mode or uses a feature that implies it.
 	Course bool `protobuf:"varint,18,opt,name=course,proto3" json:"course,omitempty"`
-	// The names of the seeds, if the network is a self-organizing cluster.
+	// The names of the seed nodes, if the network is a self-organizing cluster.
 	Join []string `protobuf:"bytes,15,rep,name=join,proto3" json:"join,omitempty"`
 	// True if the nodes keep member lists and detect failures.
 	Membership bool `protobuf:"varint,16,opt,name=membership,proto3" json:"membership,omitempty"`
@@ -2621,10 +2621,10 @@ type CreateNetworkRequest struct {
 	// in this request imply the course mode. Set the field to add such nodes later. Cannot be combined with `cluster`,
 	// `join`, `membership` or `encrypted`.
 	Course bool `protobuf:"varint,29,opt,name=course,proto3" json:"course,omitempty"`
-	// Optional. The names of the seeds of a self-organizing cluster. Every node joins through the seeds whenever it starts,
-	// and chooses its own neighbors. Any node can reach any other node unless a fault prevents it, and requests to add or
-	// remove links fail with UNSUPPORTED. Specify the nodes with `nodes`, or with a `topology` that has no name. This
-	// field implies `membership`.
+	// Optional. The names of the seed nodes of a self-organizing cluster. Every node joins through the seed nodes
+	// whenever it starts, and chooses its own neighbors. Any node can reach any other node unless a fault prevents it,
+	// and requests to add or remove links fail with UNSUPPORTED. Specify the nodes with `nodes`, or with a `topology`
+	// that has no name. This field implies `membership`.
 	Join []string `protobuf:"bytes,22,rep,name=join,proto3" json:"join,omitempty"`
 	// Optional. If true, the nodes keep member lists and detect failures. Without `join`, their neighbors remain those of
 	// the topology. The default `cluster` is then `default`.
@@ -7998,7 +7998,7 @@ func (x *NetworkEventBatch) GetEvents() []*NetworkEvent {
 // An event that occurred in a network.
 type NetworkEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The position of the event in the network's event history, starting at 1.
+	// The position of the event in the network's event trace, starting at 1.
 	Offset uint64 `protobuf:"varint,1,opt,name=offset,proto3" json:"offset,omitempty"`
 	// The network time at which the event occurred.
 	Time *durationpb.Duration `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`

@@ -312,7 +312,7 @@ type NetworkServiceClient interface {
 	// Lists the rumors that have been published in a network, newest first, with the number of nodes that have each
 	// rumor.
 	ListRumors(ctx context.Context, in *ListRumorsRequest, opts ...grpc.CallOption) (*ListRumorsResponse, error)
-	// Returns the propagation history of a rumor, including when each node received it and from which neighbor.
+	// Returns the propagation trace of a rumor, including when each node received it and from which neighbor.
 	//
 	// Errors:
 	//
@@ -908,7 +908,7 @@ type NetworkServiceServer interface {
 	// Lists the rumors that have been published in a network, newest first, with the number of nodes that have each
 	// rumor.
 	ListRumors(context.Context, *ListRumorsRequest) (*ListRumorsResponse, error)
-	// Returns the propagation history of a rumor, including when each node received it and from which neighbor.
+	// Returns the propagation trace of a rumor, including when each node received it and from which neighbor.
 	//
 	// Errors:
 	//

@@ -207,10 +207,10 @@ class _MemberStateEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._En
     MEMBER_STATE_UNSPECIFIED: _MemberState.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     MEMBER_STATE_ALIVE: _MemberState.ValueType  # 1
-    """A path of working links connects the node to the member."""
+    """A path of working member links connects the node to the member."""
     MEMBER_STATE_FAILED: _MemberState.ValueType  # 2
-    """No path of working links connects the node to the member. The member may have crashed, or may be running on the
-    other side of a partition.
+    """No path of working member links connects the node to the member. The member may have crashed, or may be running on
+    the other side of a partition.
     """
     MEMBER_STATE_LEFT: _MemberState.ValueType  # 3
     """The member announced that it is leaving the cluster."""
@@ -221,10 +221,10 @@ class MemberState(_MemberState, metaclass=_MemberStateEnumTypeWrapper):
 MEMBER_STATE_UNSPECIFIED: MemberState.ValueType  # 0
 """Default value. Indicates that the field is not set."""
 MEMBER_STATE_ALIVE: MemberState.ValueType  # 1
-"""A path of working links connects the node to the member."""
+"""A path of working member links connects the node to the member."""
 MEMBER_STATE_FAILED: MemberState.ValueType  # 2
-"""No path of working links connects the node to the member. The member may have crashed, or may be running on the
-other side of a partition.
+"""No path of working member links connects the node to the member. The member may have crashed, or may be running on
+the other side of a partition.
 """
 MEMBER_STATE_LEFT: MemberState.ValueType  # 3
 """The member announced that it is leaving the cluster."""
@@ -247,7 +247,7 @@ class _MemberChangeReasonEnumTypeWrapper(google.protobuf.internal.enum_type_wrap
     MEMBER_CHANGE_REASON_UPDATED: _MemberChangeReason.ValueType  # 4
     """The member's tags or address changed. Its state is the same as before."""
     MEMBER_CHANGE_REASON_UNREACHABLE: _MemberChangeReason.ValueType  # 5
-    """The member failed because no path of working links leads to it any more."""
+    """The member failed because no path of working member links leads to it any more."""
     MEMBER_CHANGE_REASON_LEFT: _MemberChangeReason.ValueType  # 6
     """The member shut down gracefully, or ForceLeave retired it."""
     MEMBER_CHANGE_REASON_NAME_CONFLICT: _MemberChangeReason.ValueType  # 7
@@ -269,7 +269,7 @@ MEMBER_CHANGE_REASON_RESTARTED: MemberChangeReason.ValueType  # 3
 MEMBER_CHANGE_REASON_UPDATED: MemberChangeReason.ValueType  # 4
 """The member's tags or address changed. Its state is the same as before."""
 MEMBER_CHANGE_REASON_UNREACHABLE: MemberChangeReason.ValueType  # 5
-"""The member failed because no path of working links leads to it any more."""
+"""The member failed because no path of working member links leads to it any more."""
 MEMBER_CHANGE_REASON_LEFT: MemberChangeReason.ValueType  # 6
 """The member shut down gracefully, or ForceLeave retired it."""
 MEMBER_CHANGE_REASON_NAME_CONFLICT: MemberChangeReason.ValueType  # 7
@@ -1589,7 +1589,7 @@ class MembershipSummary(google.protobuf.message.Message):
     NEIGHBOR_COUNT_FIELD_NUMBER: builtins.int
     TAGS_FIELD_NUMBER: builtins.int
     joined: builtins.bool
-    """True if the node has reached a seed or needs none, for example because it is a seed itself."""
+    """True if the node has reached a seed node or needs none, for example because it is a seed node itself."""
     alive_count: builtins.int
     """The number of members that are alive."""
     failed_count: builtins.int
@@ -1597,7 +1597,7 @@ class MembershipSummary(google.protobuf.message.Message):
     left_count: builtins.int
     """The number of members that have left and have not been forgotten yet."""
     neighbor_count: builtins.int
-    """The number of members to which the node has a working link."""
+    """The number of members to which the node has a working member link."""
     @property
     def tags(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
         """The node's own tags."""
@@ -1962,7 +1962,7 @@ class Member(google.protobuf.message.Message):
     name: builtins.str
     """The name of the member. A list contains each name at most once."""
     epoch: builtins.str
-    """The identifier of the member's run, which changes at every start (see `NodeMessage.epoch`)."""
+    """The member's epoch, which changes at every start (see `NodeMessage.epoch`)."""
     address: builtins.str
     """The member's gossip address, as `ip:port`. On the emulated and local engines, this is the member's name."""
     state: global___MemberState.ValueType
@@ -1981,8 +1981,8 @@ class Member(google.protobuf.message.Message):
 
     @property
     def neighbors(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
-        """The names of the members to which this member has a link, in ascending order. Empty unless the member is alive.
-        WatchMembers does not report changes that affect only this field.
+        """The names of the members to which this member has a member link, in ascending order. Empty unless the member is
+        alive. WatchMembers does not report changes that affect only this field.
         """
 
     def __init__(
@@ -3233,7 +3233,7 @@ class AwaitRumorsRequest(google.protobuf.message.Message):
         - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
           origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
         - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
-          message from an earlier run of the origin, even if the origin has a data directory.
+          message from an earlier epoch of the origin, even if the origin has a data directory.
         """
 
     @property

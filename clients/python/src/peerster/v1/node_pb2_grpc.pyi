@@ -158,7 +158,7 @@ class NodeServiceStub:
     """Joins the node to the members at the given addresses, which merges their views of the cluster.
 
     The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
-    addresses are not persisted, so use `--join` for the seeds that the node needs after a restart.
+    addresses are not persisted, so use `--join` for the seed nodes that the node needs after a restart.
 
     Fails with FAILED_PRECONDITION if the node runs without membership, and with DEADLINE_EXCEEDED if no member
     responds in time. If a live member has this node's name, the call fails with ALREADY_EXISTS and the node stops. See
@@ -183,7 +183,7 @@ class NodeServiceStub:
         peerster.v1.node_pb2.ForceLeaveResponse,
     ]
     """Retires a failed member: all members report it as left and stop dialing its address, unless the address is a seed
-    or a configured peer.
+    node or a configured peer.
 
     The call does not wait for the other members, and it is safe to repeat. It also works for a member that is no longer
     listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for
@@ -486,7 +486,7 @@ class NodeServiceAsyncStub:
     """Joins the node to the members at the given addresses, which merges their views of the cluster.
 
     The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
-    addresses are not persisted, so use `--join` for the seeds that the node needs after a restart.
+    addresses are not persisted, so use `--join` for the seed nodes that the node needs after a restart.
 
     Fails with FAILED_PRECONDITION if the node runs without membership, and with DEADLINE_EXCEEDED if no member
     responds in time. If a live member has this node's name, the call fails with ALREADY_EXISTS and the node stops. See
@@ -511,7 +511,7 @@ class NodeServiceAsyncStub:
         peerster.v1.node_pb2.ForceLeaveResponse,
     ]
     """Retires a failed member: all members report it as left and stop dialing its address, unless the address is a seed
-    or a configured peer.
+    node or a configured peer.
 
     The call does not wait for the other members, and it is safe to repeat. It also works for a member that is no longer
     listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for
@@ -836,7 +836,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         """Joins the node to the members at the given addresses, which merges their views of the cluster.
 
         The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
-        addresses are not persisted, so use `--join` for the seeds that the node needs after a restart.
+        addresses are not persisted, so use `--join` for the seed nodes that the node needs after a restart.
 
         Fails with FAILED_PRECONDITION if the node runs without membership, and with DEADLINE_EXCEEDED if no member
         responds in time. If a live member has this node's name, the call fails with ALREADY_EXISTS and the node stops. See
@@ -865,7 +865,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1.node_pb2.ForceLeaveResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ForceLeaveResponse]]:
         """Retires a failed member: all members report it as left and stop dialing its address, unless the address is a seed
-        or a configured peer.
+        node or a configured peer.
 
         The call does not wait for the other members, and it is safe to repeat. It also works for a member that is no longer
         listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for

@@ -562,7 +562,7 @@ class Network(google.protobuf.message.Message):
 
     @property
     def join(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
-        """The names of the seeds, if the network is a self-organizing cluster."""
+        """The names of the seed nodes, if the network is a self-organizing cluster."""
 
     def __init__(
         self,
@@ -1553,10 +1553,10 @@ class CreateNetworkRequest(google.protobuf.message.Message):
 
     @property
     def join(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
-        """Optional. The names of the seeds of a self-organizing cluster. Every node joins through the seeds whenever it starts,
-        and chooses its own neighbors. Any node can reach any other node unless a fault prevents it, and requests to add or
-        remove links fail with UNSUPPORTED. Specify the nodes with `nodes`, or with a `topology` that has no name. This
-        field implies `membership`.
+        """Optional. The names of the seed nodes of a self-organizing cluster. Every node joins through the seed nodes
+        whenever it starts, and chooses its own neighbors. Any node can reach any other node unless a fault prevents it,
+        and requests to add or remove links fail with UNSUPPORTED. Specify the nodes with `nodes`, or with a `topology`
+        that has no name. This field implies `membership`.
         """
 
     @property
@@ -3813,7 +3813,7 @@ class NetworkEvent(google.protobuf.message.Message):
     TRACE_FIELD_NUMBER: builtins.int
     MEMBER_FIELD_NUMBER: builtins.int
     offset: builtins.int
-    """The position of the event in the network's event history, starting at 1."""
+    """The position of the event in the network's event trace, starting at 1."""
     node: builtins.str
     """The name of the node at which the event occurred. This is the sender for a packet event and one endpoint for a link
     event. Empty for fault events.

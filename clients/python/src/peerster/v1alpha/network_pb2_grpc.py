@@ -540,7 +540,7 @@ class NetworkServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def GetRumor(self, request, context):
-        """Returns the propagation history of a rumor, including when each node received it and from which neighbor.
+        """Returns the propagation trace of a rumor, including when each node received it and from which neighbor.
 
         Errors:
 

@@ -402,7 +402,7 @@ class NetworkServiceStub:
         peerster.v1alpha.network_pb2.GetRumorRequest,
         peerster.v1alpha.network_pb2.GetRumorResponse,
     ]
-    """Returns the propagation history of a rumor, including when each node received it and from which neighbor.
+    """Returns the propagation trace of a rumor, including when each node received it and from which neighbor.
 
     Errors:
 
@@ -808,7 +808,7 @@ class NetworkServiceAsyncStub:
         peerster.v1alpha.network_pb2.GetRumorRequest,
         peerster.v1alpha.network_pb2.GetRumorResponse,
     ]
-    """Returns the propagation history of a rumor, including when each node received it and from which neighbor.
+    """Returns the propagation trace of a rumor, including when each node received it and from which neighbor.
 
     Errors:
 
@@ -1268,7 +1268,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         request: peerster.v1alpha.network_pb2.GetRumorRequest,
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1alpha.network_pb2.GetRumorResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.GetRumorResponse]]:
-        """Returns the propagation history of a rumor, including when each node received it and from which neighbor.
+        """Returns the propagation trace of a rumor, including when each node received it and from which neighbor.
 
         Errors:
 
