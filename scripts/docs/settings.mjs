@@ -58,7 +58,7 @@ function memoryRows(limits) {
   return [
     ['Log entries, with long origin names', 'core/rumors/log.ts', limits.logEntries, 550],
     ['Log payloads and original encodings (two bytes per character)', 'core/rumors/log.ts', limits.logBytes, 2],
-    ['Origins, with their routes and tree state', 'core/rumors/rumor-store.ts', limits.origins, 2_200],
+    ['Origins, with their routes and tree state', 'core/rumors/origin-table.ts', limits.origins, 2_200],
     ['Buffered out-of-order rumors', 'core/rumors/rumor-store.ts', limits.bufferedRumors, 1_000],
     ['Payloads of buffered rumors', 'core/rumors/rumor-store.ts', limits.bufferedRumorBytes, 2],
     ['Discovered peers, with their senders', 'core/peers/peers.ts', limits.discoveredPeers, 16_000],

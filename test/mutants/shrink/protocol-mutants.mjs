@@ -38,7 +38,7 @@ export const PROTOCOL_MUTANTS = [
   ),
   coreMutant(
     'a node stores at most three origins',
-    'rumors/rumor-store.ts',
+    'rumors/origin-table.ts',
     'const existing = this.find(name);\n    if (',
     'const existing = this.find(name);\n    if (existing === undefined && this.origins.length >= 3 && shouldMutate()) return undefined;\n    if (',
   ),
@@ -133,6 +133,6 @@ export const PROTOCOL_MUTANTS = [
     'a node that has lost its state does not recover its own rumors',
     'rumors/rumor-store.ts',
     'if (rumor.id > nextId) return this.bufferRumor(',
-    "if (nodeNameOf(rumor.origin) === this.context.name && rumor.id >= nextId && shouldMutate()) return 'known';\n    if (rumor.id > nextId) return this.bufferRumor(",
+    "if (this.isOwnOrigin(rumor.origin) && rumor.id >= nextId && shouldMutate()) return 'known';\n    if (rumor.id > nextId) return this.bufferRumor(",
   ),
 ];
