@@ -1,4 +1,19 @@
-// The origins that a node knows, and the tombstones of those that it has removed.
+// The origins that a node knows. `RumorStore` extends this table and accepts the rumors of these origins.
+//
+// Any peer can make up names, and every restart in the default mode creates a new origin. The table therefore limits
+// the origins that a peer may add (origin-quota.ts), and origins are removed again when the table is full or when they
+// expire (modes/origin-expiry.ts). Peers may still have the rumors of a removed origin, so a tombstone keeps its next
+// ID. Otherwise, the node would fetch those rumors and deliver them a second time.
+//
+//   A name is  Its next ID is     It becomes
+//   unknown    1                  stored, by `getOrAddOrigin` or when this node publishes under the name
+//   stored     `Origin.nextId`    removed, by `remove`
+//   removed    in the tombstone   stored, by `getOrAddOrigin`; or unknown, if there are too many tombstones
+//
+// A peer "introduces" an origin if its packet adds the origin to the table. An origin's "slot" is its index in the
+// arrays in which other components keep per-origin state.
+//
+// Read `getOrAddOrigin` and `remove` first.
 
 import { append } from '../collections.js';
 import type { Context, Peer } from '../protocol/context.js';
@@ -13,23 +28,60 @@ import { Origin } from './origin.js';
 import { discoveredPoolSize, type Introducers, OriginQuota } from './origin-quota.js';
 import { Tombstones } from './tombstones.js';
 
-/** Finds, adds, removes and restores origins. */
+/** Maximum number of origins for which lookups use a linear search instead of a map. */
+const MAX_LINEAR_SEARCH_ORIGINS = 4;
+
+/**
+ * Number of tombstones per slot of the table. Suppose that two nodes have full tables and no origin in common. Each
+ * needs a tombstone for every origin of the other, or they would keep fetching and evicting each other's origins.
+ */
+const TOMBSTONES_PER_ORIGIN = 2;
+
+/** The components that keep their own state about origins. `Broadcast` handles these calls. */
+export interface OriginListener {
+  /** Called when an origin has a new hole that peers may be able to fill. */
+  onRumorsMissing(origin: Origin): void;
+  /** Called before an origin is removed. The listener must discard all state that is stored under the origin's slot. */
+  onOriginRemoved(origin: Origin): void;
+  /** Returns whether a message of this node that the log is about to evict must stay available to peers. */
+  keepsOwnMessage(own: Origin, id: number): boolean;
+}
+
+/** What differs between the default mode and the course mode. `Mode` extends it. Times are Unix milliseconds. */
+export interface OriginPolicy {
+  /** Returns whether a valid name may be an origin in this mode. */
+  isValidOrigin(name: string): boolean;
+  /** Returns the origin under which the named node has published most recently. */
+  findLatest(name: string): Origin | undefined;
+  onOriginAdded?(origin: Origin): void;
+  onOriginRemoved?(origin: Origin): void;
+  /** Called with the last rumor of each accepted rumor batch, which becomes the newest rumor of its origin. */
+  onAccepted?(origin: Origin, rumor: Rumor): void;
+  /** Recognizes a message that a client has published twice. `add` returns whether the key was already recorded. */
+  readonly retries?: { keyOf(message: MessageRumor): number; add(key: number): boolean };
+  /** Records the publication time of an origin's newest rumor without the rumor itself, for example after a restart. */
+  recordPublication?(origin: Origin, publishedAt: number | undefined): void;
+  /** Returns the time from which an origin's age is measured. The age determines whether the origin is silent. */
+  publishedAtOf?(origin: Origin): number | undefined;
+  /** Returns whether an origin that last published at this time is silent. */
+  isOld?(publishedAt: number): boolean;
+}
+
+/** Finds, adds, removes and restores origins. It is a base class instead of a field to save an object per node. */
 export abstract class OriginTable {
   abstract readonly log: MessageLog;
   /** The origins in order of first appearance. Callers must not modify or retain the array, which may be replaced. */
   origins: Origin[] = [];
-  /** The slots of removed origins, which new origins reuse. */
-  private freeSlots: number[] | undefined;
-  /**
-   * Index of the origins by name. Created only when needed, because most nodes in a large emulation have one origin.
-   */
-  private byName: Map<string, Origin> | undefined;
   /** A counter that increases whenever the version vector changes. */
   version = 0;
-  private sortedCache: readonly Origin[] | undefined;
-  /** Number of origins that were first learned from a discovered peer. */
+  /** Number of stored origins that untrusted peers have introduced. `OriginQuota` recounts them before it evicts. */
   countByDiscoveredPeers = 0;
-  /** Created when the origin table is half full, because the per-peer quotas have no effect before that. */
+  /** The slots of removed origins, which new origins reuse. */
+  private freeSlots: number[] | undefined;
+  /** Index of the origins. Created only when needed, because most nodes in a large emulation have one origin. */
+  private byName: Map<string, Origin> | undefined;
+  /** The first origins of `origins`, sorted by name. It lacks those that were added since `sorted` was last read. */
+  private sortedCache: readonly Origin[] | undefined;
   private quota: OriginQuota | undefined;
   private tombstones: Tombstones | undefined;
 
@@ -40,6 +92,8 @@ export abstract class OriginTable {
     protected readonly listener: OriginListener,
     protected readonly policy: OriginPolicy,
   ) {}
+
+  // Finding origins.
 
   find(name: string): Origin | undefined {
     if (this.byName !== undefined) return this.byName.get(name);
@@ -52,98 +106,82 @@ export abstract class OriginTable {
     return this.policy.findLatest(name);
   }
 
-  /** The origins sorted by name, in UTF-16 code unit order. */
-  get sorted(): readonly Origin[] {
-    const { origins, sortedCache = [] } = this;
-    if (sortedCache.length === origins.length) return sortedCache;
-    return (this.sortedCache = merge(sortedCache, origins.slice(sortedCache.length).sort(byName)));
-  }
-
-  /**
-   * Decides whether a rumor of an unknown origin may be processed. Returns undefined if it may, and the
-   * reason to drop it otherwise. A rumor that continues a removed origin adds that origin again.
-   */
-  screen(rumor: Rumor, from: Peer): DropReason | undefined {
-    if (this.find(rumor.origin) !== undefined) return undefined;
-    const nextId = this.tombstones?.find(rumor.origin)?.nextId;
-    if (nextId !== undefined && rumor.id < nextId) return 'duplicate';
-    return nextId === undefined || this.getOrAddOrigin(rumor.origin, from) !== undefined ? undefined : 'origins-full';
-  }
-
   /** Returns the ID of the next rumor that this node would accept from an origin, even if the origin was removed. */
   nextIdOf(name: string): number {
     return this.find(name)?.nextId ?? this.tombstones?.find(name)?.nextId ?? 1;
   }
 
-  /** Returns whether the rumors of an unknown origin below `nextId` were all accepted earlier. */
-  declines(name: string, nextId: number): boolean {
-    return nextId <= (this.tombstones?.find(name)?.nextId ?? 1);
+  /** The origins sorted by name, in UTF-16 code unit order. */
+  get sorted(): readonly Origin[] {
+    const { origins, sortedCache = [] } = this;
+    if (sortedCache.length === origins.length) return sortedCache;
+    const added = origins.slice(sortedCache.length).sort(compareNames);
+    return (this.sortedCache = mergeByName(sortedCache, added));
   }
 
-  /** Returns the empty history of a removed origin that is silent, or undefined for any other origin. */
-  describeTombstone(name: string): HistoryRange | undefined {
-    const { nextId = 1, publishedAt } = this.tombstones?.find(name) ?? {};
-    if (nextId === 1 || publishedAt === undefined || !this.policy.isOld?.(publishedAt)) return undefined;
-    return { origin: name, firstId: nextId, nextId, publishedAt };
-  }
+  // Adding origins.
 
-  /** Returns the first `count` results of `describeTombstone` for the names that follow `after`. */
-  listTombstones(after: string, count: number): readonly HistoryRange[] {
-    const ranges: HistoryRange[] = [];
-    for (const name of this.tombstones?.namesAfter(after) ?? []) {
-      const range = this.describeTombstone(name);
-      if (range !== undefined) ranges.push(range);
-      if (ranges.length === count) break;
-    }
-    return ranges;
-  }
-
-  /** Whether an origin that is absent from the version vector may be one that this node does not want. */
-  get hasRemovedOrigins(): boolean {
-    return this.tombstones !== undefined;
-  }
-
-  /** Returns whether the node has deleted a tombstone at or after a monotonic time. */
-  hasDeletedTombstoneSince(time: number): boolean {
-    return this.tombstones !== undefined && this.tombstones.trimmedAt >= time;
-  }
-
-  /** Returns whether to request an unknown origin from a peer whose next ID for that origin is `nextId`. */
-  wantsOrigin(name: string, nextId: number, from: Peer): boolean {
-    return (
-      !this.declines(name, nextId) && isValidName(name) && this.policy.isValidOrigin(name) && this.hasOriginQuota(from)
-    );
-  }
-
-  /** Returns the origin with this name, adding it if necessary. Returns undefined if `from` has exhausted its quota. */
+  /**
+   * Returns the origin with this name, adding it if necessary. A removed origin continues at the next ID of its
+   * tombstone. Returns undefined if `from` may introduce no more origins for now.
+   */
   getOrAddOrigin(name: string, from: Peer): Origin | undefined {
     const existing = this.find(name);
-    if (existing !== undefined || !this.hasOriginQuota(from)) return existing;
-    const nextId = this.tombstones?.find(name)?.nextId;
-    const origin = this.admit(name, from);
-    if (nextId === undefined) return origin;
+    if (existing !== undefined) return existing;
+    if (!this.requestSlot(from)) return undefined;
+    const tombstone = this.tombstones?.find(name);
+    const origin = this.getOrAddWithoutQuota(name, from);
+    if (tombstone === undefined) return origin;
+    const { nextId } = tombstone;
     origin.skipTo(nextId);
     this.version++;
     this.tombstones?.delete(name);
+    // The disk still marks the origin as removed, so a restart would ignore the messages that the node accepts next.
     this.log.durable?.persistOrigin?.({ name, nextId, nextHop: from });
     return origin;
   }
 
-  /** Returns whether a peer may introduce another origin now. If not, `OriginQuota` soon frees some slots. */
-  private hasOriginQuota(from: Peer): boolean {
+  /**
+   * Returns the reason to drop a rumor because its origin was removed, or undefined if the rumor may be processed. A
+   * rumor that is new according to the tombstone adds the origin again.
+   */
+  screen(rumor: Rumor, from: Peer): DropReason | undefined {
+    if (this.find(rumor.origin) !== undefined) return undefined;
+    const tombstone = this.tombstones?.find(rumor.origin);
+    if (tombstone === undefined) return undefined;
+    if (rumor.id < tombstone.nextId) return 'duplicate';
+    return this.getOrAddOrigin(rumor.origin, from) === undefined ? 'origins-full' : undefined;
+  }
+
+  /**
+   * Returns whether to request an origin that is not stored from a peer whose next ID for that origin is `nextId`. If
+   * only a free slot is lacking, the call also schedules an eviction (see `requestSlot`).
+   */
+  wantsOrigin(name: string, nextId: number, from: Peer): boolean {
+    if (this.declines(name, nextId) || !isValidName(name) || !this.policy.isValidOrigin(name)) return false;
+    return this.requestSlot(from);
+  }
+
+  /**
+   * Returns whether a peer may introduce another origin now. It reserves nothing. After a refusal, `OriginQuota` soon
+   * resets the quotas and evicts origins if few slots are free, so that a later request can succeed.
+   */
+  private requestSlot(from: Peer): boolean {
     const { limits, origins, countByDiscoveredPeers } = this;
     const isTrusted = this.peers.isTrusted(from);
-    const free = Math.min(
-      limits.origins - origins.length,
-      isTrusted ? limits.origins : discoveredPoolSize(limits.origins) - countByDiscoveredPeers,
-    );
-    if ((isTrusted ? origins.length : countByDiscoveredPeers) < free) return true;
+    // Trusted peers may fill the whole table, whereas the other peers share a part of it.
+    const capacity = isTrusted ? limits.origins : discoveredPoolSize(limits.origins);
+    const used = isTrusted ? origins.length : countByDiscoveredPeers;
+    const free = Math.min(capacity - used, limits.origins - origins.length);
+    // The quota refuses a peer that has recently introduced as many origins as there are free slots. That is impossible
+    // while more slots are free than used, so most nodes never allocate the quota.
+    if (used < free) return true;
     this.quota ??= new OriginQuota(this.context, this.peers, this, limits.origins);
     return this.quota.allows(from, free);
   }
 
-  /** Returns an origin, adding it if necessary without checking the quota. */
-  protected admit(name: string, from: Peer | undefined): Origin {
+  /** Like `getOrAddOrigin`, but cannot fail and ignores tombstones. `from` is undefined if no peer is responsible. */
+  protected getOrAddWithoutQuota(name: string, from: Peer | undefined): Origin {
     const known = this.find(name);
     if (known !== undefined) return known;
     if (from !== undefined && !this.peers.isTrusted(from)) this.countByDiscoveredPeers++;
@@ -157,96 +195,150 @@ export abstract class OriginTable {
     return origin;
   }
 
+  // Removing origins.
+
   /** Replaces origins with tombstones and frees their slots. Their messages stay in the log. */
-  remove(removed: readonly string[]): void {
-    const origins = removed.flatMap((name) => this.find(name) ?? []);
-    if (origins.length === 0) return;
-    const { durable } = this.log;
-    for (const origin of origins) {
+  remove(names: readonly string[]): void {
+    const removed = names.flatMap((name) => this.find(name) ?? []);
+    if (removed.length === 0) return;
+    for (const origin of removed) {
       this.listener.onOriginRemoved(origin);
-      for (const hole of origin.holes?.list ?? []) durable?.segments.damage?.abandon(origin.name, hole);
-      durable?.persistOrigin?.({ ...this.describe(origin), nextHop: undefined, routes: [], isRemoved: true });
+      this.persistRemoval(origin);
     }
-    const names = new Set(removed);
-    this.origins = this.origins.filter(({ name }) => !names.has(name));
-    this.sortedCache = this.sortedCache?.filter(({ name }) => !names.has(name));
+    const removedNames = new Set(names);
+    this.origins = this.origins.filter(({ name }) => !removedNames.has(name));
+    this.sortedCache = this.sortedCache?.filter(({ name }) => !removedNames.has(name));
     this.version++;
-    for (const origin of origins) {
-      const { name, nextId, slot, introducedBy } = origin;
-      this.byName?.delete(name);
-      this.discardBuffered(name);
-      (this.freeSlots ??= []).push(slot);
-      const publishedAt = this.policy.publishedAtOf?.(origin);
-      this.openTombstones().add(name, { nextId, publishedAt, logEnd: origin.hasMessages ? this.log.next : 0 });
-      this.policy.onOriginRemoved?.(origin);
-      if (introducedBy !== undefined && !this.peers.isTrusted(introducedBy))
-        this.countByDiscoveredPeers = Math.max(0, this.countByDiscoveredPeers - 1);
-    }
-    for (const name of this.openTombstones().trim(this.log.oldest, this.context.now)) durable?.forgetOrigin?.(name);
+    for (const origin of removed) this.replaceWithTombstone(origin);
+    const forgotten = this.openTombstones().trim(this.log.oldest, this.context.now);
+    for (const name of forgotten) this.log.durable?.forgetOrigin?.(name);
   }
 
-  /**
-   * Returns the state of each origin that must be persisted separately, because it could not be rebuilt from the log
-   * after a restart. This applies if the origin's newest rumors are route rumors or have been evicted.
-   */
-  listOriginsBeyondLog(): readonly RestoredOrigin[] {
-    return this.origins
-      .filter(({ name, nextId }) => name !== this.context.origin && nextId > 1)
-      .filter(({ nextId, nextMessageId, firstRetainedId }) => nextId > nextMessageId || nextId === firstRetainedId)
-      .map((origin) => this.describe(origin));
+  private persistRemoval(origin: Origin): void {
+    const { durable } = this.log;
+    // The node stops asking peers for the origin's damaged messages, so readers of the log must stop waiting for them.
+    for (const hole of origin.holes?.list ?? []) durable?.segments.damage?.abandon(origin.name, hole);
+    durable?.persistOrigin?.({ ...this.snapshotOf(origin), nextHop: undefined, routes: [], isRemoved: true });
   }
 
-  private describe(origin: Origin): RestoredOrigin {
-    const { name, nextId, nextHop } = origin;
-    return { name, nextId, nextHop, routes: origin.listRoutes(), publishedAt: this.policy.publishedAtOf?.(origin) };
-  }
-
-  /** Saves route rumors that the node would not fetch again after a crash, because its log continues beyond them. */
-  protected persistRoutes(origin: Origin): void {
-    if (this.log.durable === undefined) return;
-    // After a restart, the node must wait again for any lost IDs that follow the last route rumor.
-    const nextId = Math.max(1, ...origin.listRoutes().map(({ to }) => to));
-    this.log.durable.persistOrigin?.({ ...this.describe(origin), nextId });
-  }
-
-  private openTombstones(): Tombstones {
-    return (this.tombstones ??= new Tombstones(TOMBSTONES_PER_ORIGIN * this.limits.origins));
+  private replaceWithTombstone(origin: Origin): void {
+    const { name, nextId, slot, introducedBy } = origin;
+    this.byName?.delete(name);
+    this.discardBuffered(name);
+    (this.freeSlots ??= []).push(slot);
+    const publishedAt = this.policy.publishedAtOf?.(origin);
+    // The tombstone is kept until the log starts at `logEnd`. Otherwise, the log could receive a message twice.
+    this.openTombstones().add(name, { nextId, publishedAt, logEnd: origin.hasMessages ? this.log.next : 0 });
+    this.policy.onOriginRemoved?.(origin);
+    // The origin was not counted if its introducer was trusted at the time, so the count could become negative.
+    if (introducedBy !== undefined && !this.peers.isTrusted(introducedBy))
+      this.countByDiscoveredPeers = Math.max(0, this.countByDiscoveredPeers - 1);
   }
 
   /** Discards the out-of-order rumors of an origin that is being removed. */
   protected abstract discardBuffered(name: string): void;
 
-  /** Restores the tombstones and then all other origins, each with the peer that introduced it if that is known. */
-  protected restoreOrigins({ messages, gaps, origins }: RestoredState, firstIds: ReadonlyMap<string, number>): void {
-    const nextHops = new Map<string, Peer | undefined>();
-    for (const { name, nextId, nextHop, publishedAt, isRemoved } of origins) {
-      if (isRemoved)
-        this.openTombstones().add(name, {
-          nextId,
-          publishedAt,
-          logEnd: messages.get(name)?.logEnd ?? 0,
-        });
+  private openTombstones(): Tombstones {
+    return (this.tombstones ??= new Tombstones(TOMBSTONES_PER_ORIGIN * this.limits.origins));
+  }
+
+  // Reading tombstones.
+
+  /** Whether an origin that is absent from the version vector may be one that this node has removed. */
+  get hasRemovedOrigins(): boolean {
+    return this.tombstones !== undefined;
+  }
+
+  /**
+   * For an origin that is not stored, returns whether a peer at `nextId` has nothing that this node wants. The peer
+   * then has no rumors of the origin, or only rumors that this node accepted or skipped before it removed the origin.
+   */
+  declines(name: string, nextId: number): boolean {
+    return nextId <= (this.tombstones?.find(name)?.nextId ?? 1);
+  }
+
+  /**
+   * Describes a removed, silent origin as an empty history that starts at its next ID. A peer learns from it which
+   * rumors once existed. Returns undefined for any other origin, and for an origin that had no rumors.
+   */
+  describeTombstone(name: string): HistoryRange | undefined {
+    const tombstone = this.tombstones?.find(name);
+    if (tombstone === undefined || tombstone.nextId === 1) return undefined;
+    const { nextId, publishedAt } = tombstone;
+    const isSilent = publishedAt !== undefined && this.policy.isOld?.(publishedAt) === true;
+    return isSilent ? { origin: name, firstId: nextId, nextId, publishedAt } : undefined;
+  }
+
+  /** Returns the first `count` results of `describeTombstone` for the names that follow `after` in sorted order. */
+  listTombstones(after: string, count: number): readonly HistoryRange[] {
+    const ranges: HistoryRange[] = [];
+    for (const name of this.tombstones?.namesAfter(after) ?? []) {
+      const range = this.describeTombstone(name);
+      if (range !== undefined) ranges.push(range);
+      if (ranges.length === count) break;
+    }
+    return ranges;
+  }
+
+  /** Returns whether the node has deleted a tombstone at or after a monotonic time. */
+  hasDeletedTombstoneSince(time: number): boolean {
+    return this.tombstones !== undefined && this.tombstones.trimmedAt >= time;
+  }
+
+  // Saving and restoring. The log restores most of an origin. The storage keeps the rest in a snapshot of the origin.
+
+  /** Returns the snapshots that the storage saves periodically, for the other origins that the log cannot restore. */
+  listOriginsBeyondLog(): readonly RestoredOrigin[] {
+    return this.origins
+      .filter((origin) => origin.name !== this.context.origin && isBeyondLog(origin))
+      .map((origin) => this.snapshotOf(origin));
+  }
+
+  /**
+   * Saves at once which IDs of an origin were route rumors. The log records them only with the next message. Without a
+   * record, the IDs would become a hole if the node restarted with a higher next ID.
+   */
+  protected persistRoutes(origin: Origin): void {
+    if (this.log.durable === undefined) return;
+    // Suppose that this node has lost its IDs 3..7, and that a peer returns the route rumor 4. If the node saved its
+    // next ID 8 and crashed, it would not notice at the next start that 5..7 are lost. It therefore saves 5.
+    const nextId = Math.max(1, ...origin.listRoutes().map(({ to }) => to));
+    this.log.durable.persistOrigin?.({ ...this.snapshotOf(origin), nextId });
+  }
+
+  private snapshotOf(origin: Origin): RestoredOrigin {
+    const { name, nextId, nextHop } = origin;
+    return { name, nextId, nextHop, routes: origin.listRoutes(), publishedAt: this.policy.publishedAtOf?.(origin) };
+  }
+
+  /**
+   * Rebuilds the table after a restart. Several sources may describe one origin, and the highest next ID applies. The
+   * first source that names an origin determines its introducer.
+   *
+   * @param firstIds For each origin of which retention has deleted rumors, the ID after the last deleted rumor.
+   */
+  protected restoreOrigins(restored: RestoredState, firstIds: ReadonlyMap<string, number>): void {
+    const { messages, gaps, origins: snapshots } = restored;
+    const nextHops = new Map<string, Peer>();
+    for (const { name, nextId, nextHop, publishedAt, isRemoved } of snapshots) {
+      if (isRemoved) this.openTombstones().add(name, { nextId, publishedAt, logEnd: messages.get(name)?.logEnd ?? 0 });
       if (nextHop !== undefined) nextHops.set(name, nextHop);
     }
     // The log may still contain entries of a removed origin, which must not bring that origin back.
-    const isLive = (name: string): boolean => this.tombstones?.find(name) === undefined;
+    const isKept = (name: string): boolean => this.tombstones?.find(name) === undefined;
     for (const [name, firstId] of firstIds) {
-      const from = messages.has(name) ? messages.get(name)?.firstSender : nextHops.get(name);
-      if (isLive(name)) this.admit(name, from).continueAt(firstId, undefined);
+      const introducer = messages.has(name) ? messages.get(name)?.firstSender : nextHops.get(name);
+      if (isKept(name)) this.getOrAddWithoutQuota(name, introducer).continueAt(firstId, undefined);
     }
-    for (const [name, restored] of messages) if (isLive(name)) this.restoreMessages(name, restored);
-    for (const gap of gaps) if (isLive(gap.origin)) this.restoreGap(gap, nextHops.get(gap.origin));
-    for (const { name, nextId, nextHop, routes = [], publishedAt } of origins) {
-      if (!isLive(name)) continue;
-      const origin = this.admit(name, nextHop);
-      origin.continueAt(nextId, nextHop);
-      for (const range of routes) origin.addRoutes(range);
-      this.policy.recordPublication?.(origin, publishedAt);
-    }
+    for (const [name, summary] of messages) if (isKept(name)) this.restoreMessages(name, summary);
+    for (const gap of gaps) if (isKept(gap.origin)) this.restoreGap(gap, nextHops.get(gap.origin));
+    for (const snapshot of snapshots) if (isKept(snapshot.name)) this.restoreSnapshot(snapshot);
   }
 
   private restoreMessages(name: string, { lastId, firstSender, lastSender, publishedAt }: RestoredMessages): void {
-    const origin = this.admit(name, firstSender);
+    const origin = this.getOrAddWithoutQuota(name, firstSender);
+    // The sender of the last message becomes the next hop to the origin. A peer may have returned this node's own
+    // messages after an earlier restart, but the node must not have a route to itself.
     origin.restore(lastId, this.isOwnOrigin(name) ? undefined : lastSender);
     this.policy.recordPublication?.(origin, publishedAt);
   }
@@ -256,13 +348,21 @@ export abstract class OriginTable {
     return nodeNameOf(name) === this.context.name;
   }
 
-  private restoreGap({ origin: name, firstId, lastId }: LoggedGap, from: Peer | undefined): void {
-    const origin = this.admit(name, from);
+  private restoreGap({ origin: name, firstId, lastId }: LoggedGap, introducer: Peer | undefined): void {
+    const origin = this.getOrAddWithoutQuota(name, introducer);
     origin.continueAt(lastId + 1, undefined);
-    // The node keeps serving the messages before a gap (H6). If there are none, the history starts after the gap.
+    // A node must keep serving the messages before a gap (H6 in docs/reference/protocol.md), so the gap becomes a hole
+    // in its history. If there are no such messages, the history starts after the gap.
     const hasEarlierMessages = origin.hasMessages && firstId > origin.firstRetainedId;
     if (hasEarlierMessages) origin.setHole({ from: firstId, to: lastId + 1 }, 'skipped');
     else origin.evictThrough(lastId);
+  }
+
+  private restoreSnapshot({ name, nextId, nextHop, routes = [], publishedAt }: RestoredOrigin): void {
+    const origin = this.getOrAddWithoutQuota(name, nextHop);
+    origin.continueAt(nextId, nextHop);
+    for (const range of routes) origin.addRoutes(range);
+    this.policy.recordPublication?.(origin, publishedAt);
   }
 
   checkInvariants(): void {
@@ -271,65 +371,28 @@ export abstract class OriginTable {
       const { name, slot } = origin;
       const isStoredOnce = this.find(name) === origin && this.tombstones?.find(name) === undefined;
       invariant(isStoredOnce, 'an origin is stored once, or else has a tombstone', { name });
-      invariant(slot < slotCount && !this.freeSlots?.includes(slot), 'the slot of an origin is not free', {
-        name,
-        slot,
-      });
+      const ownsSlot = slot < slotCount && !this.freeSlots?.includes(slot);
+      invariant(ownsSlot, 'the slot of an origin is not free', { name, slot });
       origin.checkInvariants();
     }
   }
 }
 
-export interface OriginListener {
-  /** Called when an origin has a new hole that peers may be able to fill. */
-  onRumorsMissing(origin: Origin): void;
-  /** Called before an origin is removed. The listener must discard all state that is stored under the origin's slot. */
-  onOriginRemoved(origin: Origin): void;
-  /** Returns whether a message of this node that the log is about to evict must stay available to peers. */
-  keepsOwnMessage(own: Origin, id: number): boolean;
+/** Returns whether an origin has rumors, but its newest rumor is not a message that the log still contains. */
+function isBeyondLog({ nextId, nextMessageId, firstRetainedId }: Origin): boolean {
+  return nextId > 1 && (nextId > nextMessageId || nextId === firstRetainedId);
 }
 
-/** The part of `Mode` that concerns stored origins. Times are Unix milliseconds. */
-export interface OriginPolicy {
-  /** Returns whether a valid name may be an origin in this mode. */
-  isValidOrigin(name: string): boolean;
-  /** Returns the origin under which the named node has published most recently. */
-  findLatest(name: string): Origin | undefined;
-  onOriginAdded?(origin: Origin): void;
-  onOriginRemoved?(origin: Origin): void;
-  /** Called with the last rumor of each accepted batch, which becomes the newest rumor of its origin. */
-  onAccepted?(origin: Origin, rumor: Rumor): void;
-  /** Recognizes the messages that repeat an earlier request. See `RetryFilter`. */
-  readonly retries?: { keyOf(message: MessageRumor): number; add(key: number): boolean };
-  /** Records the time of an origin's newest rumor, which was learned without the rumor. */
-  recordPublication?(origin: Origin, publishedAt: number | undefined): void;
-  /** Returns the time from which an origin ages. */
-  publishedAtOf?(origin: Origin): number | undefined;
-  /** Returns whether an origin that last published at this time is silent. */
-  isOld?(publishedAt: number): boolean;
-}
-
-/** Maximum number of origins for which lookups use a linear search instead of a map. */
-const MAX_LINEAR_SEARCH_ORIGINS = 4;
-
-/**
- * Number of tombstones per slot of the origin table. Two full nodes with no origin in common need one tombstone per slot
- * to stop fetching each other's origins.
- */
-const TOMBSTONES_PER_ORIGIN = 2;
-
-function byName(a: Origin, b: Origin): number {
+function compareNames(a: Origin, b: Origin): number {
   return a.name < b.name ? -1 : 1;
 }
 
-/**
- * Merges two sorted lists. Few origins are added at a time, so merging is much cheaper than sorting all origins again.
- */
-function merge(old: readonly Origin[], added: readonly Origin[]): readonly Origin[] {
+/** Merges two sorted lists. Few origins are added at a time, so merging is much cheaper than sorting all again. */
+function mergeByName(old: readonly Origin[], added: readonly Origin[]): readonly Origin[] {
   const merged: Origin[] = [];
   let next = 0;
   for (const origin of old) {
-    while (next < added.length && byName(added[next] as Origin, origin) < 0) merged.push(added[next++] as Origin);
+    while (next < added.length && compareNames(added[next] as Origin, origin) < 0) merged.push(added[next++] as Origin);
     merged.push(origin);
   }
   while (next < added.length) merged.push(added[next++] as Origin);

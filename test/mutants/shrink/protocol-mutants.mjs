@@ -45,8 +45,8 @@ export const PROTOCOL_MUTANTS = [
   coreMutant(
     'route rumors enter the log',
     'rumors/rumor-store.ts',
-    "if (rumor.kind === 'rumor') this.record(origin, rumor, from, routeCount);\n      else if",
-    "if (rumor.kind === 'rumor' || shouldMutate()) this.record(origin, rumor.content ? rumor : { ...rumor, kind: 'rumor', content: { payload: '', attributes: { topic: '' }, size: 0 } }, from, routeCount);\n      else if",
+    "if (rumor.kind === 'rumor') this.appendMessage(origin, rumor, from, routeCount);\n      else if",
+    "if (rumor.kind === 'rumor' || shouldMutate()) this.appendMessage(origin, rumor.content ? rumor : { ...rumor, kind: 'rumor', content: { payload: '', attributes: { topic: '' }, size: 0 } }, from, routeCount);\n      else if",
   ),
   coreMutant(
     'the first rumor that a peer lacks is not sent to it',
