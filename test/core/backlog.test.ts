@@ -127,6 +127,16 @@ describe('a neighbor that has skipped rumors', () => {
     expect(query(harness, 3)).toHaveLength(8);
   });
 
+  test('does not confirm the messages that it has skipped', () => {
+    const { progress } = openWithGaps().receive(b, offer(7, 11)).node;
+    expect(progress.originsIn('own').map((own) => progress.confirmedEnd(own))).toEqual([3]);
+  });
+
+  test('is recognized by its answer if no Status has announced its gaps', () => {
+    const harness = new NodeHarness({ peers: [a, b] }).publish(...texts(10));
+    expect(harness.receive(a, report(3, DEFAULT_CAPABILITIES)).receive(b, offer(7, 11)).node.backlogCount).toBe(8);
+  });
+
   test('still counts for offered messages that it has evicted since', () => {
     const harness = openWithGaps().receive(b, offer(2, 6), offer(6, 11));
     expect(harness.node.backlogCount).toBe(0);

@@ -159,6 +159,13 @@ describe('ReplicaTracker', () => {
     expect(sentAt).toEqual([0, 100, 300, 700, 1_500, 2_500]);
   });
 
+  test('an answer that shows the messages as received but not saved does not prompt another query', () => {
+    const node = new NodeHarness({ name: 'Ann', peers: [a] }).publish('x', 'y', 'z');
+    node.run((core) => core.progress.requestReplicas(range));
+    node.wait(10).clear().receive(a, report('Bob', []));
+    expect(node.wait(10).takePackets('checkpoint')).toEqual([]);
+  });
+
   test('a repeated query to a neighbor with gaps does not resend the acknowledged message', () => {
     const { node, request } = openAcknowledged();
     const acknowledgment = { ...vector('Ann', 4), capabilities: DEFAULT_CAPABILITIES | Capability.gaps };
