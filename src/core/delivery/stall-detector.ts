@@ -1,9 +1,12 @@
-// Detects stalled replication: a peer has rumors that this node is missing, and the first of them does not arrive.
+// Replication can fail without any error, for example if a path drops the datagram with one large message every time.
+// The node then stays behind a peer forever. The detector finds such stalls and their likely cause, for the operator.
+// It only observes: it sends no packets, sets no timers and draws no random numbers.
 //
-// The detector only observes. It sends no packets, sets no timers and draws no random numbers, so it cannot change a
-// run. A lag starts when a peer reports a higher ID for an origin, and ends when the node reaches that ID. A lag is a
-// stall if the node has accepted nothing from the origin for `STALL_TIMEOUT_MS`, and the peer has confirmed its lead
-// after that time or has become unreachable.
+// A peer has a "lead" on an origin if its next ID is higher than this node's. The peer "confirms" the lead with each
+// later packet that states its next ID. Most leads end within a round trip. A lead is a stall if this node's next ID
+// has not changed for `STALL_TIMEOUT_MS`, and the peer has confirmed the lead after that time or is unreachable.
+//
+// Read `recordNextId`, which starts a lead, `refresh`, which ends it, and `findStallCause`.
 
 import type { Peers } from '../peers/peers.js';
 import type { Context, Peer } from '../protocol/context.js';
@@ -26,6 +29,7 @@ export const STALL_CAUSES = {
 } as const;
 export type StallCause = keyof typeof STALL_CAUSES;
 
+/** The reasons for which a node drops any rumor of an origin, whatever its ID. */
 const CAUSE_BY_DROP_REASON: Partial<Record<DropReason, StallCause>> = {
   'origins-full': 'origins-full',
   busy: 'storage',
@@ -47,36 +51,39 @@ export interface Stall {
   readonly awaited?: string;
 }
 
-/** Time without progress after which a lag is a stall, in milliseconds. */
+/** Time without progress after which a lead is a stall, in milliseconds. */
 export const STALL_TIMEOUT_MS = 20_000;
 
-/** Minimum time for which a lag is kept without confirmation from the peer, in milliseconds. */
-const MIN_LAG_LIFETIME_MS = 120_000;
-/** Interval at which lags are compared with this node's version vector, in milliseconds. */
-const LAG_UPDATE_INTERVAL_MS = 1_000;
-/** Size of the sample of lags. A larger sample would not help an operator, and any peer can make up origins. */
-const MAX_LAGS_PER_PEER = 64;
-/** Number of peers with lags above which only configured peers are added. */
-const MAX_LAGGING_PEERS = 64;
+/** Age from which progress on a lead counts as a long transfer, in milliseconds. See `PeerLeads.longTransferAt`. */
+const LONG_TRANSFER_MS = STALL_TIMEOUT_MS / 2;
+/** Minimum time for which a lead is kept without confirmation from the peer, in milliseconds. */
+const MIN_LEAD_LIFETIME_MS = 120_000;
+/** Minimum interval at which arriving packets cause a `refresh`, in milliseconds. */
+const REFRESH_INTERVAL_MS = 1_000;
+/** Maximum number of leads per peer. More would not help an operator, and any peer can make up origins. */
+const MAX_LEADS_PER_PEER = 64;
+/** Number of peers with leads at which only configured peers and peers with a member link are still added. */
+const MAX_LEADING_PEERS = 64;
 
 /** An origin on which one peer is ahead. Times are monotonic milliseconds. */
-interface Lag {
+interface Lead {
   readonly startedAt: number;
-  /** The peer's next ID when the lag started. */
+  /** The peer's next ID when the lead started. */
   readonly targetId: number;
+  /** The peer's latest next ID, which it stated at `confirmedAt`. */
   peerNextId: number;
   confirmedAt: number;
   /** This node's next ID, which has not changed since `progressedAt`. */
   nextId: number;
   progressedAt: number;
-  /** The cause, if this node has dropped the missing rumor or the peer has discarded it. */
+  /** The cause, if this node has dropped a missing rumor or the peer has discarded one since `progressedAt`. */
   cause: StallCause | undefined;
 }
 
-interface PeerLags {
-  readonly byOrigin: Map<string, Lag>;
-  /** Time of the last progress on an old lag. Until a catch-up ends, other origins may be waiting for their turn. */
-  caughtUpAt: number;
+interface PeerLeads {
+  readonly byOrigin: Map<string, Lead>;
+  /** Time of the last progress on any lead of this peer that had lasted for `LONG_TRANSFER_MS`. */
+  longTransferAt: number;
 }
 
 /** The components of a node that `StallDetector` reads. */
@@ -89,126 +96,158 @@ interface StallComponents {
 
 /** Tracks the origins on which a node is behind its peers. */
 export class StallDetector {
-  private lags: Map<Peer, PeerLags> | undefined;
-  private updatedAt = 0;
+  /** Undefined while there are no leads, to save memory in idle nodes. */
+  private leads: Map<Peer, PeerLeads> | undefined;
+  private refreshedAt = 0;
   /** Time at which a rumor was last dropped because the table of origins was full. */
   private originsFullAt = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly parts: StallComponents) {}
 
-  /** Records the IDs that a peer reports. An unvalidated peer is ignored because its address may be spoofed. */
-  onReport(report: StatusContent | TreeStatus, from: Peer): void {
+  // Observing packets.
+
+  /** Records the next IDs in a peer's packet. An unvalidated peer is ignored because its address may be spoofed. */
+  onReport(packet: StatusContent | TreeStatus, from: Peer): void {
     const { peers, context } = this.parts;
     if (peers.isUnvalidated(from)) return;
-    if (context.now - this.updatedAt >= LAG_UPDATE_INTERVAL_MS) this.update(context.now);
-    if (report.kind === 'tree') for (const { origin, nextId } of report.entries) this.compare(origin, nextId, from);
-    else for (const { identifier, nextId } of statusOf(report).want) this.compare(identifier, nextId, from);
-    if (report.kind === 'history' && report.history.kind === 'offer')
-      for (const range of report.history.ranges) this.onOffer(range, from);
+    if (context.now - this.refreshedAt >= REFRESH_INTERVAL_MS) this.refresh(context.now);
+    if (packet.kind === 'tree')
+      for (const { origin, nextId } of packet.entries) this.recordNextId(origin, nextId, from);
+    else for (const { identifier, nextId } of statusOf(packet).want) this.recordNextId(identifier, nextId, from);
+    if (packet.kind === 'history' && packet.history.kind === 'offer')
+      for (const range of packet.history.ranges) this.onOffer(range, from);
   }
 
-  /** Records whether a peer's history of an origin starts after the rumor that this node needs. */
+  /** Records an offer that starts after the rumor that this node needs, because the peer cannot supply that rumor. */
   private onOffer({ origin, firstId, nextId }: HistoryRange, from: Peer): void {
-    if (firstId <= this.nextIdOf(origin)) return;
-    this.compare(origin, nextId, from);
-    const lag = this.lags?.get(from)?.byOrigin.get(origin);
-    if (lag !== undefined) lag.cause = 'history-unavailable';
+    if (firstId <= this.parts.rumors.nextIdOf(origin)) return;
+    this.recordNextId(origin, nextId, from);
+    const lead = this.leads?.get(from)?.byOrigin.get(origin);
+    if (lead !== undefined) lead.cause = 'history-unavailable';
   }
 
-  /** Records why a rumor was dropped, in case it is the rumor that a lag is waiting for. */
+  /** Records why a rumor was dropped, in case that explains a stall of its origin. */
   onDropped({ origin, id }: Rumor, reason: DropReason): void {
     if (reason === 'origins-full') this.originsFullAt = this.parts.context.now;
     const cause = CAUSE_BY_DROP_REASON[reason];
-    if (cause === undefined && id !== this.nextIdOf(origin)) return;
-    for (const { byOrigin } of this.lags?.values() ?? []) {
-      const lag = byOrigin.get(origin);
-      if (lag !== undefined && id >= lag.nextId) lag.cause = cause ?? 'rejected';
+    // Any other reason explains a stall only if it applies to the next rumor. While ID 1 does not arrive, the node may
+    // drop later rumors as too far ahead, but that is a consequence of the stall.
+    if (cause === undefined && id !== this.parts.rumors.nextIdOf(origin)) return;
+    for (const { byOrigin } of this.leads?.values() ?? []) {
+      const lead = byOrigin.get(origin);
+      if (lead !== undefined && id >= lead.nextId) lead.cause = cause ?? 'rejected';
     }
   }
 
+  /** Confirms the peer's lead on an origin, or starts a lead if the peer is ahead. */
+  private recordNextId(origin: string, peerNextId: number, from: Peer): void {
+    const { context, rumors } = this.parts;
+    const { now } = context;
+    const nextId = rumors.nextIdOf(origin);
+    const peerLeads = this.leads?.get(from);
+    const lead = peerLeads?.byOrigin.get(origin);
+    if (lead !== undefined) {
+      lead.peerNextId = peerNextId;
+      lead.confirmedAt = now;
+      return;
+    }
+    // `validatePacket` does not check the names in a Status, so a lead could otherwise keep a name as long as a packet.
+    if (peerNextId <= nextId || utf8Length(origin) > LIMITS.nameBytes) return;
+    const byOrigin = (peerLeads ?? this.addPeer(from))?.byOrigin;
+    if (byOrigin === undefined || byOrigin.size >= MAX_LEADS_PER_PEER) return;
+    const times = { startedAt: now, confirmedAt: now, progressedAt: now };
+    byOrigin.set(origin, { ...times, targetId: peerNextId, peerNextId, nextId, cause: undefined });
+  }
+
+  private addPeer(peer: Peer): PeerLeads | undefined {
+    this.leads ??= new Map();
+    if (this.leads.size >= MAX_LEADING_PEERS && !this.parts.peers.isChosen(peer)) return undefined;
+    const peerLeads = { byOrigin: new Map(), longTransferAt: Number.NEGATIVE_INFINITY };
+    this.leads.set(peer, peerLeads);
+    return peerLeads;
+  }
+
+  // Ending leads.
+
+  /** Records this node's progress, and discards the leads that have ended or that the peer no longer confirms. */
+  private refresh(now: number): void {
+    const { peers, settings } = this.parts;
+    this.refreshedAt = now;
+    if (this.leads === undefined) return;
+    // Anti-entropy picks a random peer. A peer with as many peers as this node therefore confirms a lead only about
+    // once in `peers.count` periods, and the lead must outlast several such intervals.
+    const lifetime = Math.max(MIN_LEAD_LIFETIME_MS, 10 * settings.antiEntropy * peers.count);
+    for (const [peer, peerLeads] of this.leads) {
+      for (const [origin, lead] of peerLeads.byOrigin) {
+        this.recordProgress(origin, lead, peerLeads, now);
+        if (hasEnded(lead) || now - lead.confirmedAt > lifetime) peerLeads.byOrigin.delete(origin);
+      }
+      const isIdle = peerLeads.byOrigin.size === 0 && !hasRecentLongTransfer(peerLeads, now);
+      if (isIdle || !peers.has(peer)) this.leads.delete(peer);
+    }
+    if (this.leads.size === 0) this.leads = undefined;
+  }
+
+  private recordProgress(origin: string, lead: Lead, peerLeads: PeerLeads, now: number): void {
+    const nextId = this.parts.rumors.nextIdOf(origin);
+    if (nextId === lead.nextId) return;
+    lead.nextId = nextId;
+    lead.progressedAt = now;
+    lead.cause = undefined;
+    if (now - lead.startedAt >= LONG_TRANSFER_MS) peerLeads.longTransferAt = now;
+  }
+
+  // Reporting.
+
   /** Calls `visit` for each lead that a peer has confirmed recently. The node may have caught up since. */
   forEachLead(now: number, visit: (origin: string, peerNextId: number, peer: Peer) => void): void {
-    for (const [peer, { byOrigin }] of this.lags ?? [])
+    for (const [peer, { byOrigin }] of this.leads ?? [])
       for (const [origin, { peerNextId, confirmedAt }] of byOrigin)
         if (now - confirmedAt < STALL_TIMEOUT_MS) visit(origin, peerNextId, peer);
   }
 
-  /** Returns one stall per origin at the monotonic time `now`, oldest first. */
+  /** Returns the stalls at the monotonic time `now`, at most one per origin, oldest first. */
   list(now: number): Stall[] {
-    this.update(now);
+    this.refresh(now);
     const stalls = new Map<string, Stall>();
-    for (const [peer, lags] of this.lags ?? [])
-      for (const [origin, lag] of lags.byOrigin) {
-        const cause = this.causeOf(origin, lag, peer, lags, now);
-        const { nextId, peerNextId, progressedAt: since } = lag;
+    for (const [peer, peerLeads] of this.leads ?? [])
+      for (const [origin, lead] of peerLeads.byOrigin) {
+        const cause = this.findStallCause(origin, lead, peer, peerLeads, now);
+        const { nextId, peerNextId, progressedAt: since } = lead;
         if (cause !== undefined && peerNextId > (stalls.get(origin)?.peerNextId ?? 0))
           stalls.set(origin, { origin, peer, nextId, peerNextId, since, cause });
       }
     return [...stalls.values()].sort((a, b) => a.since - b.since);
   }
 
-  /** Returns the likely cause if a lag is a stall, and undefined otherwise. */
-  private causeOf(origin: string, lag: Lag, peer: Peer, { caughtUpAt }: PeerLags, now: number): StallCause | undefined {
+  /** Returns the likely cause if a lead is a stall, and undefined otherwise. */
+  private findStallCause(
+    origin: string,
+    lead: Lead,
+    peer: Peer,
+    peerLeads: PeerLeads,
+    now: number,
+  ): StallCause | undefined {
     const { peers, rumors } = this.parts;
-    const stalledAt = lag.progressedAt + STALL_TIMEOUT_MS;
+    const stalledAt = lead.progressedAt + STALL_TIMEOUT_MS;
     if (now < stalledAt) return undefined;
     if (peers.reachability(peers.find(peer), now) === 'unreachable') return 'peer-unreachable';
-    if (lag.confirmedAt < stalledAt) return undefined;
-    if (lag.cause !== undefined) return lag.cause;
-    if (this.originsFullAt >= lag.startedAt && rumors.find(origin) === undefined) return 'origins-full';
-    return now - caughtUpAt < STALL_TIMEOUT_MS ? undefined : 'not-received';
+    // An old Status proves nothing. The peer may have restarted without the origin, and no longer lists it.
+    if (lead.confirmedAt < stalledAt) return undefined;
+    if (lead.cause !== undefined) return lead.cause;
+    // A node with a full table does not request new origins, so it may never have dropped a rumor of this one.
+    if (this.originsFullAt >= lead.startedAt && rumors.find(origin) === undefined) return 'origins-full';
+    // While the peer is sending many rumors of another origin, this origin may just be waiting for its turn.
+    return hasRecentLongTransfer(peerLeads, now) ? undefined : 'not-received';
   }
+}
 
-  private compare(origin: string, peerNextId: number, from: Peer): void {
-    const nextId = this.nextIdOf(origin);
-    if (peerNextId <= nextId && this.lags === undefined) return;
-    const { now } = this.parts.context;
-    const known = this.lags?.get(from);
-    const lag = known?.byOrigin.get(origin);
-    if (lag !== undefined) {
-      lag.peerNextId = peerNextId;
-      lag.confirmedAt = now;
-    } else if (peerNextId > nextId && utf8Length(origin) <= LIMITS.nameBytes) {
-      const byOrigin = (known ?? this.addPeer(from))?.byOrigin;
-      if (byOrigin === undefined || byOrigin.size >= MAX_LAGS_PER_PEER) return;
-      const times = { startedAt: now, confirmedAt: now, progressedAt: now };
-      byOrigin.set(origin, { ...times, targetId: peerNextId, peerNextId, nextId, cause: undefined });
-    }
-  }
+function hasEnded({ nextId, targetId, peerNextId }: Lead): boolean {
+  // Reaching `targetId` is enough. If an origin publishes steadily, the peer may always be slightly ahead. A single
+  // lead would then last forever, count as a long transfer, and hide the stalls of other origins.
+  return nextId >= targetId || nextId >= peerNextId;
+}
 
-  private addPeer(peer: Peer): PeerLags | undefined {
-    this.lags ??= new Map();
-    if (this.lags.size >= MAX_LAGGING_PEERS && !this.parts.peers.isChosen(peer)) return undefined;
-    const lags = { byOrigin: new Map(), caughtUpAt: Number.NEGATIVE_INFINITY };
-    this.lags.set(peer, lags);
-    return lags;
-  }
-
-  /** Records the node's progress, and discards the lags that have ended or that the peer no longer confirms. */
-  private update(now: number): void {
-    const { peers, rumors, settings } = this.parts;
-    this.updatedAt = now;
-    if (this.lags === undefined) return;
-    // A peer with as many peers as this node sends it a Status about once every `peers.count` periods.
-    const lifetime = Math.max(MIN_LAG_LIFETIME_MS, 10 * settings.antiEntropy * peers.count);
-    for (const [peer, lags] of this.lags) {
-      for (const [origin, lag] of lags.byOrigin) {
-        const nextId = this.nextIdOf(origin);
-        if (nextId !== lag.nextId) {
-          if (now - lag.startedAt >= STALL_TIMEOUT_MS / 2) lags.caughtUpAt = now;
-          Object.assign(lag, { nextId, progressedAt: now, cause: undefined });
-        }
-        const isDeclined = rumors.find(origin) === undefined && rumors.declines(origin, lag.peerNextId);
-        if (isDeclined || nextId >= Math.min(lag.targetId, lag.peerNextId) || now - lag.confirmedAt > lifetime)
-          lags.byOrigin.delete(origin);
-      }
-      const isIdle = lags.byOrigin.size === 0 && now - lags.caughtUpAt >= STALL_TIMEOUT_MS;
-      if (isIdle || !peers.has(peer)) this.lags.delete(peer);
-    }
-    if (this.lags.size === 0) this.lags = undefined;
-  }
-
-  private nextIdOf(origin: string): number {
-    return this.parts.rumors.nextIdOf(origin);
-  }
+function hasRecentLongTransfer({ longTransferAt }: PeerLeads, now: number): boolean {
+  return now - longTransferAt < STALL_TIMEOUT_MS;
 }
