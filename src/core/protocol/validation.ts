@@ -1,4 +1,11 @@
-// Stateless validation of received packets and of the messages that clients send.
+// The checks that need no state, for the two kinds of input that a node cannot trust.
+//
+// A received packet has been decoded, but any host may have made up its fields. `validatePacket` runs before a
+// component sees the packet, and returns a reason to drop it. Its limits bound the memory and the work that one packet
+// can cause. The checks that differ between the modes follow in `Mode.validate`.
+//
+// The content of a client's message is checked before the node sends it. Those functions, at the end of this file,
+// throw errors that the client receives.
 
 import {
   ATTRIBUTE_NAMES,
@@ -28,6 +35,7 @@ import {
   type Checkpoint,
   type HistoryMessage,
   type HistoryRange,
+  type IdRange,
   type Introduction,
   isRumor,
   MAX_CHECKPOINT_ENTRIES,
@@ -44,9 +52,9 @@ import {
 } from './packet.js';
 import { utf8Length } from './utf8.js';
 
-/**
- * Returns the drop reason if a packet is invalid regardless of the node's state, or undefined if the packet is valid.
- */
+// Received packets.
+
+/** Returns the reason to drop a packet that is invalid regardless of the node's state, or undefined if it is valid. */
 export function validatePacket(packet: Packet): DropReason | undefined {
   switch (packet.kind) {
     case 'rumor':
@@ -84,26 +92,95 @@ export function validatePacket(packet: Packet): DropReason | undefined {
     case 'fingerprints':
       return packet.fingerprints.ranges.every(hasValidBounds) ? undefined : 'bad-name';
     case 'members':
-      // The member table validates a record only if it is new, because most records arrive several times.
+      // The member records are not checked here. Most arrive several times, so the member table checks only new ones.
       return packet.summary.length === 0 || packet.summary.length === SUMMARY_RANGES ? undefined : 'malformed';
     case 'simple':
+      // Unlike an origin, this name may be empty.
       return utf8Length(packet.originalName) <= LIMITS.nameBytes ? undefined : 'bad-name';
     case 'tree':
       return packet.entries.every(({ origin }) => isValidName(origin)) ? undefined : 'bad-name';
     case 'checkpoint':
     case 'checkpointReport':
-      return isValidCheckpoint(packet) ? undefined : 'malformed';
+      return isValidCheckpointOrReport(packet) ? undefined : 'malformed';
     case 'strategyMessage':
       return packet.content.length > LIMITS.strategyMessageBytes ? 'oversize' : undefined;
   }
 }
 
+/** Returns whether a name may appear in a packet. */
+export function isValidName(name: string): boolean {
+  return name !== '' && utf8Length(name) <= LIMITS.nameBytes;
+}
+
+function validateName(name: string): DropReason | undefined {
+  return isValidName(name) ? undefined : 'bad-name';
+}
+
+/** Returns whether a mode's check `isValid` accepts every origin that a packet could add to a node. */
+export function hasValidOrigins(packet: Packet, isValid: (origin: string) => boolean): boolean {
+  if (isRumor(packet)) return isValid(packet.origin);
+  if (packet.kind === 'tree') return packet.entries.every(({ origin }) => isValid(origin));
+  if (packet.kind === 'introduction') return hasValidOrigins(packet.content, isValid);
+  return packet.kind !== 'history' || packet.history.ranges.every(({ origin }) => isValid(origin));
+}
+
+// Rumors.
+
 function validateRumor(rumor: Rumor): DropReason | undefined {
-  if (rumor.id < 1 || rumor.id > LIMITS.maxRumorId) return 'bad-id';
+  if (!isValidId(rumor.id)) return 'bad-id';
   if (rumor.content !== undefined && !hasValidAttributes(rumor.content)) return 'malformed';
   if (!isValidName(rumor.origin)) return 'bad-name';
   return hasValidClusterFields(rumor) ? undefined : 'bad-epoch';
 }
+
+function isValidId(id: number): boolean {
+  return id >= 1 && id <= LIMITS.maxRumorId;
+}
+
+function hasValidAttributes({ attributes }: Content): boolean {
+  return ATTRIBUTE_NAMES.every((name) => isValidAttribute(name, attributes[name]));
+}
+
+/** Checks the fields that the default mode adds. With `previous`, an epoch's first message names the previous epoch. */
+function hasValidClusterFields({ origin, content, cluster }: Rumor): boolean {
+  if (cluster === undefined) return true;
+  const { requestId, previous } = cluster;
+  if (requestId.length > LIMITS.requestIdLength) return false;
+  if (previous === undefined) return true;
+  // The receiver stores an origin that consists of the node's name and the previous epoch. If the rumor's origin had no
+  // epoch, the added epoch could exceed the limit on names, and peers would drop the offers that list that origin.
+  if (!hasEpoch(origin)) return false;
+  const isOtherEpoch = isEpoch(previous.epoch) && previous.epoch !== epochOf(origin);
+  return isOtherEpoch && content !== undefined && isValidId(previous.lastId);
+}
+
+/**
+ * Returns whether `next` may follow `previous` in a rumor batch. A node validates only the first rumor of a batch, so
+ * the two rumors must differ in nothing that affects validation in either mode.
+ */
+export function continuesBatch(previous: Rumor, next: Rumor): boolean {
+  if (next.id !== previous.id + 1 || next.origin !== previous.origin) return false;
+  if (!isBatchable(previous) || !isBatchable(next)) return false;
+  const { content: one } = previous;
+  const { content: other } = next;
+  // The course mode accepts a text but drops a binary payload.
+  if (typeof one.payload !== typeof other.payload) return false;
+  return (
+    one.attributes === other.attributes ||
+    ATTRIBUTE_NAMES.every((name) => one.attributes[name] === other.attributes[name])
+  );
+}
+
+/** Returns whether a rumor is a message that needs no check of its own. The ID and request ID vary within a batch. */
+function isBatchable(rumor: Rumor): rumor is MessageRumor {
+  if (rumor.kind !== 'rumor' || !isValidId(rumor.id)) return false;
+  const { cluster } = rumor;
+  if (cluster === undefined) return true;
+  // A message that names a previous epoch may have to be deferred, so it is processed alone.
+  return cluster.previous === undefined && cluster.requestId.length <= LIMITS.requestIdLength;
+}
+
+// Unicast packets.
 
 function validateEndpoints({ origin, destination }: UnicastPacket): DropReason | undefined {
   return validateName(origin) ?? validateName(destination);
@@ -115,70 +192,40 @@ function validatePrivatePayload({ data, text }: PrivateMessage): DropReason | un
   return data.length === 0 || text !== '' ? 'malformed' : undefined;
 }
 
+// Statuses.
+
+/** An introduction is a Status packet, `content`, with which neighbors exchange their names. */
 function validateIntroduction({ name, content }: Introduction): DropReason | undefined {
   if (name !== undefined && !isValidName(name)) return 'bad-name';
   return validatePacket(content);
 }
 
-function validateName(name: string): DropReason | undefined {
-  return isValidName(name) ? undefined : 'bad-name';
-}
-
-/** Returns whether `isValid` holds for every origin that a packet could add to a node. */
-export function hasValidOrigins(packet: Packet, isValid: (origin: string) => boolean): boolean {
-  if (isRumor(packet)) return isValid(packet.origin);
-  if (packet.kind === 'tree') return packet.entries.every(({ origin }) => isValid(origin));
-  if (packet.kind === 'introduction') return hasValidOrigins(packet.content, isValid);
-  return packet.kind !== 'history' || packet.history.ranges.every(({ origin }) => isValid(origin));
-}
-
-/**
- * Returns whether a rumor is the successor of another rumor and differs in nothing that affects validation, in either
- * mode. The two rumors are then both valid or both invalid.
- */
-export function continuesBatch(previous: Rumor, next: Rumor): boolean {
-  if (next.id !== previous.id + 1 || next.origin !== previous.origin) return false;
-  if (!isOrdinaryMessage(previous) || !isOrdinaryMessage(next)) return false;
-  const { content: one } = previous;
-  const { content: other } = next;
-  if (typeof one.payload !== typeof other.payload) return false;
-  return (
-    one.attributes === other.attributes ||
-    ATTRIBUTE_NAMES.every((name) => one.attributes[name] === other.attributes[name])
-  );
-}
-
-/** Returns whether a rumor is a message with a valid ID and request ID that does not name a previous epoch. */
-function isOrdinaryMessage(rumor: Rumor): rumor is MessageRumor {
-  if (rumor.kind !== 'rumor' || rumor.id < 1 || rumor.id > LIMITS.maxRumorId) return false;
-  const { cluster } = rumor;
-  return (
-    cluster === undefined || (cluster.previous === undefined && cluster.requestId.length <= LIMITS.requestIdLength)
-  );
-}
-
-function hasValidClusterFields({ origin, content, cluster }: Rumor): boolean {
-  if (cluster === undefined) return true;
-  const { requestId, previous } = cluster;
-  if (requestId.length > LIMITS.requestIdLength) return false;
-  if (previous === undefined) return true;
-  const { epoch, lastId } = previous;
-  const isEarlierEpoch = hasEpoch(origin) && isEpoch(epoch) && epoch !== epochOf(origin);
-  return isEarlierEpoch && content !== undefined && lastId >= 1 && lastId <= LIMITS.maxRumorId;
-}
-
-/**
- * Returns whether both bounds of a range fit the name length limit. The limit matters because replies echo the bounds.
- */
+/** Checks the names that delimit a hashed part of a version vector. Their length matters because replies echo them. */
 function hasValidBounds({ after, upTo }: RangeFingerprint): boolean {
   return utf8Length(after) <= LIMITS.nameBytes && (upTo === undefined || utf8Length(upTo) <= LIMITS.nameBytes);
 }
+
+function isValidHistory({ ranges, after }: HistoryMessage): boolean {
+  return (
+    ranges.length <= MAX_HISTORY_RANGES && utf8Length(after) <= LIMITS.nameBytes && ranges.every(isValidHistoryRange)
+  );
+}
+
+/** The range may be empty, because a node may have discarded all rumors of the origin. */
+function isValidHistoryRange({ origin, firstId, nextId }: HistoryRange): boolean {
+  return isValidName(origin) && firstId >= 1 && firstId <= nextId && nextId <= LIMITS.maxRumorId + 1;
+}
+
+// Member links. member-link-packet.ts explains the stamps and their bounds.
 
 function isValidHandshake(packet: Handshake): boolean {
   const { type, stamp, echo, name, epoch, address, referrals, recipientAddress } = packet;
   if (Math.min(stamp, echo) < MIN_STAMP || Math.max(stamp, echo) > MAX_STAMP) return false;
   if (type < HandshakeType.hello || type > HandshakeType.disabled) return false;
-  if (type < HandshakeType.request || type === HandshakeType.disabled) return true;
+  const hasOnlyStamps =
+    type === HandshakeType.hello || type === HandshakeType.challenge || type === HandshakeType.disabled;
+  if (hasOnlyStamps) return true;
+  // Addresses have the same limits as names. Only an address check has a `recipientAddress`.
   if (recipientAddress !== '' && !isValidName(recipientAddress)) return false;
   return isEpoch(epoch) && referrals.length <= MAX_REFERRALS && [name, address, ...referrals].every(isValidName);
 }
@@ -187,48 +234,101 @@ function isValidKeepalive({ type, stamp, echo }: Keepalive): boolean {
   return Math.max(stamp, echo) < SHORT_STAMP_RANGE && type <= KeepaliveType.close;
 }
 
-function isValidProgress({ origins, replica }: ProgressMessage, isAnswer: boolean): boolean {
+// Checkpoints and their reports. The same two kinds of packets carry progress queries and their answers.
+
+function isValidCheckpointOrReport(packet: Checkpoint): boolean {
+  const { kind, entries, progress } = packet;
+  if (progress !== undefined) {
+    if (entries.length > 0) return false;
+    return kind === 'checkpoint' ? isValidProgressMessage(progress) : isValidProgressAnswer(progress);
+  }
+  if (entries.length > MAX_CHECKPOINT_ENTRIES || !entries.every(({ origin }) => isValidName(origin))) return false;
+  const ranges = entries.flatMap((entry) => entry.ranges);
+  if (!ranges.every(({ from, to }) => from >= 1 && from < to)) return false;
+  return kind === 'checkpoint' ? isValidCheckpoint(packet, ranges) : isValidReport(packet, ranges);
+}
+
+/** Unlike in a report, an entry may have the next ID 0, with which the sender asks for no grant. */
+function isValidCheckpoint({ packets = [] }: Checkpoint, ranges: readonly IdRange[]): boolean {
+  // The receiver looks up each ID, so a single range of billions of IDs would block the node.
+  const idCount = ranges.reduce((sum, { from, to }) => sum + to - from, 0);
+  return ranges.length <= MAX_CHECKPOINT_RANGES && idCount <= MAX_CHECKPOINT_IDS && packets.length <= 1;
+}
+
+function isValidReport({ entries, packets = [] }: Checkpoint, ranges: readonly IdRange[]): boolean {
+  // A node that runs out of room in a report merges an entry's missing ranges, but still lists one range per entry. A
+  // report can therefore have more ranges than a checkpoint, and they can cover more IDs.
+  return (
+    ranges.length <= MAX_CHECKPOINT_RANGES + MAX_CHECKPOINT_ENTRIES &&
+    packets.length <= MAX_CHECKPOINT_RANGES &&
+    entries.every(({ nextId }) => nextId >= 1)
+  );
+}
+
+/** Checks what a progress query and its answer have in common. */
+function isValidProgressMessage({ origins }: ProgressMessage): boolean {
   const ranges = origins.flatMap(({ saved, discarded }) => [...saved, ...discarded]);
   return (
     origins.length <= MAX_CHECKPOINT_ENTRIES &&
     ranges.length <= MAX_CHECKPOINT_RANGES &&
-    (!isAnswer || (isValidName(replica) && origins.every(({ nextId }) => nextId >= 1))) &&
-    origins.every(
-      ({ origin, retained }) =>
-        isValidName(origin) && (!retained || (retained.from >= 1 && retained.from <= retained.to)),
-    ) &&
+    origins.every(({ origin }) => isValidName(origin)) &&
+    origins.every(({ retained }) => !retained || (retained.from >= 1 && retained.from <= retained.to)) &&
     ranges.every(({ firstId, lastId }) => firstId >= 1 && firstId <= lastId)
   );
 }
 
-function isValidCheckpoint({ kind, entries, packets = [], progress }: Checkpoint): boolean {
-  if (progress !== undefined) return entries.length === 0 && isValidProgress(progress, kind === 'checkpointReport');
-  const ranges = entries.flatMap((entry) => entry.ranges);
-  const ids = ranges.reduce((sum, { from, to }) => sum + to - from, 0);
-  // A report may have one more range per entry, and its merged ranges may cover any number of IDs.
-  const isSmall =
-    kind === 'checkpoint'
-      ? ranges.length <= MAX_CHECKPOINT_RANGES && ids <= MAX_CHECKPOINT_IDS
-      : ranges.length <= MAX_CHECKPOINT_RANGES + MAX_CHECKPOINT_ENTRIES;
-  return (
-    isSmall &&
-    packets.length <= (kind === 'checkpoint' ? 1 : MAX_CHECKPOINT_RANGES) &&
-    entries.length <= MAX_CHECKPOINT_ENTRIES &&
-    entries.every(({ origin, nextId }) => isValidName(origin) && (nextId >= 1 || kind === 'checkpoint')) &&
-    ranges.every(({ from, to }) => from >= 1 && from < to)
-  );
+function isValidProgressAnswer(answer: ProgressMessage): boolean {
+  const { replica, origins } = answer;
+  return isValidProgressMessage(answer) && isValidName(replica) && origins.every(({ nextId }) => nextId >= 1);
 }
 
-function isValidHistory({ ranges, after }: HistoryMessage): boolean {
-  return ranges.length <= MAX_HISTORY_RANGES && utf8Length(after) <= LIMITS.nameBytes && ranges.every(isValidRange);
+// The content of a client's message.
+
+/** Validates a text or binary payload. Throws INVALID_TEXT if it is empty or malformed, or TEXT_TOO_LONG. */
+export function validatePayload({ payload }: Content): void {
+  if (typeof payload === 'string') return validateMessageText(payload);
+  if (payload.length === 0)
+    throw new PeersterError('INVALID_TEXT', 'binary payload must not be empty; send at least one byte');
+  if (payload.length > LIMITS.messageBytes)
+    throw limitError(
+      'TEXT_TOO_LONG',
+      'messageBytes',
+      `binary payload is too long: ${payload.length} bytes (limit: ${LIMITS.messageBytes}); share it as a file instead`,
+    );
 }
 
-function isValidRange({ origin, firstId, nextId }: HistoryRange): boolean {
-  return isValidName(origin) && firstId >= 1 && firstId <= nextId && nextId <= LIMITS.maxRumorId + 1;
+/** Validates a text payload. Throws INVALID_TEXT if it is empty or malformed, or TEXT_TOO_LONG if it is too long. */
+export function validateMessageText(text: string): void {
+  if (text === '')
+    throw new PeersterError('INVALID_TEXT', 'message text must not be empty (empty text is reserved for route rumors)');
+  // UTF-8 cannot encode an unpaired surrogate, so peers would receive a different text than this node has stored.
+  if (/\p{Cs}/u.test(text))
+    throw new PeersterError(
+      'INVALID_TEXT',
+      'message text is not well-formed Unicode: it contains an unpaired surrogate',
+    );
+  const bytes = utf8Length(text);
+  if (bytes > LIMITS.messageBytes) {
+    throw limitError(
+      'TEXT_TOO_LONG',
+      'messageBytes',
+      `message text is too long: ${bytes} bytes (limit: ${LIMITS.messageBytes})`,
+    );
+  }
 }
 
-function hasValidAttributes({ attributes }: Content): boolean {
-  return ATTRIBUTE_NAMES.every((name) => isValidAttribute(name, attributes[name]));
+/** Validates the content of a private message. Throws like `validatePayload`, or INVALID_REQUEST for a topic. */
+export function validatePrivateContent(content: Content): void {
+  if (ATTRIBUTE_NAMES.some((name) => content.attributes[name] !== ''))
+    throw invalidRequest(
+      'a private message cannot have a topic; remove the topic, or publish the message to all nodes',
+    );
+  validatePayload(content);
+}
+
+/** Throws INVALID_REQUEST if an attribute of a content is invalid. */
+export function validateAttributes(content: Content): void {
+  for (const name of ATTRIBUTE_NAMES) validateAttribute(name, content.attributes[name]);
 }
 
 /** Throws INVALID_REQUEST if an attribute, such as the topic, is too long or contains an invalid character. */
@@ -245,66 +345,15 @@ export function validateAttribute(name: AttributeName, value: string): void {
     : invalidRequest(`invalid ${name} "${escapeInvisibleCharacters(value)}": must consist of ${characters}`);
 }
 
+/** Throws INVALID_STATE if the course mode cannot carry a content. */
+export function checkPlainText(content: Content): void {
+  if (!isPlainText(content)) throw plainTextRequiredError();
+}
+
 /** Returns the error for a topic or a binary payload in the course mode. */
 export function plainTextRequiredError(): PeersterError {
   return new PeersterError(
     'INVALID_STATE',
     'topics and binary payloads are not supported in the course mode, because course nodes cannot relay them; remove the course option, or what implies it (-gossipAddr, external nodes, a profile, simple mode or extensions=false)',
   );
-}
-
-/** Throws INVALID_STATE if the course mode cannot carry a content. */
-export function checkPlainText(content: Content): void {
-  if (!isPlainText(content)) throw plainTextRequiredError();
-}
-
-/** Throws INVALID_REQUEST if an attribute of a content is invalid. */
-export function validateAttributes(content: Content): void {
-  for (const name of ATTRIBUTE_NAMES) validateAttribute(name, content.attributes[name]);
-}
-
-/** Validates the content of a private message. Throws like `validatePayload`, or INVALID_REQUEST for a topic. */
-export function validatePrivateContent(content: Content): void {
-  if (ATTRIBUTE_NAMES.some((name) => content.attributes[name] !== ''))
-    throw invalidRequest(
-      'a private message cannot have a topic; remove the topic, or publish the message to all nodes',
-    );
-  validatePayload(content);
-}
-
-/** Validates a text or binary payload. Throws INVALID_TEXT if it is empty or malformed, or TEXT_TOO_LONG. */
-export function validatePayload({ payload }: Content): void {
-  if (typeof payload === 'string') return validateMessageText(payload);
-  if (payload.length === 0)
-    throw new PeersterError('INVALID_TEXT', 'binary payload must not be empty; send at least one byte');
-  if (payload.length > LIMITS.messageBytes)
-    throw limitError(
-      'TEXT_TOO_LONG',
-      'messageBytes',
-      `binary payload is too long: ${payload.length} bytes (limit: ${LIMITS.messageBytes}); share it as a file instead`,
-    );
-}
-
-/** Returns whether a name may appear in a packet. */
-export function isValidName(name: string): boolean {
-  return name !== '' && utf8Length(name) <= LIMITS.nameBytes;
-}
-
-/** Validates a text payload. Throws INVALID_TEXT if it is empty or malformed, or TEXT_TOO_LONG if it is too long. */
-export function validateMessageText(text: string): void {
-  if (text === '')
-    throw new PeersterError('INVALID_TEXT', 'message text must not be empty (empty text is reserved for route rumors)');
-  if (/\p{Cs}/u.test(text))
-    throw new PeersterError(
-      'INVALID_TEXT',
-      'message text is not well-formed Unicode: it contains an unpaired surrogate',
-    );
-  const bytes = utf8Length(text);
-  if (bytes > LIMITS.messageBytes) {
-    throw limitError(
-      'TEXT_TOO_LONG',
-      'messageBytes',
-      `message text is too long: ${bytes} bytes (limit: ${LIMITS.messageBytes})`,
-    );
-  }
 }
