@@ -90,18 +90,17 @@ export class ProgressRequester implements Timer {
     if (context.now < this.dueAt) return;
     this.dueAt = Number.POSITIVE_INFINITY;
     context.timers.disarm(this);
-    const { tracker } = this;
     let withBacklog: readonly Origin[] | undefined;
     for (const peer of Array.from(peers.validated)) {
-      const neighbor = tracker.hasWaitingCallers ? peers.open(peer) : peers.find(peer);
-      if (neighbor === undefined || !(tracker.hasWaitingCallers || neighbor.progress?.isPrompted)) continue;
+      const neighbor = this.tracker.hasWaitingCallers ? peers.open(peer) : peers.find(peer);
+      if (neighbor === undefined || !(this.tracker.hasWaitingCallers || neighbor.progress?.isPrompted)) continue;
       if (progressOf(neighbor).queryAt <= context.now)
-        this.query(neighbor, (withBacklog ??= tracker.listOriginsWithBacklog()));
+        this.query(neighbor, (withBacklog ??= this.tracker.listOriginsWithBacklog()));
       this.schedule(neighbor);
     }
-    if (!tracker.hasWaitingCallers) return;
+    if (!this.tracker.hasWaitingCallers) return;
     // No packet announces that a neighbor has become unreachable, so the callers must also check again periodically.
-    tracker.version++;
+    this.tracker.version++;
     this.wakeBy(context.now + settings.ackTimeout);
   }
 

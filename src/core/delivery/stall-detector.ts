@@ -6,7 +6,7 @@
 // later packet that states its next ID. Most leads end within a round trip. A lead is a stall if this node's next ID
 // has not changed for `STALL_TIMEOUT_MS`, and the peer has confirmed the lead after that time or is unreachable.
 //
-// Read `recordNextId`, which starts a lead, `refresh`, which ends it, and `findStallCause`.
+// Read `recordNextId`, which starts a lead, `refresh`, which ends it, and `findCause`.
 
 import type { Peers } from '../peers/peers.js';
 import type { Context, Peer } from '../protocol/context.js';
@@ -141,9 +141,8 @@ export class StallDetector {
 
   /** Confirms the peer's lead on an origin, or starts a lead if the peer is ahead. */
   private recordNextId(origin: string, peerNextId: number, from: Peer): void {
-    const { context, rumors } = this.parts;
-    const { now } = context;
-    const nextId = rumors.nextIdOf(origin);
+    const { now } = this.parts.context;
+    const nextId = this.parts.rumors.nextIdOf(origin);
     const peerLeads = this.leads?.get(from);
     const lead = peerLeads?.byOrigin.get(origin);
     if (lead !== undefined) {
@@ -191,9 +190,7 @@ export class StallDetector {
   private recordProgress(origin: string, lead: Lead, peerLeads: PeerLeads, now: number): void {
     const nextId = this.parts.rumors.nextIdOf(origin);
     if (nextId === lead.nextId) return;
-    lead.nextId = nextId;
-    lead.progressedAt = now;
-    lead.cause = undefined;
+    Object.assign(lead, { nextId, progressedAt: now, cause: undefined });
     if (now - lead.startedAt >= LONG_TRANSFER_MS) peerLeads.longTransferAt = now;
   }
 
@@ -212,7 +209,7 @@ export class StallDetector {
     const stalls = new Map<string, Stall>();
     for (const [peer, peerLeads] of this.leads ?? [])
       for (const [origin, lead] of peerLeads.byOrigin) {
-        const cause = this.findStallCause(origin, lead, peer, peerLeads, now);
+        const cause = this.findCause(origin, lead, peer, peerLeads, now);
         const { nextId, peerNextId, progressedAt: since } = lead;
         if (cause !== undefined && peerNextId > (stalls.get(origin)?.peerNextId ?? 0))
           stalls.set(origin, { origin, peer, nextId, peerNextId, since, cause });
@@ -221,13 +218,7 @@ export class StallDetector {
   }
 
   /** Returns the likely cause if a lead is a stall, and undefined otherwise. */
-  private findStallCause(
-    origin: string,
-    lead: Lead,
-    peer: Peer,
-    peerLeads: PeerLeads,
-    now: number,
-  ): StallCause | undefined {
+  private findCause(origin: string, lead: Lead, peer: Peer, leads: PeerLeads, now: number): StallCause | undefined {
     const { peers, rumors } = this.parts;
     const stalledAt = lead.progressedAt + STALL_TIMEOUT_MS;
     if (now < stalledAt) return undefined;
@@ -238,7 +229,7 @@ export class StallDetector {
     // A node with a full table does not request new origins, so it may never have dropped a rumor of this one.
     if (this.originsFullAt >= lead.startedAt && rumors.find(origin) === undefined) return 'origins-full';
     // While the peer is sending many rumors of another origin, this origin may just be waiting for its turn.
-    return hasRecentLongTransfer(peerLeads, now) ? undefined : 'not-received';
+    return hasRecentLongTransfer(leads, now) ? undefined : 'not-received';
   }
 }
 

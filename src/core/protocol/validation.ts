@@ -160,19 +160,16 @@ function hasValidClusterFields({ origin, content, cluster }: Rumor): boolean {
  */
 export function continuesBatch(previous: Rumor, next: Rumor): boolean {
   if (next.id !== previous.id + 1 || next.origin !== previous.origin) return false;
-  if (!isBatchable(previous) || !isBatchable(next)) return false;
-  const { content: one } = previous;
-  const { content: other } = next;
+  if (!mayBeInBatch(previous) || !mayBeInBatch(next)) return false;
   // The course mode accepts a text but drops a binary payload.
-  if (typeof one.payload !== typeof other.payload) return false;
-  return (
-    one.attributes === other.attributes ||
-    ATTRIBUTE_NAMES.every((name) => one.attributes[name] === other.attributes[name])
-  );
+  if (typeof previous.content.payload !== typeof next.content.payload) return false;
+  const one = previous.content.attributes;
+  const other = next.content.attributes;
+  return one === other || ATTRIBUTE_NAMES.every((name) => one[name] === other[name]);
 }
 
 /** Returns whether a rumor is a message that needs no check of its own. The ID and request ID vary within a batch. */
-function isBatchable(rumor: Rumor): rumor is MessageRumor {
+function mayBeInBatch(rumor: Rumor): rumor is MessageRumor {
   if (rumor.kind !== 'rumor' || !isValidId(rumor.id)) return false;
   const { cluster } = rumor;
   if (cluster === undefined) return true;
@@ -222,9 +219,8 @@ function isValidHandshake(packet: Handshake): boolean {
   const { type, stamp, echo, name, epoch, address, referrals, recipientAddress } = packet;
   if (Math.min(stamp, echo) < MIN_STAMP || Math.max(stamp, echo) > MAX_STAMP) return false;
   if (type < HandshakeType.hello || type > HandshakeType.disabled) return false;
-  const hasOnlyStamps =
-    type === HandshakeType.hello || type === HandshakeType.challenge || type === HandshakeType.disabled;
-  if (hasOnlyStamps) return true;
+  // These types consist only of the stamps.
+  if (type === HandshakeType.hello || type === HandshakeType.challenge || type === HandshakeType.disabled) return true;
   // Addresses have the same limits as names. Only an address check has a `recipientAddress`.
   if (recipientAddress !== '' && !isValidName(recipientAddress)) return false;
   return isEpoch(epoch) && referrals.length <= MAX_REFERRALS && [name, address, ...referrals].every(isValidName);
@@ -238,10 +234,8 @@ function isValidKeepalive({ type, stamp, echo }: Keepalive): boolean {
 
 function isValidCheckpointOrReport(packet: Checkpoint): boolean {
   const { kind, entries, progress } = packet;
-  if (progress !== undefined) {
-    if (entries.length > 0) return false;
-    return kind === 'checkpoint' ? isValidProgressMessage(progress) : isValidProgressAnswer(progress);
-  }
+  if (progress !== undefined)
+    return entries.length === 0 && (kind === 'checkpoint' ? isValidProgress(progress) : isValidAnswer(progress));
   if (entries.length > MAX_CHECKPOINT_ENTRIES || !entries.every(({ origin }) => isValidName(origin))) return false;
   const ranges = entries.flatMap((entry) => entry.ranges);
   if (!ranges.every(({ from, to }) => from >= 1 && from < to)) return false;
@@ -258,28 +252,22 @@ function isValidCheckpoint({ packets = [] }: Checkpoint, ranges: readonly IdRang
 function isValidReport({ entries, packets = [] }: Checkpoint, ranges: readonly IdRange[]): boolean {
   // A node that runs out of room in a report merges an entry's missing ranges, but still lists one range per entry. A
   // report can therefore have more ranges than a checkpoint, and they can cover more IDs.
-  return (
-    ranges.length <= MAX_CHECKPOINT_RANGES + MAX_CHECKPOINT_ENTRIES &&
-    packets.length <= MAX_CHECKPOINT_RANGES &&
-    entries.every(({ nextId }) => nextId >= 1)
-  );
+  if (ranges.length > MAX_CHECKPOINT_RANGES + MAX_CHECKPOINT_ENTRIES) return false;
+  return packets.length <= MAX_CHECKPOINT_RANGES && entries.every(({ nextId }) => nextId >= 1);
 }
 
 /** Checks what a progress query and its answer have in common. */
-function isValidProgressMessage({ origins }: ProgressMessage): boolean {
+function isValidProgress({ origins }: ProgressMessage): boolean {
   const ranges = origins.flatMap(({ saved, discarded }) => [...saved, ...discarded]);
-  return (
-    origins.length <= MAX_CHECKPOINT_ENTRIES &&
-    ranges.length <= MAX_CHECKPOINT_RANGES &&
-    origins.every(({ origin }) => isValidName(origin)) &&
-    origins.every(({ retained }) => !retained || (retained.from >= 1 && retained.from <= retained.to)) &&
-    ranges.every(({ firstId, lastId }) => firstId >= 1 && firstId <= lastId)
-  );
+  if (origins.length > MAX_CHECKPOINT_ENTRIES || ranges.length > MAX_CHECKPOINT_RANGES) return false;
+  if (!origins.every(({ origin }) => isValidName(origin))) return false;
+  if (origins.some(({ retained }) => retained && (retained.from < 1 || retained.from > retained.to))) return false;
+  return ranges.every(({ firstId, lastId }) => firstId >= 1 && firstId <= lastId);
 }
 
-function isValidProgressAnswer(answer: ProgressMessage): boolean {
+function isValidAnswer(answer: ProgressMessage): boolean {
   const { replica, origins } = answer;
-  return isValidProgressMessage(answer) && isValidName(replica) && origins.every(({ nextId }) => nextId >= 1);
+  return isValidProgress(answer) && isValidName(replica) && origins.every(({ nextId }) => nextId >= 1);
 }
 
 // The content of a client's message.
@@ -308,13 +296,12 @@ export function validateMessageText(text: string): void {
       'message text is not well-formed Unicode: it contains an unpaired surrogate',
     );
   const bytes = utf8Length(text);
-  if (bytes > LIMITS.messageBytes) {
+  if (bytes > LIMITS.messageBytes)
     throw limitError(
       'TEXT_TOO_LONG',
       'messageBytes',
       `message text is too long: ${bytes} bytes (limit: ${LIMITS.messageBytes})`,
     );
-  }
 }
 
 /** Validates the content of a private message. Throws like `validatePayload`, or INVALID_REQUEST for a topic. */

@@ -132,12 +132,11 @@ export abstract class OriginTable {
     const tombstone = this.tombstones?.find(name);
     const origin = this.getOrAddWithoutQuota(name, from);
     if (tombstone === undefined) return origin;
-    const { nextId } = tombstone;
-    origin.skipTo(nextId);
+    origin.skipTo(tombstone.nextId);
     this.version++;
     this.tombstones?.delete(name);
     // The disk still marks the origin as removed, so a restart would ignore the messages that the node accepts next.
-    this.log.durable?.persistOrigin?.({ name, nextId, nextHop: from });
+    this.log.durable?.persistOrigin?.({ name, nextId: tombstone.nextId, nextHop: from });
     return origin;
   }
 
