@@ -14,7 +14,11 @@ import {
 } from '../protocol/packet.js';
 
 /** The packet's entry in the queue of its `Sender`, or the reason why the packet was dropped. */
-export type SendResult = QueuedPacket | Extract<DropReason, 'hop-limit' | 'no-route' | 'busy'>;
+type SendResult = QueuedPacket | Extract<DropReason, 'hop-limit' | 'no-route' | 'busy'>;
+
+export function dropReasonOf(result: SendResult): DropReason | undefined {
+  return typeof result === 'string' ? result : undefined;
+}
 
 interface PeerCapabilities {
   hasCapability(peer: Peer, capability: number): boolean;

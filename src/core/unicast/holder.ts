@@ -1,0 +1,450 @@
+// The holder's role in route repair (read route-repair.ts first). A packet can be lost on a broken route, so the holder
+// keeps a copy. After a negative or missing acknowledgment, it discovers a path and sends the packet again. The holder
+// is the packet's origin, or the first node on the route that supports route repair if the origin does not.
+//
+// A slow route must not be taken for a broken route. The sender of each hop repairs that hop's losses, and may queue a
+// packet for a long time. The holder's timeout therefore measures silence, and restarts with each sign of progress: a
+// report from the first hop (`onTimeout`), or a RouteAck for a packet to the same destination (`restartTimeouts`).
+//
+// An attempt is one try to deliver a held packet. The states of a held packet, which change in `enter`:
+//
+//   State        Event                                      Next state
+//   new          its message is not on disk yet             saving
+//                it has a route, and no discovery runs      sent
+//                otherwise                                  discovering
+//   saving       the message is on disk                     released (the message starts again as a new packet)
+//   sent         RouteAck `delivered`                       released
+//                RouteAck `busy`, or a full local queue     paused
+//                another negative RouteAck, or a timeout    discovering (or sent, if a newer path exists)
+//   paused       the pause ends                             sent (or discovering, if the route is gone)
+//   discovering  the discovery ends                         sent
+//
+// `delivered` also releases a packet that is paused or discovering. A packet that cannot have another attempt, or is
+// not worth one, is released instead of changing to the next state.
+//
+// Read `send`, `attempt`, `onAck` and `repair` first.
+//
+// Invariants:
+// 1. A held packet has a deadline, or is waiting for the disk or for the discovery of its destination.
+// 2. A packet has at most `MAX_ATTEMPTS` attempts, apart from those that end with `busy`. A private message keeps its
+//    message ID in all attempts, so that its destination can detect duplicates.
+
+import { setBounded } from '../collections.js';
+import { MAX_RESPONSE_DELAY_MS } from '../peers/round-trip-time.js';
+import type { Peer, QueuedPacket } from '../protocol/context.js';
+import type { DropReason } from '../protocol/events.js';
+import { invariant } from '../protocol/invariant.js';
+import { LIMITS } from '../protocol/limits.js';
+import { detachBlocks, type PrivateMessage, RouteOutcome, type UnicastPacket } from '../protocol/packet.js';
+import type { Timer } from '../protocol/timers.js';
+import type { DurableLog } from '../rumors/log.js';
+import { failureOf, isData, type RepairContext, type RouteFailure } from './repair-context.js';
+import type { DiscoveryResult, Initiator, RouteDiscoveries } from './route-discovery.js';
+import { dropReasonOf } from './router.js';
+
+const MAX_ATTEMPTS = 3;
+
+/** Maximum number of pauses of one packet. The nth pause lasts n times `ackTimeout`. */
+const MAX_PAUSES = 30;
+
+/** Fraction of the capacity that the clients' messages to one destination may use, so that it blocks no other. */
+const DESTINATION_FRACTION = 0.25;
+
+/** Number of later packets after whose delivery a packet is presumed lost rather than queued at a relay. */
+const MAX_OVERTAKEN = DESTINATION_FRACTION * LIMITS.heldPackets;
+
+/** Upper bound on the bytes that a route header, a private message ID and a sequence number add to a packet. */
+const MAX_OVERHEAD_BYTES = 32;
+
+interface HeldPacket {
+  readonly packet: UnicastPacket;
+  readonly bytes: number;
+  readonly initiator: Initiator;
+  /** The neighbor that delivered the packet, or undefined if this node created it. */
+  readonly from: Peer | undefined;
+  state: 'new' | 'saving' | 'sent' | 'paused' | 'discovering' | 'released';
+  /** Time at which the state `sent` or `paused` ends, in milliseconds. Infinity in the other states. */
+  deadline: number;
+  attempts: number;
+  pauses: number;
+  /** The acknowledgment ID of each copy that was sent, oldest first. A late `delivered` for any copy counts. */
+  readonly ackIds: number[];
+  /** The reason for the last repair. */
+  failure: RouteFailure;
+
+  // The remaining fields describe the last copy that was sent.
+  nextHop: Peer | undefined;
+  path: number;
+  /** The copy's entry in the queue of the sender for `nextHop`. */
+  queued: QueuedPacket | undefined;
+  sentAt: number;
+  /** Whether the copy may have waited in a queue, so that its acknowledgment yields no round-trip time. */
+  mayHaveWaited: boolean;
+  /** Number of later packets to the destination that have been delivered. */
+  overtaken: number;
+}
+
+/** Keeps the held packets of one node, and sends each of them until it is acknowledged or given up. */
+export class Holder {
+  undeliveredCount = 0;
+  /** The held packets. Those that have been sent are in the order of their last copies. */
+  private readonly held = new Set<HeldPacket>();
+  private heldBytes = 0;
+  private readonly heldByAckId = new Map<number, HeldPacket>();
+  /** Time of the last data packet that asked for an acknowledgment, by destination, in milliseconds. */
+  private readonly dataAckRequestedAt = new Map<string, number>();
+
+  constructor(
+    private readonly node: RepairContext,
+    /** The timer that calls `onTimer`. The discoveries use it too. */
+    private readonly timer: Timer,
+    private readonly discoveries: RouteDiscoveries,
+  ) {}
+
+  /** Sends a client's private message as soon as `log` has persisted it. Check `hasRoomFor` first. */
+  sendWhenSaved(message: PrivateMessage, log: DurableLog | undefined): void {
+    if (log === undefined) return void this.send(message, undefined);
+    // Hold the message in the meantime, so that `hasRoomFor` and a graceful stop count it.
+    const held = this.hold(message, 'client');
+    if (held !== undefined) this.enter(held, 'saving');
+    log.whenPersisted(() => {
+      if (held !== undefined) this.release(held);
+      this.send(message, undefined);
+    });
+  }
+
+  /**
+   * Sends a packet, and holds it if its route can be repaired. Returns the reason if the packet was dropped.
+   *
+   * @param from The neighbor that delivered the packet, or undefined if this node created it.
+   */
+  send(packet: UnicastPacket, from: Peer | undefined): DropReason | undefined {
+    const { destination } = packet;
+    const initiator = from !== undefined ? 'neighbor' : packet.kind === 'private' ? 'client' : 'node';
+    const nextHop = this.node.routes.nextHop(destination);
+    const isUsable = nextHop !== undefined && !this.node.mayBeGone(nextHop);
+    const shouldHold = isUsable ? this.needsAck(packet, initiator, nextHop) : this.discoveries.isAvailableTo(initiator);
+    if (shouldHold && isUsable && isData(packet))
+      setBounded(this.dataAckRequestedAt, destination, this.node.parts.context.now, LIMITS.returnRoutes);
+    const held = shouldHold ? this.hold(packet, initiator, from) : undefined;
+    if (held !== undefined) {
+      // During a discovery, even a packet with a route waits, so that it does not overtake the waiting packets.
+      if (isUsable && !this.discoveries.has(destination)) return this.attempt(held);
+      this.enter(held, 'discovering');
+      const discovery = this.discoveries.discover(destination, 'no-route', initiator);
+      if (discovery !== undefined) return undefined;
+      this.release(held);
+    }
+    return this.sendUnheld(packet, initiator, nextHop, this.node.routes.pathTo(destination));
+  }
+
+  /** Returns whether a packet that has a usable next hop should be held until it is acknowledged. */
+  private needsAck(packet: UnicastPacket, initiator: Initiator, nextHop: Peer): boolean {
+    const { context, peers, settings } = this.node.parts;
+    const { destination } = packet;
+    if (!this.node.supportsRepair(nextHop)) return false;
+    // A request from a spoofed address must not make this node retransmit the reply to that address.
+    if (peers.isUnvalidated(nextHop)) return initiator === 'client';
+    if (!isData(packet)) return true;
+    // A download repeats its own requests, so a data packet is held just to test the route. One at a time is enough.
+    const requestedAt = this.dataAckRequestedAt.get(destination) ?? Number.NEGATIVE_INFINITY;
+    if (context.now - requestedAt < settings.ackTimeout || this.discoveries.has(destination)) return false;
+    for (const held of this.held) if (isData(held.packet) && held.packet.destination === destination) return false;
+    return true;
+  }
+
+  /** Sends a packet once and without an acknowledgment ID. Reports a client's message that cannot even be queued. */
+  private sendUnheld(packet: UnicastPacket, initiator: Initiator, to?: Peer, path = 0): DropReason | undefined {
+    const reason = dropReasonOf(this.node.router.send(packet, to, 0, path));
+    if (reason !== undefined && initiator === 'client') this.reportUndelivered(packet.destination);
+    return reason;
+  }
+
+  /** Makes the next attempt along the current route, which must exist. */
+  private attempt(held: HeldPacket): DropReason | undefined {
+    const nextHop = this.node.routes.nextHop(held.packet.destination) as Peer;
+    if (!this.node.supportsRepair(nextHop)) {
+      // This next hop would never acknowledge the packet.
+      this.release(held);
+      return this.sendUnheld(held.packet, held.initiator, nextHop);
+    }
+    const isSameHop = nextHop === held.nextHop;
+    // An unacknowledged file block may only be slow, and a second copy would slow the same route down further. If the
+    // block was lost, its download repeats the request.
+    if (isSameHop && held.packet.kind === 'dataReply' && held.failure === 'no-ack') {
+      this.release(held);
+      return undefined;
+    }
+    held.attempts++;
+    this.enter(held, 'sent', attemptTimeout(held, this.node.ackTimeoutFor(held.packet.destination)));
+    // If the sender for this next hop is still trying to deliver the last copy, that copy serves as the new attempt.
+    return isSameHop && held.queued?.isPending ? undefined : this.sendCopy(held, nextHop);
+  }
+
+  private sendCopy(held: HeldPacket, nextHop: Peer): DropReason | undefined {
+    const { context, peers } = this.node.parts;
+    const ackId = this.node.newId();
+    held.ackIds.push(ackId);
+    this.heldByAckId.set(ackId, held);
+    // Move the packet to the end, because `restartTimeouts` relies on the order in which the copies were sent.
+    if (this.held.delete(held)) this.held.add(held);
+    held.nextHop = nextHop;
+    held.path = this.node.routes.pathTo(held.packet.destination);
+    held.sentAt = context.now;
+    held.mayHaveWaited = false;
+    held.overtaken = 0;
+    const result = this.node.router.send(held.packet, nextHop, ackId, held.path);
+    held.queued = typeof result === 'string' ? undefined : result;
+    // For a validated next hop, `busy` means a full queue, which will drain. Otherwise, the amplification limit may
+    // have stopped the copy, and the attempt times out like any other.
+    if (result !== 'busy' || !peers.isValidated(nextHop)) return dropReasonOf(result);
+    this.pause(held);
+    return undefined;
+  }
+
+  awaitsAck(ackId: number): boolean {
+    return this.heldByAckId.has(ackId);
+  }
+
+  /** Applies a RouteAck. Check `awaitsAck` first. */
+  onAck(ackId: number, outcome: number): void {
+    const held = this.heldByAckId.get(ackId) as HeldPacket;
+    if (outcome === RouteOutcome.delivered) this.onDelivered(held, ackId);
+    else if (outcome === RouteOutcome.queued) this.restartTimeouts(held, 'queued');
+    // A negative outcome for an earlier copy says nothing about the route of the last copy, which may still arrive.
+    else if (ackId === held.ackIds.at(-1)) this.onNegativeAck(held, outcome);
+  }
+
+  private onDelivered(held: HeldPacket, ackId: number): void {
+    const { context, settings } = this.node.parts;
+    // `sentAt` belongs to the last copy. An earlier copy is assumed to have left one timeout before it.
+    const headStart = ackId === held.ackIds.at(-1) ? 0 : settings.ackTimeout;
+    if (!held.mayHaveWaited) this.node.recordRoundTrip(held.packet.destination, context.now - held.sentAt + headStart);
+    this.restartTimeouts(held, 'delivered');
+    this.release(held);
+  }
+
+  /**
+   * Restarts the timeouts of the packets that may be queued behind `reported`. Suppose that this node has sent m1, m2
+   * and m3 to one destination, and that the RouteAck is for m2:
+   *
+   * - m3 was sent later, so it is probably in the same queue. Both outcomes restart its timeout.
+   * - m1 may be behind m2 too, if a hop lost m1 and had to retransmit it. `queued` therefore restarts its timeout.
+   * - But m1 may also be gone, for example because a relay restarted. A steady flow of later packets would then delay
+   *   its repair forever, so `queued` stops counting for m1 after `MAX_OVERTAKEN` of them have been delivered.
+   */
+  private restartTimeouts(reported: HeldPacket, outcome: 'queued' | 'delivered'): void {
+    const { destination } = reported.packet;
+    const { now } = this.node.parts.context;
+    const timeout = this.node.ackTimeoutFor(destination);
+    let isEarlier = true;
+    for (const held of this.held) {
+      if (held === reported) isEarlier = false;
+      if (held.state !== 'sent' || held.packet.destination !== destination) continue;
+      if (isEarlier && outcome === 'delivered') held.overtaken++;
+      else if (!isEarlier || held.overtaken < MAX_OVERTAKEN) postpone(held, now + attemptTimeout(held, timeout));
+    }
+  }
+
+  private onNegativeAck(held: HeldPacket, outcome: number): void {
+    // The copy has reached the next hop, even if its sender still awaits the report. `attempt` must send a new copy.
+    held.queued = undefined;
+    if (held.state !== 'sent') return;
+    if (outcome === RouteOutcome.busy) return this.pause(held);
+    const failure = failureOf(outcome);
+    // Another node chose the hop limit of a forwarded packet. By choosing a low limit, that node could otherwise make
+    // this node flood the network and replace a working route.
+    if (failure === 'hop-limit' && held.initiator === 'neighbor') this.release(held);
+    else this.repair(held, failure);
+  }
+
+  /** Pauses after an attempt for which a node had no room. The route works, so the attempt does not count. */
+  private pause(held: HeldPacket): void {
+    held.attempts--;
+    // A data packet needs no retry, because its download repeats the request.
+    if (isData(held.packet)) this.release(held);
+    else if (++held.pauses > MAX_PAUSES) this.giveUp(held);
+    else this.enter(held, 'paused', held.pauses * this.node.parts.settings.ackTimeout);
+  }
+
+  onTimer(now: number): void {
+    for (const held of [...this.held]) {
+      if (held.deadline > now) continue;
+      if (held.state === 'sent') this.onTimeout(held, now);
+      // The packet's pause has ended.
+      else if (this.node.hasRoute(held.packet.destination)) this.attempt(held);
+      else this.repair(held, 'no-route');
+    }
+  }
+
+  armTimer(): void {
+    for (const { deadline } of this.held) this.node.parts.context.timers.armBy(this.timer, deadline);
+  }
+
+  /**
+   * Repairs the route, unless the first hop has shown progress. The end of a burst can wait in this node's own queue
+   * for many timeouts, so the timeout counts from the last report that the next hop sent while the copy was pending.
+   */
+  private onTimeout(held: HeldPacket, now: number): void {
+    const reportedAt = held.queued?.activeAt ?? Number.NEGATIVE_INFINITY;
+    const deadline = reportedAt + attemptTimeout(held, this.node.ackTimeoutFor(held.packet.destination));
+    if (deadline <= now) this.repair(held, 'no-ack');
+    else if (held.queued?.isPending) postpone(held, deadline);
+    else held.deadline = deadline;
+  }
+
+  /** Looks for another route after a failed attempt, or gives up if no attempt is left. */
+  private repair(held: HeldPacket, failure: RouteFailure): void {
+    const { destination } = held.packet;
+    held.failure = failure;
+    if (held.attempts >= MAX_ATTEMPTS) return this.giveUp(held);
+    // The packets of a burst fail one after the other. If an earlier failure has already led to a new path, use that
+    // path instead of flooding the network once per packet.
+    const path = this.node.routes.pathTo(destination);
+    if (path !== 0 && path !== held.path) return void this.attempt(held);
+    this.enter(held, 'discovering');
+    const discovery = this.discoveries.discover(destination, failure, held.initiator);
+    if (discovery === undefined) this.retryOrGiveUp(held, 'not-found');
+  }
+
+  onDiscoveryEnd(destination: string, result: DiscoveryResult): void {
+    for (const held of [...this.held])
+      if (held.packet.destination === destination && held.state === 'discovering') this.retryOrGiveUp(held, result);
+  }
+
+  private retryOrGiveUp(held: HeldPacket, result: DiscoveryResult): void {
+    const { destination } = held.packet;
+    // The old route is worth another attempt even after a failed discovery. If the route still loops, the attempt
+    // causes another discovery, which can succeed if the replies to this discovery were merely lost. A route that is
+    // too long stays so, except in the member graph, whose routes change as soon as the members' views agree.
+    const isMember = this.node.routes.memberStateOf(destination) !== undefined;
+    const isStillTooLong = result === 'not-found' && held.failure === 'hop-limit' && !isMember;
+    if (isStillTooLong || !this.node.hasRoute(destination)) this.giveUp(held);
+    else this.attempt(held);
+  }
+
+  private giveUp(held: HeldPacket): void {
+    const { outbox } = this.node.parts.context;
+    const from = held.from ?? held.nextHop;
+    this.release(held);
+    if (from !== undefined) outbox.emit({ kind: 'dropped', reason: 'no-route', from, bytes: 0 });
+    if (held.packet.kind === 'private') this.reportUndelivered(held.packet.destination);
+  }
+
+  private reportUndelivered(destination: string): void {
+    this.undeliveredCount++;
+    this.node.emit(destination, 'undelivered');
+  }
+
+  /** Stores a packet in the state `new`. Returns undefined if the packet is too large or too many are held. */
+  private hold(packet: UnicastPacket, initiator: Initiator, from?: Peer): HeldPacket | undefined {
+    const bytes = this.node.parts.context.outbox.sizeOf(packet);
+    // With its route header, this packet might not fit in a datagram. It would never be acknowledged, so the node that
+    // sent it could make this node replace a working route.
+    if (bytes + MAX_OVERHEAD_BYTES > LIMITS.datagramBytes) return undefined;
+    // Other nodes can cause every packet except the clients' messages, so half of the capacity is reserved for those
+    // messages. `hasRoomFor` limits them.
+    const isHalfFull = this.held.size >= LIMITS.heldPackets / 2 || this.heldBytes + bytes > LIMITS.heldPacketBytes / 2;
+    if (isHalfFull && initiator !== 'client') return undefined;
+    const held: HeldPacket = {
+      packet: this.toRetainable(packet),
+      bytes,
+      initiator,
+      from,
+      state: 'new',
+      deadline: Number.POSITIVE_INFINITY,
+      attempts: 0,
+      pauses: 0,
+      ackIds: [],
+      failure: 'no-route',
+      nextHop: undefined,
+      path: 0,
+      queued: undefined,
+      sentAt: 0,
+      mayHaveWaited: false,
+      overtaken: 0,
+    };
+    this.held.add(held);
+    this.heldBytes += bytes;
+    return held;
+  }
+
+  /**
+   * Returns a version of the packet that is safe to keep and to send more than once. A course node's private message
+   * gets an ID, without which each copy would be delivered. File blocks are copied, because their buffer may be reused.
+   */
+  private toRetainable(packet: UnicastPacket): UnicastPacket {
+    if (packet.kind === 'private' && packet.id === 0) return { ...packet, id: this.node.newId() };
+    return packet.kind === 'dataReply' ? detachBlocks(packet) : packet;
+  }
+
+  private enter(held: HeldPacket, state: HeldPacket['state'], durationMs = Number.POSITIVE_INFINITY): void {
+    const { now, timers } = this.node.parts.context;
+    held.state = state;
+    held.deadline = now + durationMs;
+    timers.armBy(this.timer, held.deadline);
+  }
+
+  private release(held: HeldPacket): void {
+    this.enter(held, 'released');
+    this.held.delete(held);
+    this.heldBytes -= held.bytes;
+    for (const ackId of held.ackIds) this.heldByAckId.delete(ackId);
+    if (this.held.size === 0 && this.discoveries.count === 0) this.node.parts.context.timers.disarm(this.timer);
+  }
+
+  /** Returns whether another private message of a client can be held, whatever its size. */
+  hasRoomFor(destination: string): boolean {
+    const fits = (count: number, bytes: number, fraction: number): boolean =>
+      count < fraction * LIMITS.heldPackets && bytes + LIMITS.datagramBytes <= fraction * LIMITS.heldPacketBytes;
+    const own = [...this.held].filter((held) => held.packet.destination === destination && held.initiator === 'client');
+    const ownBytes = own.reduce((sum, { bytes }) => sum + bytes, 0);
+    return fits(this.held.size, this.heldBytes, 1) && fits(own.length, ownBytes, DESTINATION_FRACTION);
+  }
+
+  get messageCount(): number {
+    return [...this.held].filter(({ packet }) => packet.kind === 'private').length;
+  }
+
+  get destinations(): ReadonlySet<string> {
+    return new Set(Array.from(this.held, ({ packet }) => packet.destination));
+  }
+
+  get unconfirmedDestinations(): ReadonlySet<string> {
+    const destinations = new Set<string>();
+    for (const { packet, attempts } of this.held)
+      if (packet.kind === 'private' && attempts < MAX_ATTEMPTS) destinations.add(packet.destination);
+    return destinations;
+  }
+
+  checkInvariants(): void {
+    const timerAt = this.node.parts.context.timers.deadlineOf(this.timer);
+    let bytes = 0;
+    for (const held of this.held) {
+      const { packet, state, attempts } = held;
+      const { destination } = packet;
+      const deadline = state === 'discovering' ? this.discoveries.deadlineOf(destination) : held.deadline;
+      const values = { destination, state, attempts, deadline, timerAt };
+      const hasDeadline = deadline !== undefined && Number.isFinite(deadline) && timerAt <= deadline;
+      invariant(hasDeadline || state === 'saving', 'a held packet has a deadline or waits for the disk', values);
+      invariant(attempts <= MAX_ATTEMPTS, 'a held packet has a limited number of attempts', values);
+      bytes += held.bytes;
+    }
+    const { heldBytes } = this;
+    invariant(heldBytes === bytes, 'route repair counts exactly the held packets', { heldBytes, bytes });
+  }
+}
+
+/**
+ * Returns the timeout of a packet's current attempt. The early attempts look for another route quickly. The last
+ * attempt of a private message waits for the slowest supported route, because its route may only be slow.
+ */
+function attemptTimeout({ packet, attempts }: HeldPacket, timeout: number): number {
+  return packet.kind === 'private' && attempts >= MAX_ATTEMPTS ? Math.max(timeout, MAX_RESPONSE_DELAY_MS) : timeout;
+}
+
+/** Extends the timeout of a packet that may be waiting in a queue. */
+function postpone(held: HeldPacket, deadline: number): void {
+  held.deadline = Math.max(held.deadline, deadline);
+  held.mayHaveWaited = true;
+}
