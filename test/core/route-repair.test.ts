@@ -88,6 +88,20 @@ describe('relaying packets', () => {
     expect(node.receive(b, delivered).takeSent()).toEqual([{ packet: delivered, to: a }]);
   });
 
+  test('a relay ignores an acknowledgment from a neighbor to which it has not forwarded the packet', () => {
+    const node = relay().receive(a, tracked('Bob', 1)).clear();
+    expect(node.receive(c, routeAck(1, RouteOutcome.noRoute)).takeSent()).toEqual([]);
+  });
+
+  test('a relay does not queue a retransmitted private message behind its first copy', () => {
+    const node = relay().receive(a, tracked('Bob', 1), tracked('Bob', 2));
+    expect(node.takePackets('private')).toHaveLength(1);
+  });
+
+  test('a relay does not report a packet as queued if the next hop is silent', () => {
+    expect(relay().receive(a, tracked('Bob', 1)).wait(2_000).takePackets('routeAck')).toEqual([]);
+  });
+
   test('a course node receives a retransmitted private message once, without extension fields', () => {
     const sent = courseRelay().receive(a, tracked('Cid', 1), tracked('Cid', 2)).takeSent();
     expect(sent.filter(({ to }) => to === c).map(({ packet }) => packet)).toStrictEqual([
@@ -158,6 +172,88 @@ describe('holding packets', () => {
       'not-found',
       'undelivered',
     ]);
+  });
+
+  /** Sends a private message to Bob, and returns its acknowledgment ID. */
+  function sendToBob(node: NodeHarness): number {
+    node.clear().run(({ services }) => services.sendPrivate('hi', 'Bob'));
+    return takeAckId(node);
+  }
+
+  const takeAckId = (node: NodeHarness) => node.takePackets('private')[0]?.packet.route?.ackId as number;
+  const takeFloodId = (node: NodeHarness) => node.takePackets('routeRequest')[0]?.packet.id as number;
+  const takeSteps = (node: NodeHarness) => node.takeEvents('route-repair').map(({ step }) => step);
+
+  test('after a negative acknowledgment, a holder discovers a path and sends its packet along that path', () => {
+    const node = relay();
+    const path = takeFloodId(node.receive(b, routeAck(sendToBob(node), RouteOutcome.noRoute)));
+    const sent = node.receive(c, routeReply(path)).takePackets('private');
+    expect(sent).toMatchObject([{ packet: { route: { path } }, to: c }]);
+    node.receive(c, routeAck(sent[0]?.packet.route?.ackId as number, RouteOutcome.delivered));
+    expect(node.node.services.router.heldMessageCount).toBe(0);
+  });
+
+  test('a new message waits for a discovery in progress, behind the message that caused it', () => {
+    const node = relay();
+    const path = takeFloodId(node.receive(b, routeAck(sendToBob(node), RouteOutcome.noRoute)));
+    node.run(({ services }) => services.sendPrivate('later', 'Bob'));
+    const sent = node.receive(c, routeReply(path)).takePackets('private');
+    expect(sent.map(({ packet }) => packet.text)).toEqual(['hi', 'later']);
+  });
+
+  test('the failures of two messages on the same route cause one discovery', () => {
+    const node = relay();
+    const [first, second] = [sendToBob(node), sendToBob(node)];
+    node.receive(c, routeReply(takeFloodId(node.receive(b, routeAck(first, RouteOutcome.noRoute))))).clear();
+    expect(node.receive(b, routeAck(second, RouteOutcome.noRoute)).takePackets('private')).toMatchObject([{ to: c }]);
+  });
+
+  test('a holder ignores a negative acknowledgment for an earlier copy', () => {
+    const node = relay();
+    const ack = routeAck(sendToBob(node), RouteOutcome.noRoute);
+    node.receive(c, routeReply(takeFloodId(node.receive(b, ack)))).clear();
+    expect(takeSteps(node.receive(b, ack))).toEqual([]);
+  });
+
+  test('a holder gives up on a route that is too long if it discovers no other route', () => {
+    const node = relay();
+    node.receive(b, routeAck(sendToBob(node), RouteOutcome.hopLimit));
+    expect(takeSteps(node.wait(2_500))).toEqual(['hop-limit', 'not-found', 'undelivered']);
+  });
+
+  test.each([0, 1])('a forwarded packet that arrives with the hop limit %i starts no discovery', (hopLimit) => {
+    const node = courseRelay().receive(c, privateMessage('Cid', 0, 'hi', 'Bob', hopLimit));
+    if (hopLimit > 0) node.receive(b, routeAck(takeAckId(node), RouteOutcome.hopLimit));
+    expect(takeSteps(node.wait(10_000))).toEqual([]);
+  });
+
+  test("a queue report for a later message restarts an earlier message's timeout", () => {
+    const node = relay();
+    sendToBob(node);
+    const report = routeAck(sendToBob(node), RouteOutcome.queued);
+    expect(takeSteps(node.wait(900).receive(b, report).wait(900))).toEqual([]);
+  });
+
+  test('queue reports stop delaying the repair of a message that many later messages have overtaken', () => {
+    const node = relay();
+    sendToBob(node);
+    // The next hop sends no reports, so most messages stay in the queue, and their IDs appear in no sent packet.
+    const lastAckId = () => [...node.node.services.router['holder']['heldByAckId'].keys()].at(-1) as number;
+    for (let count = 0; count < LIMITS.heldPackets / 4; count++) {
+      sendToBob(node);
+      node.receive(b, routeAck(lastAckId(), RouteOutcome.delivered));
+    }
+    sendToBob(node);
+    node.wait(900).receive(b, routeAck(lastAckId(), RouteOutcome.queued));
+    expect(takeSteps(node.wait(900))).toEqual(['no-ack']);
+  });
+
+  test('the slower of two route replies does not replace the path of the faster reply', () => {
+    const node = relay();
+    node.run(({ services }) => services.router.findRoute('Eve', () => {}));
+    const [first, second] = [takeFloodId(node), takeFloodId(node.wait(249).clear().wait(1))];
+    node.receive(c, routeReply(second)).receive(a, routeReply(first));
+    expect(node.node.routes.nextHop('Eve')).toBe(c);
   });
 
   /** Discovers a path through `c`, and lets the next discovery fail. Returns the ID of an unanswered request. */
