@@ -151,9 +151,10 @@ export class UnicastServices {
 
   /** Handles or forwards a packet. Returns the reason if the packet was dropped. */
   receive(packet: UnicastPacket | SearchRequest, from: Peer): DropReason | void {
-    this.node.routes.learnReturnRoute(packet.origin, from); // Learn the route back to the sender first, for the reply.
+    // Learn the route back to the origin first. The reply to an origin that has published no rumor has no other route.
+    this.node.routes.learnReturnRoute(packet.origin, from);
     if ((packet.kind === 'searchRequest' || packet.kind === 'dataRequest') && this.isReflected(packet, from)) {
-      this.checkAddress(packet.origin, from);
+      this.promptValidation(packet.origin, from);
       return 'no-route';
     }
     if (packet.kind === 'searchRequest') return this.searchRequestHandler.receive(packet, from);
@@ -170,8 +171,9 @@ export class UnicastServices {
   }
 
   /**
-   * Returns whether the replies to an unvalidated peer's request would be routed to a different peer, which would allow
-   * a reflection attack (P9).
+   * Returns whether the replies to an unvalidated peer's request would be routed to a different peer. Such a request
+   * is dropped (P9), because an attacker could put a victim's name in small requests, and this node would send the
+   * victim the large replies.
    */
   private isReflected({ origin }: DataRequest | SearchRequest, from: Peer): boolean {
     const { peers } = this.parts;
@@ -182,7 +184,7 @@ export class UnicastServices {
    * Sends an origin's newest rumor to an unvalidated peer, so that the peer can validate its address by acknowledging
    * the rumor.
    */
-  private checkAddress(origin: string, peer: Peer): void {
+  private promptValidation(origin: string, peer: Peer): void {
     const known = this.parts.rumors.findLatest(origin);
     const newest = known?.get(known.nextId - 1);
     if (newest !== undefined) this.parts.context.outbox.send(newest, peer);

@@ -50,7 +50,8 @@ export class Router {
     const hopLimit = Math.min(packet.hopLimit, this.maxHops) - 1;
     const hasHeader = (ackId !== 0 || path !== 0) && this.peers.hasCapability(nextHop, Capability.routes);
     const copy = { ...withoutHopFields(packet), hopLimit, ...(hasHeader && { route: { ackId, path } }) };
-    // A Peerster node that has not announced its capabilities yet would otherwise log a best-effort message.
+    // The course format has no best-effort flag. If a Peerster node that has not announced its capabilities yet got a
+    // best-effort message in that format, the node would log it as an ordinary private message.
     const mayBePeerster = isBestEffort(packet) && !this.peers.areCapabilitiesKnown(nextHop);
     const parts =
       mayBePeerster || this.peers.hasCapability(nextHop, Capability.bundles) ? [copy] : toCoursePackets(copy);

@@ -142,7 +142,10 @@ export class RoutingTable {
     setBounded(this.discovered, destination, { nextHop, path, foundAt: this.parts.context.now }, LIMITS.routePaths);
   }
 
-  /** Gives up a failed path if the member graph or another route can replace it. Without a route, every send would wait. */
+  /**
+   * Gives up a failed path if the member graph or another route can replace it. Otherwise, the path remains, because
+   * without a route each message to a crashed node would block its client for a whole discovery.
+   */
   fallBack(destination: string): void {
     const isMember = this.memberStateOf(destination) !== undefined;
     if (isMember || this.learnedNextHop(destination) !== undefined) this.discovered?.delete(destination);
@@ -159,7 +162,8 @@ export class RoutingTable {
     if (route === undefined || !this.parts.peers.has(route.nextHop)) return 0;
     const member = this.node.membership?.find(destination);
     if (member === undefined) return route.path;
-    // The member graph reflects any change within the detection time.
+    // A path to a member only bridges the time until the member graph reflects a failure, which is the detection time.
+    // After that, or after the member has changed its state, the path could hide a better route in the graph.
     const isRecent =
       this.parts.context.now - route.foundAt <= this.parts.settings.linkTimeout + this.parts.settings.failureDelay;
     return isRecent && route.foundAt >= member.changedAt ? route.path : 0;
