@@ -135,7 +135,7 @@ export class Holder {
       if (discovery !== undefined) return undefined;
       this.release(held);
     }
-    return this.sendUnheld(packet, initiator, nextHop, this.node.routes.pathTo(destination));
+    return this.sendOnce(packet, initiator, nextHop, this.node.routes.pathTo(destination));
   }
 
   /** Returns whether a packet that has a usable next hop should be held until it is acknowledged. */
@@ -154,7 +154,7 @@ export class Holder {
   }
 
   /** Sends a packet once and without an acknowledgment ID. Reports a client's message that cannot even be queued. */
-  private sendUnheld(packet: UnicastPacket, initiator: Initiator, to?: Peer, path = 0): DropReason | undefined {
+  private sendOnce(packet: UnicastPacket, initiator: Initiator, to?: Peer, path = 0): DropReason | undefined {
     const reason = dropReasonOf(this.node.router.send(packet, to, 0, path));
     if (reason !== undefined && initiator === 'client') this.reportUndelivered(packet.destination);
     return reason;
@@ -166,7 +166,7 @@ export class Holder {
     if (!this.node.supportsRepair(nextHop)) {
       // This next hop would never acknowledge the packet.
       this.release(held);
-      return this.sendUnheld(held.packet, held.initiator, nextHop);
+      return this.sendOnce(held.packet, held.initiator, nextHop);
     }
     const isSameHop = nextHop === held.nextHop;
     // An unacknowledged file block may only be slow, and a second copy would slow the same route down further. If the
