@@ -248,6 +248,12 @@ describe('holding packets', () => {
     expect(takeSteps(node.wait(900))).toEqual(['no-ack']);
   });
 
+  test('an unacknowledged file block is not sent to the same next hop again', () => {
+    const node = courseRelay().receive(c, dataReply('Cid', 'Bob', 5, HASH, new Uint8Array(1)));
+    node.receive(b, routeReply(takeFloodId(node.wait(1_000))));
+    expect(node.node.services.router['holder'].destinations.size).toBe(0);
+  });
+
   test('the slower of two route replies does not replace the path of the faster reply', () => {
     const node = relay();
     node.run(({ services }) => services.router.findRoute('Eve', () => {}));
@@ -329,6 +335,19 @@ describe('route repair limits', () => {
     for (let at = 0; at < LIMITS.discoveredPeers; at++) node.receive(peer(10_000 + at), routeAck(1, 0));
     for (let id = 1; id <= 20; id++) node.receive(a, routeRequest(id, 'Eve', 5));
     expect(node.takePackets('routeRequest').filter(({ to }) => to === b)).toHaveLength(20);
+  });
+
+  test("a packet with the node's own name as its origin is not forwarded to an unvalidated peer", () => {
+    const node = relay()
+      .receive(outsider, privateMessage('Eve', 0, 'hi', 'Me', 5))
+      .clear();
+    expect(dropsOf(node.receive(a, dataRequest('Me', 'Eve', 5, HASH)))).toEqual(['duplicate']);
+  });
+
+  test('a reply to an unvalidated peer is not held', () => {
+    const node = relay().receive(outsider, routeAck(1, 0), privateMessage('Eve', 0, 'hi', 'Me', 5));
+    node.run(({ services }) => services.router.send(dataReply('Me', 'Eve', 5, HASH, new Uint8Array(1))));
+    expect(node.wait(2_000).takeEvents('route-repair')).toEqual([]);
   });
 
   test('a packet from an unvalidated peer is neither held nor starts a discovery', () => {
