@@ -137,7 +137,7 @@ export class UnicastServices {
     if (this.fileHost === undefined)
       throw new PeersterError('UNSUPPORTED', 'file sharing is not available: this node has no file storage');
     const finder = {
-      holders: (metahash: string) => this.matchIndex.holders(metahash),
+      providers: (metahash: string) => this.matchIndex.providers(metahash),
       searchByMetahash: (metahash: string) => void (this.node.simple || this.ownSearches.searchByMetahash(metahash)),
     };
     this.fileSharing = new FileSharing(context, settings, this.fileHost(context.name), this.router, finder);

@@ -164,7 +164,7 @@ describe('search replies', () => {
     const trees = [searchResult('f1', bytesOf(X), parts, 512)];
     for (let index = 0; index < 12; index++) node.receive(a, { ...searchReply(`Node ${index}`, 'Me', 5, []), trees });
     expect(one.matches.reduce((sum, { chunks }) => sum + chunks.length, 0)).toBe(LIMITS.searchResultChunks);
-    expect(node.node.services.matchIndex.holders(X)).toHaveLength(12);
+    expect(node.node.services.matchIndex.providers(X)).toHaveLength(12);
   });
 
   test('a late search reply is still reported and indexed, and can complete a search that has timed out', () => {
@@ -173,7 +173,7 @@ describe('search replies', () => {
     expect(one.endReason).toBe('exhausted');
     node.receive(a, reply('Bob', 'f1', X, [1], 1));
     expect(lines(node)).toEqual(['f1 at Ann: 1', 'f1 at Bob: 1', 'finished']);
-    expect(node.node.services.matchIndex.holders(X)).toMatchObject([{ node: 'Ann' }, { node: 'Bob', chunks: [1] }]);
+    expect(node.node.services.matchIndex.providers(X)).toMatchObject([{ node: 'Ann' }, { node: 'Bob', chunks: [1] }]);
   });
 
   test('a search reply is added to every matching search but reported only once', () => {
@@ -203,7 +203,7 @@ describe('search replies', () => {
   test('a search reply is dropped as unsolicited if the node has not started any search', () => {
     const node = new NodeHarness({ peers: [a] }).receive(a, reply('Ann', 'f1', X, [1], 1));
     expect(dropsOf(node)).toEqual(['unsolicited']);
-    expect(node.node.services.matchIndex.holders(X)).toEqual([]);
+    expect(node.node.services.matchIndex.providers(X)).toEqual([]);
   });
 
   test.each([
@@ -233,9 +233,9 @@ describe('search replies', () => {
       const files = Math.floor(LIMITS.searchResultChunks / (chunkCount + 64)) + 1;
       const metahash = (file: number) => file.toString(16).padStart(64, '0');
       for (let file = 0; file < files; file++) node.receive(a, reply('Ann', 'f', metahash(file), chunks, chunkCount));
-      expect(node.node.services.matchIndex.holders(metahash(0))).toEqual([]);
-      expect(node.node.services.matchIndex.holders(metahash(1))).toHaveLength(1);
-      expect(node.node.services.matchIndex.holders(metahash(files - 1))).toHaveLength(1);
+      expect(node.node.services.matchIndex.providers(metahash(0))).toEqual([]);
+      expect(node.node.services.matchIndex.providers(metahash(1))).toHaveLength(1);
+      expect(node.node.services.matchIndex.providers(metahash(files - 1))).toHaveLength(1);
     },
   );
 });

@@ -130,12 +130,14 @@ class DownloadScenario {
     const { now } = this.simulator;
     const { at, file, namedSources, usesSearches } = started;
     const reachable = this.reachableFrom(at);
-    const holder = [at, ...namedSources, ...(usesSearches ? this.foundBy(at, file.metahash) : [])].find(
+    const provider = [at, ...namedSources, ...(usesSearches ? this.foundBy(at, file.metahash) : [])].find(
       (node) => reachable.has(node) && this.hasFile(node, file),
     );
-    started.possibleSince = holder === undefined ? undefined : (started.possibleSince ?? now);
-    if (holder !== undefined && now - (started.possibleSince ?? now) > PROMPT_MS)
-      this.failures.add(`the download of ${file.name} at ${nameOf(at)} stalls although ${nameOf(holder)} has the file`);
+    started.possibleSince = provider === undefined ? undefined : (started.possibleSince ?? now);
+    if (provider !== undefined && now - (started.possibleSince ?? now) > PROMPT_MS)
+      this.failures.add(
+        `the download of ${file.name} at ${nameOf(at)} stalls although ${nameOf(provider)} has the file`,
+      );
   }
 
   private reachableFrom(start: number): ReadonlySet<number> {

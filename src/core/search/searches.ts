@@ -315,7 +315,7 @@ export class Search {
 
   get fullMatchCount(): number {
     let count = 0;
-    for (const holders of this.files.values()) count += countFullMatches([...holders.values()]);
+    for (const providers of this.files.values()) count += countFullMatches([...providers.values()]);
     return count;
   }
 
@@ -334,8 +334,8 @@ export class Search {
     this.weight += weightOf(listed);
     this.newest.set(key, match);
     this.matches.push(listed);
-    const holders = this.files.get(match.metahash) ?? new Map<string, Match>();
-    this.files.set(match.metahash, holders.set(match.node, match));
+    const providers = this.files.get(match.metahash) ?? new Map<string, Match>();
+    this.files.set(match.metahash, providers.set(match.node, match));
     return true;
   }
 }
@@ -394,11 +394,11 @@ function hasSameChunks(a: Match, b: Match): boolean {
  * Counts the full matches of one file. Each node that has all chunks counts once. If no node has the whole file but
  * several nodes together do, the file counts once.
  */
-function countFullMatches(holders: readonly Match[]): number {
-  const complete = holders.filter(({ chunks, chunkCount }) => chunks.length === chunkCount).length;
+function countFullMatches(providers: readonly Match[]): number {
+  const complete = providers.filter(({ chunks, chunkCount }) => chunks.length === chunkCount).length;
   if (complete > 0) return complete;
-  const chunkCount = Math.max(...holders.map((match) => match.chunkCount));
-  return new Set(holders.flatMap(({ chunks }) => chunks)).size >= chunkCount ? 1 : 0;
+  const chunkCount = Math.max(...providers.map((match) => match.chunkCount));
+  return new Set(providers.flatMap(({ chunks }) => chunks)).size >= chunkCount ? 1 : 0;
 }
 
 /**
@@ -410,22 +410,22 @@ export class MatchIndex {
   private weight = 0;
 
   /** Returns the newest match from each node that has the file. `metahash` must be 64 lowercase hex digits. */
-  holders(metahash: string): readonly Match[] {
+  providers(metahash: string): readonly Match[] {
     return [...(this.files.get(metahash)?.values() ?? [])];
   }
 
   put(match: Match): void {
-    const holders = this.files.get(match.metahash) ?? new Map<string, Match>();
-    const replaced = holders.get(match.node);
+    const providers = this.files.get(match.metahash) ?? new Map<string, Match>();
+    const replaced = providers.get(match.node);
     this.weight += weightOf(match) - (replaced === undefined ? 0 : weightOf(replaced));
     this.files.delete(match.metahash);
-    this.files.set(match.metahash, holders.set(match.node, match));
+    this.files.set(match.metahash, providers.set(match.node, match));
     while (this.weight > LIMITS.searchResultChunks) this.evictOldest();
   }
 
   private evictOldest(): void {
-    const [metahash, holders] = this.files.entries().next().value as [string, Map<string, Match>];
+    const [metahash, providers] = this.files.entries().next().value as [string, Map<string, Match>];
     this.files.delete(metahash);
-    for (const match of holders.values()) this.weight -= weightOf(match);
+    for (const match of providers.values()) this.weight -= weightOf(match);
   }
 }

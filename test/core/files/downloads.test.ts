@@ -277,7 +277,7 @@ describe('downloads', () => {
 
   test('a download asks a source for chunks that it lacked at the last search, once the other sources are silent', () => {
     const harness = new FilesHarness();
-    harness.holders = [
+    harness.providers = [
       { node: 'Gone', chunks: [1, 2, 3] },
       { node: 'Bob', chunks: [1] },
     ];
@@ -302,7 +302,7 @@ describe('downloads', () => {
         random.chance(0.3) ? -1 : random.below(chunkCount),
       );
       stored[random.below(stored.length)] = chunkCount;
-      harness.holders = stored.map((_, index) => ({
+      harness.providers = stored.map((_, index) => ({
         node: `${index}`,
         chunks: Array.from(
           { length: random.chance(0.5) ? chunkCount : 1 + random.below(chunkCount) },
@@ -334,7 +334,7 @@ describe('downloads', () => {
 
   test('the reply to a copy goes to the stalled download, although an older download needs the same block', () => {
     const { harness, bob, metahash } = startDownload(seededBytes(CHUNK_BYTES), ['Gone']);
-    harness.holders = [
+    harness.providers = [
       { node: 'Silent', chunks: [1, 2, 3] },
       { node: 'Bob', chunks: [] },
     ];
@@ -428,7 +428,7 @@ describe('downloads', () => {
     const harness = new FilesHarness();
     harness.unreachable.add('Typo');
     const { bob, metahash, download } = startDownload(seededBytes(1), ['Typo'], harness);
-    if (from.length === 0) harness.holders = [{ node: 'Bob', chunks: [1] }];
+    if (from.length === 0) harness.providers = [{ node: 'Bob', chunks: [1] }];
     expect(harness.files.download(metahash, 'copy', from)).toBe(download);
     transferAll(harness, bob);
     expect(download.state).toBe('done');
@@ -461,7 +461,7 @@ describe('downloads', () => {
 
   test('a download asks each node first for the chunks that the node reported in a search', () => {
     const harness = new FilesHarness();
-    harness.holders = [
+    harness.providers = [
       { node: 'Odd', chunks: [1, 3] },
       { node: 'Even', chunks: [2, 4] },
     ];

@@ -1,7 +1,7 @@
 // Test harness for the file sharing service, isolated from the rest of the node.
 
 import { FileSharing } from '../../../src/core/files/files.js';
-import type { FileHolder } from '../../../src/core/files/request-scheduler.js';
+import type { FileProvider } from '../../../src/core/files/request-scheduler.js';
 import type { Context, Peer } from '../../../src/core/protocol/context.js';
 import type { DropReason, NodeEvent } from '../../../src/core/protocol/events.js';
 import {
@@ -26,7 +26,7 @@ export class FilesHarness {
   readonly requestSizes: number[] = [];
   /** Names of the nodes to which there is no route. */
   readonly unreachable = new Set<string>();
-  holders: readonly FileHolder[] = [];
+  providers: readonly FileProvider[] = [];
   /** The metahashes that the service has searched for. */
   readonly searchedHashes: string[] = [];
   now = 0;
@@ -63,7 +63,7 @@ export class FilesHarness {
         hasRoute: (name) => !this.unreachable.has(name),
         discoverRoute: () => {},
       },
-      { holders: () => this.holders, searchByMetahash: (metahash) => void this.searchedHashes.push(metahash) },
+      { providers: () => this.providers, searchByMetahash: (metahash) => void this.searchedHashes.push(metahash) },
     );
   }
 

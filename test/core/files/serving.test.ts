@@ -129,7 +129,7 @@ describe('serving file blocks', () => {
     harness.reply(nativeSha256(second), second);
     const [own] = [...harness.files.localFiles];
     expect([own?.name, own?.chunkMap, own?.fullMapLength, own?.isComplete]).toEqual(['copy', [2], 4, false]);
-    third.files.download(metahash, 'film', ['Holder']);
+    third.files.download(metahash, 'film', ['Provider']);
     transferAll(third, harness);
     expect(third.files.find(metahash)?.chunkMap).toEqual([2]);
   });

@@ -134,14 +134,14 @@ export class Workloads {
   /** Shares a file at another node and searches for it without a budget. The course mode promises no result. */
   search(node: number): void {
     const { network } = this;
-    const holder = this.drawOther(node);
-    if (holder === undefined) return;
+    const provider = this.drawOther(node);
+    if (provider === undefined) return;
     const name = `<searched file ${++this.count}>`;
     const bytes = createFile(100, this.count);
-    network.act(holder, ({ files }) => files.share((network.fileDisk(holder) as MemoryDisk).index(name, bytes)));
+    network.act(provider, ({ files }) => files.share((network.fileDisk(provider) as MemoryDisk).index(name, bytes)));
     const search = network.act(node, ({ services }) => services.searches.start([name], 0));
     const needsMatch = network.node(node).mode.kind !== 'course';
-    this.report.note('search', `n${node} searches for a file of n${holder}`);
+    this.report.note('search', `n${node} searches for a file of n${provider}`);
     let isFound = false;
     let hasEnded = false;
     this.add('search', {
@@ -153,7 +153,7 @@ export class Workloads {
       },
       hasFailed: () => hasEnded && network.state(node) === 'up',
       describe: () =>
-        `the search of n${node} for a file of n${holder} ${hasEnded ? 'missed the file' : 'has not ended'}`,
+        `the search of n${node} for a file of n${provider} ${hasEnded ? 'missed the file' : 'has not ended'}`,
     });
   }
 

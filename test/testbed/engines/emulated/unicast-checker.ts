@@ -25,7 +25,7 @@ interface TrackedSearch {
   readonly from: number;
   /** Maximum number of requests that the search's budgets allow. */
   readonly maxRequests: number;
-  /** For each holder, the instance of the searching node that last reported it. A late reply can outlast a restart. */
+  /** For each provider, the instance of the searching node that last reported it. A reply can outlast a restart. */
   readonly reporters: Map<string, Node>;
   requests: number;
 }
@@ -100,13 +100,13 @@ export class UnicastChecker implements NetworkObserver {
     }
   }
 
-  /** Shares a new file on the `holders` nodes and starts a search for the file. */
-  search(from: number, budget: number, holders: readonly number[]): Search {
+  /** Shares a new file on the `providers` nodes and starts a search for the file. */
+  search(from: number, budget: number, providers: readonly number[]): Search {
     const keyword = `treasure ${this.searches.size};`;
     const metahash = this.searches.size.toString(16).padStart(64, '0');
-    this.sharers.set(keyword, new Set(holders));
-    for (const holder of this.sharers.get(keyword) as Set<number>)
-      this.current.act(holder, ({ files }) =>
+    this.sharers.set(keyword, new Set(providers));
+    for (const provider of this.sharers.get(keyword) as Set<number>)
+      this.current.act(provider, ({ files }) =>
         files.share({ name: `the ${keyword}`, metahash, chunkCount: 2, size: 9_000 }),
       );
     // Register the search first, because starting it sends the first requests.
@@ -181,16 +181,16 @@ export class UnicastChecker implements NetworkObserver {
     if (hopLimit < 0 || hopLimit >= this.hopLimit) this.failures.push(`${text} arrived with hop limit ${hopLimit}`);
   }
 
-  private onFound(node: number, fileName: string, holder: string): void {
+  private onFound(node: number, fileName: string, provider: string): void {
     const keyword = fileName.slice('the '.length);
     const tracked = this.searches.get(keyword);
-    const has = [...(this.sharers.get(keyword) ?? [])].some((sharer) => this.nameOf(sharer) === holder);
-    if (tracked === undefined || tracked.from !== node || !has || holder === this.nameOf(node))
-      return void this.failures.push(`${node} found ${fileName} at ${holder}`);
+    const has = [...(this.sharers.get(keyword) ?? [])].some((sharer) => this.nameOf(sharer) === provider);
+    if (tracked === undefined || tracked.from !== node || !has || provider === this.nameOf(node))
+      return void this.failures.push(`${node} found ${fileName} at ${provider}`);
     const reporter = this.current.node(node);
-    if (tracked.reporters.get(holder) === reporter)
-      this.failures.push(`${node} reported ${fileName} at ${holder} twice`);
-    tracked.reporters.set(holder, reporter);
+    if (tracked.reporters.get(provider) === reporter)
+      this.failures.push(`${node} reported ${fileName} at ${provider} twice`);
+    tracked.reporters.set(provider, reporter);
   }
 
   private nameOf(node: number): string {

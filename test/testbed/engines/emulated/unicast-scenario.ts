@@ -143,10 +143,10 @@ function checkWithoutFaults(simulator: Simulator, checker: UnicastChecker, rando
       if (isWithinLimit(from, to)) reachablePairs++;
     }
   }
-  const holders = [random.below(simulator.size), random.below(simulator.size)];
-  const from = otherThan(holders[0] as number, simulator.size, random);
-  const search = checker.search(from, 1_000_000, holders);
-  const reachable = new Set(holders.filter((holder) => holder !== from && isWithinLimit(holder, from)));
+  const providers = [random.below(simulator.size), random.below(simulator.size)];
+  const from = otherThan(providers[0] as number, simulator.size, random);
+  const search = checker.search(from, 1_000_000, providers);
+  const reachable = new Set(providers.filter((provider) => provider !== from && isWithinLimit(provider, from)));
   simulator.run(MAX_TRANSIT_MS);
   const sent = checker.sentCount - before.sent;
   const arrived = checker.arrivedCount - before.arrived;
