@@ -1,7 +1,7 @@
 // Test harness for the file sharing service, isolated from the rest of the node.
 
+import type { FileProvider } from '../../../src/core/files/download-context.js';
 import { FileSharing } from '../../../src/core/files/files.js';
-import type { FileProvider } from '../../../src/core/files/request-scheduler.js';
 import type { Context, Peer } from '../../../src/core/protocol/context.js';
 import type { DropReason, NodeEvent } from '../../../src/core/protocol/events.js';
 import {

@@ -1,0 +1,64 @@
+import type { FilePart } from './hash-tree.js';
+
+/**
+ * Identifies where a requested block belongs in a download: a chunk of `part`, or the next metafile or tree block if
+ * `part` is undefined.
+ */
+export interface BlockTarget {
+  readonly part: FilePart | undefined;
+  /** Zero-based index of the chunk within the part. */
+  readonly index: number;
+}
+
+/** An outstanding request for one block, including its retry state. */
+export class BlockRequest {
+  /** The file positions that this block will fill. There can be several, because identical chunks share one block. */
+  readonly targets: BlockTarget[] = [];
+  /** Name of the node to which the request was most recently sent. */
+  source: string | undefined;
+  sentAt = 0;
+  dueAt = Number.POSITIVE_INFINITY;
+  attempts = 0;
+  /** Number of later requests that were answered before this request. */
+  overtaken = 0;
+  /** Names of the sources that have received a copy of this request because the download had stalled. */
+  copyRecipients: Set<string> | undefined;
+  private readonly triedSources: string[] = [];
+  private consecutiveAttempts = 0;
+
+  constructor(
+    readonly hash: Uint8Array,
+    readonly key: string,
+    readonly createdAt: number,
+  ) {}
+
+  /** Zero-based index of the chunk within the file, or undefined if the block is a metafile or tree block. */
+  get chunk(): number | undefined {
+    const { part, index } = this.targets[0] as BlockTarget;
+    return part === undefined ? undefined : part.firstChunk + index;
+  }
+
+  /** Returns the index of the last attempt at `source`, or -1 if the request was never sent to that source. */
+  lastTurnOf(source: string): number {
+    return this.triedSources.lastIndexOf(source);
+  }
+
+  wasSentTo(source: string): boolean {
+    return this.triedSources.includes(source) || this.copyRecipients?.has(source) === true;
+  }
+
+  /** Returns how many of the most recent consecutive attempts went to `source`. */
+  attemptsAt(source: string): number {
+    return this.triedSources.at(-1) === source ? this.consecutiveAttempts : 0;
+  }
+
+  onSent(source: string, now: number, timeout: number): void {
+    this.consecutiveAttempts = this.attemptsAt(source) + 1;
+    if (this.consecutiveAttempts === 1) this.triedSources.push(source);
+    this.source = source;
+    this.sentAt = now;
+    this.dueAt = now + timeout;
+    this.attempts++;
+    this.overtaken = 0;
+  }
+}
