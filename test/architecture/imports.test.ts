@@ -43,7 +43,7 @@ const CORE_LAYERS: Layers = [
   ['hashing/'],
   ['rumors/'],
   ['peers/', 'mode.ts'],
-  ['delivery/', 'membership/', 'flooding.ts'],
+  ['delivery/', 'membership/', 'flooding'],
   ['dissemination/', 'unicast/', 'files/', 'search/', 'history/'],
   ['broadcast/', 'runtime/', 'modes/', 'unicast-services.ts'],
   ['node.ts'],

@@ -5,6 +5,7 @@ import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   FloodState,
   floodStatus,
+  routeAck,
   routeReply,
   routeRequest,
   searchReply,
@@ -29,6 +30,45 @@ describe('the echo of a flood', () => {
       { packet: floodStatus(1, done, 0, 3), to: a },
     ]);
     expect(node.wait(60_000).takeSent()).toEqual([]);
+  });
+
+  test('a node repeats a lost request, and reports the flood as pending in the meantime', () => {
+    const node = relay()
+      .receive(b, floodStatus(1, done, 0, 2))
+      .wait(100);
+    node.receive(c, floodStatus(1, missing)).receive(a, floodStatus(1, query, 100));
+    expect(node.receive(c, floodStatus(1, done, 0, 1)).takeSent()).toEqual([
+      { packet: floodStatus(1, query, 99), to: c },
+      { packet: flooded(1, 99), to: c },
+      { packet: floodStatus(1, pending), to: a },
+      { packet: floodStatus(1, done, 0, 3), to: a },
+    ]);
+  });
+
+  test('a node reports each result once if a copy with a higher hop limit replaces the request', () => {
+    const node = new NodeHarness({ peers: [a, b, c] }).receive(a, flooded(1, 3));
+    node.receive(b, floodStatus(1, done, 0, 2)).receive(c, flooded(1, 9));
+    node.receive(a, floodStatus(1, done)).receive(b, floodStatus(1, done, 0, 1));
+    expect(node.takePackets('floodStatus')).toEqual([
+      { packet: floodStatus(1, done, 0, 2), to: a },
+      { packet: floodStatus(1, done, 0, 1), to: c },
+    ]);
+  });
+
+  test('a request that reuses an ID for another destination does not take over the flood', () => {
+    const node = new NodeHarness({ peers: [a, b, c] }).receive(a, routeRequest(1, 'Bob', 3));
+    node
+      .receive(c, routeRequest(1, 'Eve', 9))
+      .clear()
+      .receive(b, routeReply(1));
+    expect(node.takePackets('routeReply').map(({ to }) => to)).toEqual([a, a]);
+  });
+
+  test('the floods that wait for a crashed neighbor end together', () => {
+    const node = new NodeHarness({ peers: [a, b] });
+    for (let id = 1; id <= 10; id++) node.receive(a, flooded(id)).receive(b, floodStatus(id, pending));
+    const reports = node.wait(5_000).takePackets('floodStatus');
+    expect(reports.filter(({ to }) => to === a)).toHaveLength(10);
   });
 
   test("a neighbor's own copy of the request ends the wait for that neighbor, and is not forwarded", () => {
@@ -89,6 +129,23 @@ describe('the limits of floods', () => {
     const node = relay().wait(100).clear();
     for (let count = 0; count < 50; count++) node.receive(b, floodStatus(1, missing));
     expect(node.takePackets('searchRequest')).toHaveLength(1);
+  });
+
+  test('the late responses of a slow neighbor do not repeat the request', () => {
+    const node = relay().wait(400).clear();
+    for (let count = 0; count < 4; count++) node.receive(b, floodStatus(1, missing)).wait(100);
+    expect(node.takePackets('searchRequest')).toHaveLength(1);
+  });
+
+  test('an unvalidated peer that may be sent no more packets does not hold up a flood', () => {
+    const node = new NodeHarness({ peers: [a] }).receive(c, routeAck(1, 0));
+    const reportedIds = () => node.takePackets('floodStatus').flatMap(({ packet, to }) => (to === a ? packet.id : []));
+    node.receive(a, flooded(1)).receive(c, floodStatus(1, pending));
+    // These floods use up the amplification limit, so that the last of them is not sent to the peer.
+    for (let id = 2; id <= 100; id++) node.receive(a, routeRequest(id, 'x'.repeat(id < 50 ? 100 : 1), 9));
+    expect(reportedIds()).toContain(100);
+    node.wait(15_000);
+    expect(reportedIds()).toContain(1);
   });
 
   test('a neighbor that always reports a flood as pending delays its end by two minutes at most', () => {
