@@ -58,7 +58,7 @@ export class SearchRequestHandler {
     if (!this.rateLimiter.tryAcquire(from, now)) return 'busy';
     if (this.recentRequests.isDuplicate(request, now)) return 'duplicate';
     const maxBudget = this.parts.peers.isUnvalidated(from) ? LIMITS.unvalidatedSearchBudget : LIMITS.searchBudget;
-    // Course nodes must not receive an ID.
+    // The ID is an extension of the default mode. Any other node strips it, because its neighbors may be course nodes.
     const forwarded = this.flooding.isConfirmed ? request : searchRequest(request.origin, 0, request.keywords);
     this.splitter.send({ ...forwarded, budget: Math.min(request.budget, maxBudget) }, from);
     return this.reply(request, from).dropReason;
@@ -67,13 +67,15 @@ export class SearchRequestHandler {
   private receiveFlooded(request: SearchRequest & FloodRequest, from: Peer): DropReason | void {
     const { context, peers } = this.parts;
     const { id, origin } = request;
-    // A spoofed address must not start a flood. A real neighbor sends the request again after its address challenge.
+    // One packet from a spoofed address must not start a flood of the whole network. A real neighbor answers this
+    // node's challenge, learns from its next query that the request is missing here, and sends the request again.
     if (peers.isUnvalidated(from)) return 'busy';
     if (keywordBytes(request.keywords) > LIMITS.searchKeywordBytes) return this.refuse('searchKeywordBytes');
     if (!this.flooding.has(id) && !this.rateLimiter.tryAcquire(from, context.now)) return 'busy';
-    // The node stores the request, so it keeps only the keywords that any node matches.
+    // `Flooding` stores the request. Nodes ignore the keywords beyond the limit, so those would only waste memory.
     const keywords = request.keywords.slice(0, LIMITS.searchKeywords);
-    // A request in this node's name would bypass the amplification limit if the node forwarded it.
+    // The amplification limit exempts requests in this node's name, so a forged one must not be forwarded. With hop
+    // limit 0, the sender still gets the response that it is waiting for.
     if (origin === context.name) return this.flooding.onRequest({ ...request, keywords, hopLimit: 0 }, from);
     return this.flooding.onRequest({ ...request, keywords }, from, () => this.reply(request, from).sentCount);
   }
@@ -96,7 +98,8 @@ export class SearchRequestHandler {
       if (count > LIMITS.searchMatches) return { sentCount, dropReason: this.refuse('searchMatches') };
       const dropReason = this.router.send(searchReply(this.parts.context.name, origin, hopLimit, results, trees));
       if (dropReason === undefined) sentCount = count;
-      // A course node cannot receive a reply that has only large files (F16), but it can receive the later replies.
+      // Files above 2 MiB are listed in an extension field (F16), so a reply with only such files cannot be sent to a
+      // course node. That failure must not stop the later replies, which may list small files.
       else if (results.length > 0) return { sentCount, dropReason };
     }
     return { sentCount };
@@ -147,9 +150,11 @@ export function* collectResults(
   for (const file of files) {
     const { name, metahash, fullMapLength, isTree } = file;
     if (!matchesSearch(keywords, name, metahash)) continue;
-    // A canceled download under another name must not hide the complete file, whose chunks the node serves anyway.
+    // Suppose that this node has the complete file "a" and a canceled download "b" of the same content. The searching
+    // node keeps one chunk map per metahash and provider, so the partial map of "b" would replace the complete map.
     const { chunkMap } = file.isComplete ? file : (complete.get(metahash) ?? file);
     if (chunkMap.length === 0) continue;
+    // Chunk numbers are varints, which take one byte below 128.
     const size = RESULT_OVERHEAD_BYTES + utf8Length(name) + chunkMap.length * (fullMapLength < 128 ? 1 : 2);
     if (batch !== undefined && size > bytesLeft) {
       yield batch;

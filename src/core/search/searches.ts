@@ -1,16 +1,22 @@
-// The searches that this node starts (docs/reference/protocol.md, Q). A search with a budget has a single round. Any
-// other search is an expanding-ring search, which ends early if it has enough full matches.
+// The searches that this node starts (section Q of docs/reference/protocol.md). Asking every node is expensive, so a
+// search asks the nearby nodes first, and widens in rounds until it has enough full matches.
 //
-// - In the course mode, the budget doubles each round until `MAX_SEARCH_BUDGET` is reached.
-// - In the default mode, the rounds are confirmed floods (flooding.ts). The first round reaches the nearby nodes,
-//   and the second round all nodes. The last round also avoids one-way links, and covers the nodes that have connected
-//   in the meantime. The search ends when that flood has ended and the results that it has counted have arrived.
+// A match is one file at one provider, which is a node that has some or all of the file's chunks. `countFullMatches`
+// defines a full match. A request either is flooded (../flooding.ts) or has a budget, which is the number of nodes that
+// it may reach, including this node (search-requests.ts).
 //
-// `SearchManager` sends the rounds and assigns replies to searches. `Search` stores the matches of one search.
-// `MatchIndex` stores the matches of all searches, so that downloads can find sources.
+//   Kind of search           Rounds                                       End, if too few full matches arrive
+//   with the user's budget   One request with that budget.                `searchTimeout` after the request
+//   without, course mode     The budget doubles up to a maximum.          `searchTimeout` after the last request
+//   without, default mode    Three floods (see `sendFloodRound`).         When the last flood's results have arrived
+//
+// A node with extensions turned off uses the rounds of the course mode. A search is running until it ends as `found`,
+// `exhausted` or `canceled`. Unless it was canceled, it still collects late replies afterward.
+//
+// `SearchManager` sends the rounds and assigns replies to searches. Read its `start`, `fire` and `receive` first.
+// `Search` stores the matches of one search. matches.ts validates the results, and indexes them for downloads.
 
 import { type Flooding, NEARBY_HOPS, NEARBY_TIMEOUTS } from '../flooding.js';
-import { MAX_METAFILE_CHUNKS } from '../hashing/blocks.js';
 import { MAX_RESPONSE_DELAY_MS } from '../peers/round-trip-time.js';
 import type { Context } from '../protocol/context.js';
 import { invalidRequest, limitError } from '../protocol/errors.js';
@@ -20,24 +26,21 @@ import { type SearchReply, searchRequest } from '../protocol/packet.js';
 import type { SecureRandom } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
-import { inChunks, type MatchIndex, readMatch, type StoredMatch, weightOf } from './matches.js';
+import { inChunks, type MatchIndex, readMatch, readTreeMatch, type StoredMatch, weightOf } from './matches.js';
 import { type BudgetSplitter, keywordBytes, matchesSearch } from './search-requests.js';
 
-// The EPFL course (CS-438) specifies the following four values (Q4).
+// The EPFL course (CS-438) specifies the following four values (Q4 in docs/reference/protocol.md).
 
-/** Number of nodes that the first round of an expanding-ring search queries. */
+/** Budget of the first round of a search that widens by doubling its budget. */
 export const INITIAL_SEARCH_BUDGET = 2;
-/** Number of nodes that the last round of an expanding-ring search queries. */
+/** Budget of the last such round. */
 export const MAX_SEARCH_BUDGET = 32;
-/** Interval between rounds. It must exceed `SEARCH_DEDUP_WINDOW_MS`, or other nodes would drop the next round. */
+/** Interval between such rounds. Within `SEARCH_DEDUP_WINDOW_MS`, nodes would drop the next round as a duplicate. */
 const SEARCH_INTERVAL_MS = 1_000;
-/** Number of full matches (files whose chunks have all been located) after which a search ends. */
+/** Number of full matches after which a search ends. */
 export const FULL_MATCH_THRESHOLD = 2;
 
-/**
- * Runs the searches that this node starts. It sends each request, repeats it with a larger budget if necessary, and
- * collects the replies.
- */
+/** Sends the rounds of this node's searches, and collects the replies. */
 export class SearchManager implements Timer {
   /** The searches, oldest first. Ended searches are retained to collect late replies. */
   private searches: readonly Search[] = [];
@@ -61,7 +64,7 @@ export class SearchManager implements Timer {
   start(keywords: readonly string[], budget: number): Search {
     const nonEmpty = keywords.filter((keyword) => keyword !== '');
     checkQuery(nonEmpty, budget);
-    this.ensureCapacity();
+    this.makeRoomForSearch();
     const search = new Search(++this.lastId, nonEmpty, budget === 0 ? undefined : budget);
     this.searches = [...this.searches, search];
     this.sendRound(search);
@@ -70,11 +73,11 @@ export class SearchManager implements Timer {
   }
 
   /**
-   * Starts a search for a metahash, unless such a search is running or there are too many searches. Each reply also
-   * establishes a route to its sender.
+   * Starts a search for a metahash, unless such a search is running or there are too many searches. A download uses
+   * this to reach a source without a route, because each reply establishes a route to its sender.
    */
   searchByMetahash(metahash: string): void {
-    const running = this.searches.filter(({ endReason }) => endReason === undefined);
+    const running = this.searches.filter(({ isRunning }) => isRunning);
     if (running.length < LIMITS.searches && !running.some(({ keywords }) => keywords.includes(metahash)))
       this.start([metahash], 0);
   }
@@ -89,32 +92,16 @@ export class SearchManager implements Timer {
    */
   cancel(id: number): boolean {
     const search = this.find(id);
-    if (search === undefined || search.endReason !== undefined) return false;
+    if (search === undefined || !search.isRunning) return false;
     this.end(search, 'canceled');
     this.rearm();
     return true;
   }
 
-  /** Handles a search reply. Returns the drop reason if the reply was dropped. */
-  receive({ origin, results, trees }: SearchReply): DropReason | undefined {
-    if (this.searches.length === 0) return 'unsolicited';
-    const changed = new Set<Search>();
-    const matches = [
-      ...results.map((each) => readMatch(each, origin, 1)),
-      ...trees.map((each) => readMatch(each, origin, MAX_METAFILE_CHUNKS)),
-    ];
-    for (const match of matches) if (match !== undefined && origin !== this.context.name) this.addMatch(match, changed);
-    for (const search of changed) {
-      this.checkFinished(search);
-      this.checkExhausted(search);
-    }
-    this.rearm();
-    return undefined;
-  }
-
+  /** Sends the rounds that are due, and ends the searches whose wait after the last round is over. */
   fire(now: number): void {
     for (const search of this.searches) {
-      if (search.endReason !== undefined || search.dueAt > now) continue;
+      if (!search.isRunning || search.dueAt > now) continue;
       if (search.hasNextRound) this.sendRound(search);
       else this.end(search, 'exhausted');
     }
@@ -123,19 +110,25 @@ export class SearchManager implements Timer {
 
   private sendRound(search: Search): void {
     const round = search.roundCount++;
-    if (search.budget === undefined && this.flooding.isConfirmed) this.flood(search, round);
-    else this.sendWithBudget(search, search.budget ?? INITIAL_SEARCH_BUDGET * 2 ** round);
+    if (search.budget === undefined && this.flooding.isConfirmed) this.sendFloodRound(search, round);
+    else this.sendBudgetRound(search, search.budget ?? INITIAL_SEARCH_BUDGET * 2 ** round);
   }
 
   /** After the last request, the search waits for `searchTimeout`, because those replies travel the farthest. */
-  private sendWithBudget(search: Search, budget: number): void {
+  private sendBudgetRound(search: Search, budget: number): void {
     search.hasNextRound = search.budget === undefined && budget < MAX_SEARCH_BUDGET;
     search.dueAt = this.context.now + (search.hasNextRound ? SEARCH_INTERVAL_MS : this.settings.searchTimeout);
     const request = searchRequest(this.context.name, budget, search.keywords);
+    // Without an ID, other nodes drop a search as a duplicate if the user repeats it at once. The course's packet has
+    // no ID, so only a node that confirms floods (in the default mode) adds one.
     this.splitter.send(this.flooding.isConfirmed ? { ...request, id: this.newRequestId() } : request, undefined);
   }
 
-  private flood(search: Search, round: number): void {
+  /**
+   * Floods round 0 to the nearby nodes and round 1 to all nodes. Round 2 goes to all nodes again, but avoids one-way
+   * links, over which a provider could not reply. It also covers the nodes that have connected in the meantime.
+   */
+  private sendFloodRound(search: Search, round: number): void {
     const { ackTimeout, hopLimit, searchTimeout } = this.settings;
     const request = { ...searchRequest(this.context.name, 0, search.keywords), id: this.newRequestId(), hopLimit };
     if (round === 0) {
@@ -146,6 +139,7 @@ export class SearchManager implements Timer {
       this.flooding.start(request, {});
     } else {
       search.hasNextRound = false;
+      // A fixed timeout would miss the far end of a long and slow line. The flood reports its own end instead.
       search.dueAt = Number.POSITIVE_INFINITY;
       this.flooding.start(
         { ...request, requiresTwoWayLinks: true },
@@ -154,33 +148,54 @@ export class SearchManager implements Timer {
     }
   }
 
-  /** Waits for the results that nodes have sent. They travel apart from the flood, and may need a route repair. */
-  private awaitResults(search: Search, resultCount: number): void {
-    if (search.endReason !== undefined) return;
-    search.expectedCount = resultCount;
-    search.dueAt = this.context.now + MAX_RESPONSE_DELAY_MS;
-    this.checkExhausted(search);
-    this.rearm();
-  }
-
-  private checkExhausted(search: Search): void {
-    if (search.endReason === undefined && search.matches.length >= search.expectedCount) this.end(search, 'exhausted');
-  }
-
   private newRequestId(): number {
     this.random ??= this.context.secureRandom('searches');
     return 1 + this.random.below(2 ** 32 - 1);
   }
 
+  /**
+   * Waits for the results that the last flood has counted. They travel as unicast packets, so they can arrive well
+   * after the end of the flood, for example if their route needs a repair.
+   */
+  private awaitResults(search: Search, resultCount: number): void {
+    if (!search.isRunning) return;
+    search.expectedMatchCount = resultCount;
+    search.dueAt = this.context.now + MAX_RESPONSE_DELAY_MS;
+    this.endIfAllResultsArrived(search);
+    this.rearm();
+  }
+
+  /** Handles a search reply. Returns the drop reason if the reply was dropped. */
+  receive({ origin, results, trees }: SearchReply): DropReason | undefined {
+    if (this.searches.length === 0) return 'unsolicited';
+    const changed = new Set<Search>();
+    const matches = [
+      ...results.map((result) => readMatch(result, origin)),
+      ...trees.map((result) => readTreeMatch(result, origin)),
+    ];
+    // A node's own files do not count as matches (Q9), so a reply in this node's name adds nothing.
+    for (const match of matches) if (match !== undefined && origin !== this.context.name) this.addMatch(match, changed);
+    for (const search of changed) {
+      this.finishIfEnoughFullMatches(search);
+      this.endIfAllResultsArrived(search);
+    }
+    this.rearm();
+    return undefined;
+  }
+
+  /** Adds a match to its searches, and those searches to `changed`. Emits one event, however many searches get it. */
   private addMatch(match: StoredMatch, changed: Set<Search>): void {
+    // The index comes first, so that a download can use the provider even if no search has room for the match.
     this.matchIndex.put(match);
     let added: Match | undefined;
     for (const search of this.searchesFor(match)) {
-      const exceeded = this.ensureMatchCapacity() ? search.exceededLimit : 'searchResultChunks';
+      while (this.hasTooManyMatches && this.hasEndedSearch) this.evictOldestEnded();
+      const exceeded = this.hasTooManyMatches ? 'searchResultChunks' : search.exceededLimit;
       if (exceeded !== undefined) this.context.outbox.onLimit?.(exceeded);
-      if (exceeded !== undefined || !search.add(match)) continue;
-      added = search.matches.at(-1);
-      changed.add(search);
+      else if (!search.has(match)) {
+        added = search.add(match);
+        changed.add(search);
+      }
     }
     if (added !== undefined && this.context.outbox.wants('found'))
       this.context.outbox.emit({ kind: 'found', match: added });
@@ -194,23 +209,28 @@ export class SearchManager implements Timer {
    */
   private searchesFor({ fileName, metahash }: Match): readonly Search[] {
     const matching = this.searches.filter(({ keywords }) => matchesSearch(keywords, fileName, metahash));
-    const running = matching.filter(({ endReason }) => endReason === undefined);
+    const running = matching.filter(({ isRunning }) => isRunning);
     if (running.length > 0) return running;
-    return (matching.length > 0 ? matching : this.searches)
-      .filter(({ endReason }) => endReason !== 'canceled')
-      .slice(-1);
+    // Canceled searches are excluded last. Otherwise, a late result of a canceled search for "a" would seem to match no
+    // search, go to a newer search for "b", and might end that search as found.
+    const candidates = matching.length > 0 ? matching : this.searches;
+    return candidates.filter(({ endReason }) => endReason !== 'canceled').slice(-1);
   }
 
   /**
    * Emits `search-finished` the first time that a search reaches `FULL_MATCH_THRESHOLD`, even if the search has already
    * ended.
    */
-  private checkFinished(search: Search): void {
+  private finishIfEnoughFullMatches(search: Search): void {
     if (search.isFinished || search.fullMatchCount < FULL_MATCH_THRESHOLD) return;
     search.isFinished = true;
     if (this.context.outbox.wants('search-finished'))
       this.context.outbox.emit({ kind: 'search-finished', search: search.id });
-    if (search.endReason === undefined) this.end(search, 'found');
+    if (search.isRunning) this.end(search, 'found');
+  }
+
+  private endIfAllResultsArrived(search: Search): void {
+    if (search.isRunning && search.matches.length >= search.expectedMatchCount) this.end(search, 'exhausted');
   }
 
   private end(search: Search, endReason: SearchEndReason): void {
@@ -226,30 +246,29 @@ export class SearchManager implements Timer {
     this.context.timers.arm(this, earliest);
   }
 
-  private ensureCapacity(): void {
-    if (this.searches.length >= LIMITS.searches && !this.evictOldest())
+  private makeRoomForSearch(): void {
+    if (this.searches.length < LIMITS.searches) return;
+    if (!this.hasEndedSearch)
       throw limitError(
         'TOO_MANY_SEARCHES',
         'searches',
         `too many concurrent searches (limit: ${LIMITS.searches}); wait for a search to finish, or cancel one`,
       );
+    this.evictOldestEnded();
   }
 
-  /**
-   * Evicts ended searches until the total size of all stored matches is less than twice the limit for one search.
-   * Returns false if too few searches have ended.
-   */
-  private ensureMatchCapacity(): boolean {
-    while (this.searches.reduce((sum, { weight }) => sum + weight, 0) >= 2 * LIMITS.searchResultChunks)
-      if (!this.evictOldest()) return false;
-    return true;
+  /** Whether the matches of all searches together have reached twice the limit for one search. */
+  private get hasTooManyMatches(): boolean {
+    return this.searches.reduce((sum, { weight }) => sum + weight, 0) >= 2 * LIMITS.searchResultChunks;
   }
 
-  /** Evicts the oldest ended search. Returns false if all searches are still running. */
-  private evictOldest(): boolean {
-    const oldest = this.searches.find(({ endReason }) => endReason !== undefined);
-    if (oldest !== undefined) this.searches = this.searches.filter((search) => search !== oldest);
-    return oldest !== undefined;
+  private get hasEndedSearch(): boolean {
+    return this.searches.some(({ isRunning }) => !isRunning);
+  }
+
+  private evictOldestEnded(): void {
+    const oldest = this.searches.find(({ isRunning }) => !isRunning);
+    this.searches = this.searches.filter((search) => search !== oldest);
   }
 }
 
@@ -279,27 +298,29 @@ export class Search {
   /** Why the search ended, or undefined while the search is running. */
   endReason: SearchEndReason | undefined;
   /**
-   * Whether the search has found enough complete files (`FULL_MATCH_THRESHOLD`). Late replies can make this true after
-   * the search has ended.
+   * Whether the search has enough full matches, which the course's output calls "SEARCH FINISHED". A search can end
+   * without finishing, and late replies can finish a search that has ended.
    */
   isFinished = false;
   /** Number of rounds that the search has started. */
   roundCount = 0;
+  /** Whether another round follows at `dueAt`. If not, the search ends at that time. */
   hasNextRound = true;
   /** Number of results that nodes have sent in the last round, or Infinity unless a flood has counted them. */
-  expectedCount = Number.POSITIVE_INFINITY;
+  expectedMatchCount = Number.POSITIVE_INFINITY;
   /**
-   * Time at which the search sends its next request or, after the last request, times out, in monotonic milliseconds.
-   * It is Infinity while the search waits for the end of its last flood.
+   * Time of the next round or of the timeout, in monotonic milliseconds. It is Infinity while the search waits for the
+   * end of its last flood, and after the search has ended.
    */
   dueAt = Number.POSITIVE_INFINITY;
   /**
-   * The search results in order of arrival. Each result describes one file at one node. If that node later reports
-   * different chunks, a new result is appended and the old one is kept.
+   * The matches for clients, in order of arrival. If a provider later reports different chunks, a new match is appended
+   * and the old one is kept.
    */
   readonly matches: Match[] = [];
+  /** The newest match for each `keyOf`, which detects the repeated replies of later rounds. */
   private readonly newest = new Map<string, Match>();
-  /** The newest match of each node for a file, keyed by metahash and then by node name. */
+  /** The newest matches by metahash and then by provider. A file with two names at one provider thus counts once. */
   private readonly files = new Map<string, Map<string, Match>>();
   /** Approximate memory use of the matches, measured in chunk map entries (see `weightOf`). */
   weight = 0;
@@ -311,6 +332,10 @@ export class Search {
     /** Number of nodes to query, as specified by the user, or undefined if the search widens automatically. */
     readonly budget: number | undefined,
   ) {}
+
+  get isRunning(): boolean {
+    return this.endReason === undefined;
+  }
 
   get fullMatchCount(): number {
     let count = 0;
@@ -324,19 +349,30 @@ export class Search {
     return this.weight >= LIMITS.searchResultChunks ? 'searchResultChunks' : undefined;
   }
 
-  /** Adds a match. Returns false if the match is identical to the previous one for the same file and node. */
-  add(match: StoredMatch): boolean {
-    const key = `${match.metahash} ${match.fileName.length} ${match.fileName} ${match.node}`;
-    const known = this.newest.get(key);
-    if (known !== undefined && hasSameChunks(known, match)) return false;
+  /** Returns whether a match is identical to the previous match for the same file, name and provider. */
+  has(match: StoredMatch): boolean {
+    const known = this.newest.get(keyOf(match));
+    return known !== undefined && hasSameChunks(known, match);
+  }
+
+  /** Adds a match, and returns it in the form that clients see. */
+  add(match: StoredMatch): Match {
     const listed = inChunks(match);
+    // The expanded match counts, because each entry of a small reply for a large file turns into many chunk numbers.
     this.weight += weightOf(listed);
-    this.newest.set(key, match);
+    this.newest.set(keyOf(match), match);
     this.matches.push(listed);
     const providers = this.files.get(match.metahash) ?? new Map<string, Match>();
     this.files.set(match.metahash, providers.set(match.node, match));
-    return true;
+    return listed;
   }
+}
+
+/**
+ * Identifies a file name at a provider. The length keeps the key unambiguous, because both names may contain spaces.
+ */
+function keyOf({ metahash, fileName, node }: Match): string {
+  return `${metahash} ${fileName.length} ${fileName} ${node}`;
 }
 
 function hasSameChunks(a: Match, b: Match): boolean {
