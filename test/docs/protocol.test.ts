@@ -4,7 +4,11 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { MAX_REDUNDANT_RUMORS_PER_SECOND } from '../../src/core/delivery/sender/neighbor-senders.js';
-import { INITIAL_BLOCK_TIMEOUT_MS, MAX_BLOCK_TIMEOUT_MS, MIN_BLOCK_TIMEOUT_MS } from '../../src/core/files/source.js';
+import {
+  INITIAL_BLOCK_TIMEOUT_MS,
+  MAX_BLOCK_TIMEOUT_MS,
+  MIN_BLOCK_TIMEOUT_MS,
+} from '../../src/core/files/block-timeout.js';
 import { INITIAL_WINDOW_BYTES } from '../../src/core/peers/congestion.js';
 import { DROP_REASONS } from '../../src/core/protocol/events.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';

@@ -1,3 +1,5 @@
+// A download's request for one block, from its creation until the block arrives. See request-scheduler.ts.
+
 import type { FilePart } from './hash-tree.js';
 
 /**
@@ -10,24 +12,29 @@ export interface BlockTarget {
   readonly index: number;
 }
 
-/** An outstanding request for one block, including its retry state. */
+/** An outstanding request for one block, including its retry state. Times are monotonic milliseconds. */
 export class BlockRequest {
   /** The file positions that this block will fill. There can be several, because identical chunks share one block. */
   readonly targets: BlockTarget[] = [];
   /** Name of the node to which the request was most recently sent. */
-  source: string | undefined;
+  lastSource: string | undefined;
+  /** Time of the last attempt. */
   sentAt = 0;
+  /** Time at which the last attempt times out. */
   dueAt = Number.POSITIVE_INFINITY;
   attempts = 0;
-  /** Number of later requests that were answered before this request. */
-  overtaken = 0;
+  /** Number of later requests that have been answered since the last attempt. */
+  overtakenCount = 0;
   /** Names of the sources that have received a copy of this request because the download had stalled. */
   copyRecipients: Set<string> | undefined;
+  /** The name of the source for each turn. A turn is a series of consecutive attempts at one source. */
   private readonly triedSources: string[] = [];
+  /** Number of attempts in the last turn. */
   private consecutiveAttempts = 0;
 
   constructor(
     readonly hash: Uint8Array,
+    /** The hash in hex. */
     readonly key: string,
     readonly createdAt: number,
   ) {}
@@ -38,7 +45,7 @@ export class BlockRequest {
     return part === undefined ? undefined : part.firstChunk + index;
   }
 
-  /** Returns the index of the last attempt at `source`, or -1 if the request was never sent to that source. */
+  /** Returns the index of the last turn of `source`, or -1 if the source has had no turn. A copy is not a turn. */
   lastTurnOf(source: string): number {
     return this.triedSources.lastIndexOf(source);
   }
@@ -48,17 +55,17 @@ export class BlockRequest {
   }
 
   /** Returns how many of the most recent consecutive attempts went to `source`. */
-  attemptsAt(source: string): number {
+  consecutiveAttemptsAt(source: string): number {
     return this.triedSources.at(-1) === source ? this.consecutiveAttempts : 0;
   }
 
   onSent(source: string, now: number, timeout: number): void {
-    this.consecutiveAttempts = this.attemptsAt(source) + 1;
+    this.consecutiveAttempts = this.consecutiveAttemptsAt(source) + 1;
     if (this.consecutiveAttempts === 1) this.triedSources.push(source);
-    this.source = source;
+    this.lastSource = source;
     this.sentAt = now;
     this.dueAt = now + timeout;
     this.attempts++;
-    this.overtaken = 0;
+    this.overtakenCount = 0;
   }
 }
