@@ -140,7 +140,7 @@ describe('the limits of floods', () => {
   test('an unvalidated peer that may be sent no more packets does not hold up a flood', () => {
     const node = new NodeHarness({ peers: [a] }).receive(c, routeAck(1, 0));
     const reportedIds = () => node.takePackets('floodStatus').flatMap(({ packet, to }) => (to === a ? packet.id : []));
-    node.receive(a, flooded(1)).receive(c, floodStatus(1, pending));
+    node.receive(a, flooded(1)).receive(c, floodStatus(1, missing));
     // These floods use up the amplification limit, so that the last of them is not sent to the peer.
     for (let id = 2; id <= 100; id++) node.receive(a, routeRequest(id, 'x'.repeat(id < 50 ? 100 : 1), 9));
     expect(reportedIds()).toContain(100);
