@@ -26,9 +26,9 @@ const LOSS_WINDOW_FACTOR = 0.7;
 const REFILL_FRACTION = 0.25;
 /** Number of replies to later requests after which an unanswered chunk request counts as lost. */
 const REORDER_THRESHOLD = 4;
-/** Initial value of `Source.batchThreshold`. */
+/** Initial value of `DownloadSource.batchThreshold`. */
 const INITIAL_BATCH_THRESHOLD = 64;
-/** Multiple of `Source.batchThreshold` that must arrive between two losses for the losses to count as unrelated. */
+/** Multiple of `batchThreshold` that must arrive between two losses for the losses to count as unrelated. */
 const BATCH_RESET_FACTOR = 4;
 /** Number of consecutive timeouts after which a source counts as unresponsive and its window shrinks to one block. */
 const UNRESPONSIVE_AFTER_TIMEOUTS = 3;
@@ -43,7 +43,7 @@ export const Rank = {
 } as const;
 
 /** A node from which a download requests blocks. */
-export class Source {
+export class DownloadSource {
   /** Unanswered requests, in the order in which they were sent. */
   readonly inflight: BlockRequest[] = [];
   /** Number of blocks that this download has received from the source. */
