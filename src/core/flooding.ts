@@ -49,13 +49,7 @@
 
 import { setBounded } from './collections.js';
 import { Echo } from './flooding/echo.js';
-import {
-  type Flood,
-  type FloodListener,
-  isRouteRequestFor,
-  type RoutingComponents,
-  type Wait,
-} from './flooding/flood.js';
+import { type Flood, type FloodListener, isRequestFor, type RoutingComponents, type Wait } from './flooding/flood.js';
 import { FloodOutbox } from './flooding/flood-outbox.js';
 import { RateLimiter } from './peers/rate-limiter.js';
 import type { Peer } from './protocol/context.js';
@@ -138,7 +132,7 @@ export class Flooding {
   /** Returns the next hop on a path, or undefined if the path is unknown, broken or leads to another destination. */
   nextHop(id: number, destination: string): Peer | undefined {
     const flood = this.floods.get(id);
-    const nextHop = flood !== undefined && isRouteRequestFor(flood.request, destination) ? flood.downstream : undefined;
+    const nextHop = flood !== undefined && isRequestFor(flood.request, destination) ? flood.downstream : undefined;
     return nextHop !== undefined && this.parts.peers.has(nextHop) ? nextHop : undefined;
   }
 
@@ -153,7 +147,7 @@ export class Flooding {
    * @param answer Called for the first copy of a search request. Returns the number of results that it has sent.
    */
   onRequest(received: FloodRequest, from: Peer, answer?: () => number): DropReason | void {
-    const isForThisNode = isRouteRequestFor(received, this.parts.context.name);
+    const isForThisNode = isRequestFor(received, this.parts.context.name);
     const request = { ...received, hopLimit: isForThisNode ? 0 : this.capHops(received.hopLimit) };
     // The request can go no farther, and without confirmation, its sender expects no response either.
     if (!this.isConfirmed && !isForThisNode && request.hopLimit === 0) return undefined;
@@ -240,11 +234,10 @@ export class Flooding {
    */
   private isBetterCopy({ request: known, upstream, downstream }: Flood, copy: FloodRequest): boolean {
     const isOrigin = upstream === undefined;
-    const isAnswered = downstream !== undefined || isRouteRequestFor(known, this.parts.context.name);
+    const isAnswered = downstream !== undefined || isRequestFor(known, this.parts.context.name);
     if (isOrigin || isAnswered) return false;
     // A request that reuses the ID for another destination is not a copy, and must not take over the flood.
-    const isSame =
-      known.kind === 'routeRequest' ? isRouteRequestFor(copy, known.destination) : copy.kind === known.kind;
+    const isSame = known.kind === 'routeRequest' ? isRequestFor(copy, known.destination) : copy.kind === known.kind;
     return isSame && copy.hopLimit > known.hopLimit && (!this.isConfirmed || known.hopLimit < LOW_HOP_LIMIT);
   }
 
@@ -326,7 +319,7 @@ export class Flooding {
     // then queries this node with a lower hop limit than before. With `pending`, the three would wait for each other.
     const isUpstream = to === upstream && hopLimit >= request.hopLimit;
     if (!isUpstream) outbox.send(floodStatus(id, FloodState.done), to);
-    else if (isRouteRequestFor(request, name) || downstream !== undefined) outbox.send(routeReply(id), to);
+    else if (isRequestFor(request, name) || downstream !== undefined) outbox.send(routeReply(id), to);
     else if (waits !== undefined) outbox.send(floodStatus(id, FloodState.pending), to);
     else outbox.send(floodStatus(id, FloodState.done, 0, resultCount), to);
   }

@@ -39,11 +39,6 @@ export class BlockTimeout {
     return this.forRetry(0);
   }
 
-  /** The timeout with the greatest possible backoff. */
-  get longest(): number {
-    return Math.max(this.replyTime, MAX_BLOCK_TIMEOUT_MS);
-  }
-
   /** Returns the timeout of a request that has just failed `failures` times in a row at this source. */
   forRetry(failures: number): number {
     const backedOff = this.withoutBackoff * Math.max(this.backoffFactor, 2 ** Math.min(failures, 8));

@@ -151,8 +151,8 @@ export class DownloadSource {
     this.timeout.addRttSample(ms);
     // The first reply after an outage of 20 s makes the path look slow, so the next requests get very long timeouts. If
     // this sample shows a fast path, those timeouts are cut, or a lost request would wait for its retry just as long.
-    if (hasSeemedSlow)
-      for (const request of this.inflight) request.dueAt = Math.min(request.dueAt, now + this.timeout.longest);
+    const latestDueAt = now + Math.max(this.timeout.replyTime, MAX_BLOCK_TIMEOUT_MS);
+    if (hasSeemedSlow) for (const request of this.inflight) request.dueAt = Math.min(request.dueAt, latestDueAt);
   }
 
   private growWindow(): void {

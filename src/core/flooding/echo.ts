@@ -61,7 +61,7 @@ export class Echo implements Timer {
     flood.waits = waits;
     this.waitCount += waits.size;
     this.openFloods.add(flood);
-    for (const [peer, wait] of waits) this.scheduleQuery(peer, wait, this.minIntervalMs);
+    for (const [peer, wait] of waits) this.scheduleQuery(peer, wait, this.toMs(QUERY_TIMEOUTS.min));
   }
 
   /** Discards the remaining waits of a flood, if any, without calling `finish`. */
@@ -90,7 +90,7 @@ export class Echo implements Timer {
     wait.silentSince = undefined;
     wait.hasQuerySlot = false;
     wait.isPending = state === FloodState.pending;
-    if (wait.isPending) this.scheduleQuery(from, wait, this.maxIntervalMs);
+    if (wait.isPending) this.scheduleQuery(from, wait, this.toMs(QUERY_TIMEOUTS.max));
     // A `missing` is ignored unless the neighbor owed a response. Otherwise, a neighbor could send any number of these
     // small packets and get a large request for each.
     else if (silentSince !== undefined) this.resendRequest(flood, from, wait, this.parts.context.now - silentSince);
@@ -102,7 +102,7 @@ export class Echo implements Timer {
     // Suppose that the neighbor takes 400 ms to respond and has been queried every 100 ms. More `missing` responses are
     // then on their way. After a new query, the next of them would look like its response and repeat the request, so
     // the new query waits until they have arrived.
-    const delayMs = Math.max(Math.min(responseTimeMs, this.maxIntervalMs), this.minIntervalMs);
+    const delayMs = Math.max(Math.min(responseTimeMs, this.toMs(QUERY_TIMEOUTS.max)), this.toMs(QUERY_TIMEOUTS.min));
     if (isSent) this.scheduleQuery(peer, wait, delayMs);
   }
 
@@ -136,24 +136,23 @@ export class Echo implements Timer {
 
   /** Returns whether the neighbor is no longer a peer or has been silent for too long, or the flood is too old. */
   private hasExpired({ startedAt }: Flood, peer: Peer, { silentSince }: Wait): boolean {
-    const { context, peers, settings } = this.parts;
-    if (!peers.has(peer) || context.now - startedAt >= LIFETIME_TIMEOUTS * settings.ackTimeout) return true;
+    const { context, peers } = this.parts;
+    if (!peers.has(peer) || context.now - startedAt >= this.toMs(LIFETIME_TIMEOUTS)) return true;
     if (silentSince === undefined) return false;
     const hasSentOtherPackets = (peers.lastHeard(peer) ?? silentSince) > silentSince;
     const timeouts = hasSentOtherPackets ? SILENCE_TIMEOUTS.long : SILENCE_TIMEOUTS.short;
-    return context.now - silentSince >= timeouts * settings.ackTimeout + 2 * peers.lagOf(peer);
+    return context.now - silentSince >= this.toMs(timeouts) + 2 * peers.lagOf(peer);
   }
 
   private query(flood: Flood, peer: Peer, wait: Wait): void {
     const { context, peers } = this.parts;
-    const { now } = context;
     wait.hasQuerySlot = true;
     const isSent = this.outbox.sendQuery(flood, peer);
     // A neighbor owes no response to a query that was not sent. An unvalidated peer is the exception, because the
     // amplification limit may block all further queries, and the wait would then last for the flood's whole lifetime.
-    if (isSent || peers.isUnvalidated(peer)) wait.silentSince ??= now;
-    const silenceMs = now - (wait.silentSince ?? now);
-    this.scheduleQuery(peer, wait, backOff(silenceMs, this.minIntervalMs, this.maxIntervalMs));
+    if (isSent || peers.isUnvalidated(peer)) wait.silentSince ??= context.now;
+    const silenceMs = context.now - (wait.silentSince ?? context.now);
+    this.scheduleQuery(peer, wait, backOff(silenceMs, this.toMs(QUERY_TIMEOUTS.min), this.toMs(QUERY_TIMEOUTS.max)));
   }
 
   private scheduleQuery(peer: Peer, wait: Wait, minDelayMs: number): void {
@@ -164,15 +163,11 @@ export class Echo implements Timer {
     context.timers.armBy(this, wait.queryAt);
   }
 
-  private get minIntervalMs(): number {
-    return QUERY_TIMEOUTS.min * this.parts.settings.ackTimeout;
-  }
-
-  private get maxIntervalMs(): number {
-    return QUERY_TIMEOUTS.max * this.parts.settings.ackTimeout;
+  private toMs(timeouts: number): number {
+    return timeouts * this.parts.settings.ackTimeout;
   }
 
   private get tickMs(): number {
-    return Math.ceil(TICK_TIMEOUTS * this.parts.settings.ackTimeout);
+    return Math.ceil(this.toMs(TICK_TIMEOUTS));
   }
 }

@@ -8,7 +8,7 @@ import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type FloodRequest, FloodState, type FloodStatus, floodStatus } from '../protocol/packet.js';
 import { NO_PEER } from '../protocol/peer.js';
-import { type Flood, isRouteRequestFor, type RoutingComponents } from './flood.js';
+import { type Flood, isRequestFor, type RoutingComponents } from './flood.js';
 
 /** The rate-limited output of a node's floods. Each limiter has one bucket for all peers, under the key `NO_PEER`. */
 export class FloodOutbox {
@@ -34,7 +34,7 @@ export class FloodOutbox {
     const { context, peers } = this.parts;
     // If a leaf of a large star looks for many other leaves, the hub's rate limit drops most copies of each request.
     // The copy for the destination is exempt, because the leaf would otherwise miss many of the routes.
-    const isDestination = isRouteRequestFor(request, peers.find(to)?.name) && peers.isValidated(to);
+    const isDestination = isRequestFor(request, peers.find(to)?.name) && peers.isValidated(to);
     const isAllowed = isDestination || this.limiterFor(to).tryAcquire(NO_PEER, context.now);
     return isAllowed && context.outbox.send(packet, to);
   }

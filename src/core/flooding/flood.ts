@@ -56,6 +56,7 @@ export interface Wait {
   isPending: boolean;
 }
 
-export function isRouteRequestFor(request: FloodRequest, destination: string | undefined): boolean {
+/** Returns whether a request is a RouteRequest for this destination. */
+export function isRequestFor(request: FloodRequest, destination: string | undefined): boolean {
   return request.kind === 'routeRequest' && request.destination === destination;
 }
