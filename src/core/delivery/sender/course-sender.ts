@@ -46,7 +46,7 @@ export class CourseSender extends Sender {
 
   // The queue.
 
-  protected defer(origin: Origin): void {
+  protected queueRumors(origin: Origin): void {
     this.enqueueOrigin(origin, true);
   }
 
@@ -93,7 +93,7 @@ export class CourseSender extends Sender {
    * have to wait while the peer catches up on thousands of other origins.
    */
   private enqueueOrigin(origin: Origin, isUrgent: boolean): void {
-    const flight = this.flightOf(origin);
+    const flight = this.openFlight(origin);
     if (flight.isQueued) return;
     flight.isQueued = true;
     if (isUrgent) this.queue.unshift(flight);
@@ -104,7 +104,7 @@ export class CourseSender extends Sender {
   private filterQueue(keep: (flight: Flight, position: number) => boolean): void {
     this.queue = this.queue.filter((flight, position) => {
       flight.isQueued = keep(flight, position);
-      this.endIfDone(flight);
+      this.removeIfEmpty(flight);
       return flight.isQueued;
     });
   }
@@ -135,7 +135,7 @@ export class CourseSender extends Sender {
   /** Sends as many of the peer's missing rumors as the window and rate limit allow, and schedules the rest. */
   private sendMissing(): void {
     this.sendQueued();
-    if (!this.isIdle) this.schedule();
+    if (!this.isIdle) this.armTimer();
   }
 
   /**
@@ -159,7 +159,7 @@ export class CourseSender extends Sender {
   private sendMissingOf(flight: Flight, nextId: number): boolean {
     const { now } = this.parts.context;
     const { origin } = flight;
-    if ((!this.isCatchingUp && this.isServedByOthers(origin)) || this.isSuspended(flight)) return true;
+    if ((!this.isCatchingUp && this.isReceivingFromOthers(origin)) || this.isSuspended(flight)) return true;
     const { from, to: end } = sendableRange(this.parts, origin, nextId, this.peer);
     if (nextId >= end || nextId < from) return false;
     const lostBefore = now - this.retransmitTimeout;
@@ -269,8 +269,8 @@ export class CourseSender extends Sender {
     this.isCatchingUp = isFarBehind;
   }
 
-  protected override onUnanswered(): void {
-    super.onUnanswered();
+  protected override onSilent(): void {
+    super.onSilent();
     this.isCatchingUp = false;
     this.clearQueue();
   }

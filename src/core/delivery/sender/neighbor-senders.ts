@@ -126,7 +126,7 @@ export class NeighborSenders implements SenderHost, Timer {
     this.armBy(Math.max(next, now + 1));
   }
 
-  allowsRedundant(): boolean {
+  trySpendRedundantCopy(): boolean {
     const { now } = this.parts.context;
     this.redundantPacer ??= new Pacer(MAX_REDUNDANT_RUMORS_PER_SECOND, 250);
     if (!this.redundantPacer.isReady(now)) return false;

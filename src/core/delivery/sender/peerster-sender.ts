@@ -186,7 +186,7 @@ export class PeersterSender extends Sender implements Timer {
     return false;
   }
 
-  protected defer(origin: Origin, end: number, isNew: boolean): void {
+  protected queueRumors(origin: Origin, end: number, isNew: boolean): void {
     if (isNew && this.isValidated) this.activate().rumors.queue.add(origin, this.nextIdOf(origin), end, 'push');
   }
 
@@ -218,7 +218,7 @@ export class PeersterSender extends Sender implements Timer {
     const sentAt = this.flights.get(origin)?.sentAt(rumor.id) ?? Number.NEGATIVE_INFINITY;
     this.nextIds[origin.slot] ??= rumor.id;
     if (sentAt + this.probeTimeout <= this.parts.context.now) this.monger(origin, rumor);
-    this.schedule();
+    this.armTimer();
   }
 
   repair({ behind, status }: VectorComparison, filter: MissingRangeFilter | undefined): boolean {
@@ -237,7 +237,7 @@ export class PeersterSender extends Sender implements Timer {
     for (const range of isValidated ? missingRanges : missingRanges.slice(0, MAX_UNVALIDATED_MISSING_RANGES)) {
       const { origin, from } = range;
       this.nextIds[origin.slot] = from;
-      const mustQueue = isLarge || this.isRepairedByCursor(range) || this.isServedByOthers(origin);
+      const mustQueue = isLarge || this.isRepairedByCursor(range) || this.isReceivingFromOthers(origin);
       if ((mustQueue || !this.fillMissingRange(range)) && isValidated)
         this.activate().rumors.queue.add(origin, from, origin.nextId, 'repair');
     }
@@ -288,7 +288,7 @@ export class PeersterSender extends Sender implements Timer {
       const hasRoom = Number.isFinite(sentAt) ? this.usedBytes <= MAX_BLINDLY_RESENT_BYTES : this.hasWindowSpace;
       const rumor = hasRoom ? origin.get(id) : undefined;
       if (rumor === undefined || !this.monger(origin, rumor)) return false;
-      this.schedule();
+      this.armTimer();
     }
     return true;
   }
@@ -476,7 +476,7 @@ export class PeersterSender extends Sender implements Timer {
    */
   protected solicitAckAt(sentAt: number): number {
     if (this.flightBytes === 0 || !this.isValidated) return Number.POSITIVE_INFINITY;
-    const mayBeSlow = !this.isSilent && (this.hasTimedOut || this.flightBytes > STANDARD_BUNDLE_BYTES);
+    const mayBeSlow = !this.isSilent && (this.hasEverTimedOut || this.flightBytes > STANDARD_BUNDLE_BYTES);
     if (!(this.isBusy || mayBeSlow || this.neighbor.is(NeighborFlag.memberLink))) return Number.POSITIVE_INFINITY;
     const ackDelay = this.host.listener.ackDelayOf?.(this.peer) ?? 0;
     // Without load, a tree entry also waits for the neighbor's next batch.

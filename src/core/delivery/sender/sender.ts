@@ -100,7 +100,7 @@ export interface SenderHost {
   /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */
   retransmissionCount: number;
   /** Returns whether the rate limit allows sending a rumor that the peer already has, and consumes one unit if so. */
-  allowsRedundant(): boolean;
+  trySpendRedundantCopy(): boolean;
   /** Calls `Sender.onTimer` no later than `time`. */
   armBy(time: number): void;
   /** Flushes a sender at the end of this event-loop iteration. */
@@ -152,7 +152,7 @@ export abstract class Sender {
    */
   protected nextIds: (number | undefined)[] = [undefined];
   /** For each origin slot, the last time at which the peer got most of that origin's rumors from other nodes. */
-  protected servedByOthersAt: (number | undefined)[] = [];
+  protected receivedFromOthersAt: (number | undefined)[] = [];
   readonly flights = new Map<Origin, Flight>();
   /** Number of rumors in all flights. */
   protected inFlightCount = 0;
@@ -166,7 +166,7 @@ export abstract class Sender {
    */
   protected isBusy = false;
   /** Whether a rumor has been in flight for `ackTimeout`. */
-  protected hasTimedOut = false;
+  protected hasEverTimedOut = false;
   /** Time of the peer's last version vector or checkpoint report, or -1 if there was none. */
   protected heardAt = -1;
   /** Time of the first rumor that was sent after `heardAt`, or undefined if no response is pending. */
@@ -201,7 +201,7 @@ export abstract class Sender {
   /** Whether a rumor may be sent at once. */
   protected abstract get hasWindowSpace(): boolean;
   /** Queues an origin's rumors below `end`. `isNew` is false after a coin flip. */
-  protected abstract defer(origin: Origin, end: number, isNew: boolean): void;
+  protected abstract queueRumors(origin: Origin, end: number, isNew: boolean): void;
   /** Returns when to call `solicitAck` if the oldest rumor in flight was sent at `sentAt`, or Infinity. */
   protected abstract solicitAckAt(sentAt: number): number;
   /** Prompts the peer for an acknowledgment, normally because one is overdue. */
@@ -231,7 +231,8 @@ export abstract class Sender {
     for (const { origin, inFlight } of previous.flights.values())
       for (const { rumor, sentAt } of inFlight) this.onSent(origin, rumor, sentAt);
     Object.assign(this, { isSilent, pendingAck, requestedAt, nextIds, heardAt, unansweredSince });
-    for (const { origin, isQueued } of previous.flights.values()) if (isQueued) this.defer(origin, origin.nextId, true);
+    for (const { origin, isQueued } of previous.flights.values())
+      if (isQueued) this.queueRumors(origin, origin.nextId, true);
     previous.close();
   }
 
@@ -250,11 +251,11 @@ export abstract class Sender {
     for (const rumor of batch) {
       const isMissing = rumor.id >= nextId;
       if (!this.admitRumor(rumor, flight, isMissing, isNew)) continue;
-      const hasSpace = isNew ? this.hasWindowSpace : this.mayRepeat;
+      const hasSpace = isNew ? this.hasWindowSpace : this.hasSpaceAfterCoinFlip;
       if (isMissing && !hasSpace) {
         // Do not queue rumors for an unresponsive peer, because the queue would refill the send window after every
         // timeout. The peer's next Status will reveal what it is missing.
-        if (!this.isSilent) this.defer(origin, lastOf(batch).id + 1, isNew);
+        if (!this.isSilent) this.queueRumors(origin, lastOf(batch).id + 1, isNew);
         break;
       }
       // A rumor that the peer already has is not worth queuing, but the peer may be missing the rest of the batch.
@@ -262,7 +263,7 @@ export abstract class Sender {
       if (isNew ? this.monger(origin, rumor) : this.send(origin, rumor)) isSent = true;
       else if (isNew) pingUnvalidatedPeer(this.parts, this.peer, rumor, origin);
     }
-    if (isSent) this.schedule();
+    if (isSent) this.armTimer();
     return isSent;
   }
 
@@ -272,7 +273,7 @@ export abstract class Sender {
     if (flight !== undefined && flight.sentAt(rumor.id) > this.parts.context.now - this.ackTimeout) return false;
     // Mongering also picks peers that have the rumor. The rate limit bounds the cost of those copies.
     const isRedundant = !isMissing || (!isNew && this.isKnownToHave(rumor));
-    return !isRedundant || this.host.allowsRedundant();
+    return !isRedundant || this.host.trySpendRedundantCopy();
   }
 
   /** See `PacketQueues.enqueue`. By default, the packet is sent at once and without a number. */
@@ -294,7 +295,7 @@ export abstract class Sender {
   sendImmediately(origin: Origin, rumor: Rumor): boolean {
     this.nextIds[origin.slot] ??= rumor.id;
     const isSent = this.send(origin, rumor);
-    if (isSent) this.schedule();
+    if (isSent) this.armTimer();
     return isSent;
   }
 
@@ -320,7 +321,7 @@ export abstract class Sender {
 
   /** Records that a rumor is in flight. Returns its previous send time, or -Infinity for a first transmission. */
   protected onSent(origin: Origin, rumor: Rumor, now: number): number {
-    const flight = this.flightOf(origin);
+    const flight = this.openFlight(origin);
     const at = flight.indexOf(rumor.id);
     const next = flight.inFlight[at];
     const bytes = this.charge(rumor);
@@ -344,7 +345,7 @@ export abstract class Sender {
    * Returns whether mongering may forward a rumor to this peer after a coin flip. The send window must have space.
    * Under load, nothing else may be in flight to the peer.
    */
-  private get mayRepeat(): boolean {
+  private get hasSpaceAfterCoinFlip(): boolean {
     return this.hasWindowSpace && (this.inFlightCount === 0 || !this.host.isLoaded);
   }
 
@@ -360,8 +361,8 @@ export abstract class Sender {
    * Returns whether other neighbors are already sending this origin's rumors to the peer. Under load, several nodes see
    * the same missing range at once, so this node waits until the peer stops making progress.
    */
-  protected isServedByOthers(origin: Origin): boolean {
-    const servedAt = this.servedByOthersAt[origin.slot];
+  protected isReceivingFromOthers(origin: Origin): boolean {
+    const servedAt = this.receivedFromOthersAt[origin.slot];
     if (servedAt === undefined) return false;
     return this.parts.context.now - servedAt < SUPPRESSION_DELAY_MS && this.host.isLoaded;
   }
@@ -420,7 +421,8 @@ export abstract class Sender {
     const flight = this.flights.get(origin);
     this.nextIds[origin.slot] = nextId;
     const acknowledged = flight === undefined ? [] : this.takeInFlight(flight, flight.indexOf(nextId));
-    if (acknowledged.length < gained * MIN_OWN_FRACTION && this.host.isLoaded) this.servedByOthersAt[origin.slot] = now;
+    if (acknowledged.length < gained * MIN_OWN_FRACTION && this.host.isLoaded)
+      this.receivedFromOthersAt[origin.slot] = now;
     return acknowledged;
   }
 
@@ -429,7 +431,7 @@ export abstract class Sender {
     const taken = flight.inFlight.splice(0, count);
     this.inFlightCount -= taken.length;
     for (const { bytes } of taken) this.flightBytes -= bytes;
-    this.endIfDone(flight);
+    this.removeIfEmpty(flight);
     return taken.map(({ rumor }) => rumor);
   }
 
@@ -448,7 +450,7 @@ export abstract class Sender {
   }
 
   /** Arms the timer for a lower bound of `dueAt`, which avoids a scan of the rumors in flight. */
-  protected schedule(): void {
+  protected armTimer(): void {
     const { now } = this.parts.context;
     this.host.armBy(Math.max(now, Math.min(now + this.ackTimeout, this.solicitAckAt(this.inFlightSince))));
   }
@@ -465,17 +467,17 @@ export abstract class Sender {
   private expire(now: number): void {
     const cutoff = now - this.ackTimeout;
     const isUnanswered = this.unansweredSince !== undefined && this.unansweredSince <= cutoff;
-    if (isUnanswered) this.onUnanswered();
+    if (isUnanswered) this.onSilent();
     for (const flight of this.flights.values()) {
       const firstRecent = isUnanswered ? -1 : flight.inFlight.findIndex(({ sentAt }) => sentAt > cutoff);
       const count = firstRecent < 0 ? flight.inFlight.length : firstRecent;
       if (count === 0) continue;
-      this.hasTimedOut = true;
+      this.hasEverTimedOut = true;
       for (const rumor of this.takeInFlight(flight, count)) this.host.listener.onTimeout?.(rumor, this.peer);
     }
   }
 
-  protected onUnanswered(): void {
+  protected onSilent(): void {
     this.isSilent = true;
     this.unansweredSince = undefined;
   }
@@ -496,7 +498,7 @@ export abstract class Sender {
     this.flights.delete(origin);
     // Deleting instead of assigning keeps a sparse array small.
     Reflect.deleteProperty(this.nextIds, origin.slot);
-    Reflect.deleteProperty(this.servedByOthersAt, origin.slot);
+    Reflect.deleteProperty(this.receivedFromOthersAt, origin.slot);
   }
 
   /** Forgets the origins with nothing outstanding if the arrays have grown beyond `MAX_RETAINED_ORIGINS` slots. */
@@ -504,17 +506,17 @@ export abstract class Sender {
     const { nextIds } = this;
     if (nextIds.length <= MAX_RETAINED_ORIGINS) return;
     this.nextIds = [];
-    this.servedByOthersAt = [];
+    this.receivedFromOthersAt = [];
     for (const { slot } of this.flights.keys()) this.nextIds[slot] = nextIds[slot];
   }
 
-  protected flightOf(origin: Origin): Flight {
+  protected openFlight(origin: Origin): Flight {
     let flight = this.flights.get(origin);
     if (flight === undefined) this.flights.set(origin, (flight = new Flight(origin)));
     return flight;
   }
 
-  protected endIfDone(flight: Flight): void {
+  protected removeIfEmpty(flight: Flight): void {
     if (!flight.isQueued && flight.inFlight.length === 0) this.flights.delete(flight.origin);
   }
 
