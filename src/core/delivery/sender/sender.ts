@@ -1,10 +1,18 @@
-// The base class of both kinds of sender. See "Terms" in docs/design/sender.md, and "Sending under load" in
-// docs/reference/protocol.md.
+// A rumor that is sent over UDP can be lost, and a burst of rumors can overflow the path. A sender therefore remembers
+// which rumors are in flight to its neighbor, and limits their amount to a window. This file is the base class of both
+// kinds of sender. "Terms" in docs/design/sender.md defines the words, and gives an order of reading for the directory.
 //
-// A rumor that finds room in the window is sent at once, and stays in its origin's `Flight` until a Status, a tree
-// entry or a report acknowledges it, or `ackTimeout` expires. The strategy learns of either outcome, which drives rumor
-// mongering. `CourseSender` and `PeersterSender` decide how large the window is, where the other rumors wait, and how
-// losses are repaired.
+// A rumor that finds room in the window is sent at once (`trySend`). It stays in its origin's `Flight` until a Status,
+// a tree entry or a report acknowledges it (`onStatus`), or until `ackTimeout` has passed (`expire`). The dissemination
+// strategy learns of either outcome, and mongering then flips its coin. `CourseSender` and `PeersterSender` decide how
+// large the window is, where the other rumors wait, and how losses are repaired.
+//
+// A peer becomes *silent* if neither a Status nor a report arrives within `ackTimeout` of a rumor. The sender then
+// abandons all rumors in flight, and stops queuing the rumors that find the window full. The next Status or report ends
+// the silence.
+//
+// State per origin is kept in arrays that are indexed by `Origin.slot`, a small number that the node assigns to each
+// origin that it stores.
 //
 // Invariant: an origin has a `Flight` exactly while that flight has rumors or is in the queue of a `CourseSender`.
 
@@ -33,13 +41,19 @@ const BUSY_THRESHOLD = 4;
  */
 const SUPPRESSION_DELAY_MS = 5;
 
+/**
+ * Fraction of a peer's progress that this node's rumors must account for. Below this fraction, the peer counts as
+ * receiving the origin from other nodes.
+ */
+const MIN_OWN_FRACTION = 2 / 3;
+
 /** Number of origin slots above which `prune` discards what is known about idle origins. */
 const MAX_RETAINED_ORIGINS = 64;
 
 /** A rumor that has been sent but not acknowledged. */
 interface InFlight {
   readonly rumor: Rumor;
-  /** The part of the window that the rumor takes, in bytes, or 0 once a checkpoint accounts for it. */
+  /** The part of the window that the rumor takes, in bytes, or 0 once a checkpoint has moved it to the stream. */
   bytes: number;
   /** Time of the last transmission. */
   sentAt: number;
@@ -49,12 +63,15 @@ interface InFlight {
 export class Flight {
   /** The rumors in flight, in ascending order of ID. */
   inFlight: InFlight[] = [];
-  /** Whether the origin is in the send queue of a `CourseSender`. */
+
+  // Only a `CourseSender` uses the following fields.
+
+  /** Whether the origin is in the send queue. */
   isQueued = false;
   /** Number of times that the peer's first missing rumor has been retransmitted since `retriedSince`. */
   retries = 0;
   retriedSince = 0;
-  /** Time until which the origin's missing rumors are not sent (L9). */
+  /** Time until which the origin's missing rumors are not sent, because the retransmissions had no effect. */
   suspendedUntil = 0;
 
   constructor(readonly origin: Origin) {}
@@ -96,6 +113,7 @@ export interface SenderHost {
   readonly isLoaded: boolean;
   /** The rate limiter for all course neighbors that are catching up. */
   readonly catchUp: Pacer;
+  /** The state that the numbered packets of all senders share. */
   readonly pool: SequencePool;
   /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */
   retransmissionCount: number;
@@ -107,7 +125,7 @@ export interface SenderHost {
   wake(sender: { flush(): void }): void;
 }
 
-/** A question about what the neighbor has received of `origins`, and which of the `ranges` it has saved (X26). */
+/** A question about what the neighbor has received of `origins`, and which of the `ranges` it has saved. */
 export interface ProgressQuery {
   readonly number: number;
   readonly origins: readonly Origin[];
@@ -120,7 +138,7 @@ export interface MissingRangeFilter {
    * Returns whether the strategy delivers the rumors of `origin` to the peer in another way. If so, the missing rumors
    * are not sent in reply to the Status.
    *
-   * @param mayAwaitIds Whether the Status is empty and the peer may be recovering its IDs after a restart (I5).
+   * @param mayAwaitIds Whether the Status is empty and the peer may be in ID recovery after a restart.
    */
   isServed(origin: Origin, peer: Peer, mayAwaitIds?: boolean): boolean;
 }
@@ -141,14 +159,15 @@ export interface PendingAck {
 export abstract class Sender {
   /** Time of the last activity in either direction. */
   usedAt = 0;
-  /** Whether the peer has not responded for `ackTimeout`. */
+  /** Whether the peer has left a rumor without any response for `ackTimeout`, and has not responded since. */
   isSilent = false;
+  /** The acknowledgment that this node owes the peer. ../acknowledgments.ts decides when to send it. */
   pendingAck: PendingAck | undefined;
   /** Time of the last request for missing rumors, or undefined if the next request is not rate-limited. */
   requestedAt: number | undefined;
   /**
    * For each origin slot, the first ID that the peer may be missing. Undefined for origins that are not tracked. The
-   * array starts with one slot (see `append`).
+   * array starts with one element to save memory, because an empty array grows by many elements at once.
    */
   protected nextIds: (number | undefined)[] = [undefined];
   /** For each origin slot, the last time at which the peer got most of that origin's rumors from other nodes. */
@@ -156,16 +175,16 @@ export abstract class Sender {
   readonly flights = new Map<Origin, Flight>();
   /** Number of rumors in all flights. */
   protected inFlightCount = 0;
-  /** Size of the rumors in all flights, except for the rumors that a checkpoint has turned into spans. */
+  /** Size of the rumors in all flights, except for the rumors that a checkpoint has moved to the stream. */
   flightBytes = 0;
   /** Time at which `inFlightCount` last rose from zero. */
   protected inFlightSince = 0;
   /**
-   * Whether the sender has ever had `BUSY_THRESHOLD` rumors in flight. A busy sender retransmits after a timeout that
-   * is based on the round-trip time, instead of waiting for `ackTimeout`.
+   * Whether the sender has ever had `BUSY_THRESHOLD` rumors in flight. A busy sender solicits an acknowledgment after
+   * a timeout that is based on the round-trip time, instead of waiting for `ackTimeout`.
    */
   protected isBusy = false;
-  /** Whether a rumor has been in flight for `ackTimeout`. */
+  /** Whether the sender has ever abandoned a rumor after `ackTimeout`. Unlike `isSilent`, it is not reset. */
   protected hasEverTimedOut = false;
   /** Time of the peer's last version vector or checkpoint report, or -1 if there was none. */
   protected heardAt = -1;
@@ -178,16 +197,31 @@ export abstract class Sender {
     readonly peer: Peer,
   ) {}
 
-  /** Sends the rumors that a Status shows to be missing. Returns whether the peer still needs any. */
+  // What each kind of sender decides about rumors for the peer.
+
+  /** Whether a rumor may be sent at once. */
+  protected abstract get hasWindowSpace(): boolean;
+  /** Queues an origin's rumors below `end`, because the window is full. `isNew` is false after a coin flip. */
+  protected abstract queueRumors(origin: Origin, end: number, isNew: boolean): void;
+  /** Sends or queues the rumors that a Status shows to be missing. Returns whether the peer still needs any. */
   abstract repair(comparison: VectorComparison, filter: MissingRangeFilter | undefined): boolean;
   /** Sends an origin's rumors from `firstId` on, whatever the peer's next ID is. */
   abstract sendFrom(origin: Origin, firstId: number): void;
-  /** Asks the peer for the evidence that is missing from its `Progress` record. */
+  /** Returns when to call `solicitAck` if the oldest rumor in flight was sent at `sentAt`, or Infinity. */
+  protected abstract solicitAckAt(sentAt: number): number;
+  /** Prompts the peer for an acknowledgment, normally because one is overdue. */
+  protected abstract solicitAck(now: number): void;
+  /** Asks the peer what it has received, for a caller that waits for replicas or for a drain. */
   abstract query(query: ProgressQuery): void;
   /** Applies the answer to a checkpoint. */
   onReport?(report: Checkpoint): void;
   /** Schedules a checkpoint if data is in flight, because that data may have gone to the peer before it restarted. */
   onPossibleRestart?(checkpointAt: number): void;
+  /** Called after this node has sent its whole reply to a Status. */
+  onReplied?(): void;
+
+  // What each kind of sender decides about Statuses for the peer: requests for rumors, and acknowledgments.
+
   /** Returns the Status that asks for the rumors that this node is missing. */
   abstract buildRequest(comparison: VectorComparison): Status;
   /** Whether a request may be sent while the peer is still missing rumors itself. */
@@ -196,16 +230,8 @@ export abstract class Sender {
   abstract get expectsAckDelay(): boolean;
   /** Acknowledges rumors. `unknown` has the entries for the rumors whose origins this node does not store. */
   abstract sendAck(origins: Set<Origin>, unknown: readonly Want[], hasNewRumor: boolean): void;
-  /** Called after this node has sent its whole reply to a Status. */
-  onReplied?(): void;
-  /** Whether a rumor may be sent at once. */
-  protected abstract get hasWindowSpace(): boolean;
-  /** Queues an origin's rumors below `end`. `isNew` is false after a coin flip. */
-  protected abstract queueRumors(origin: Origin, end: number, isNew: boolean): void;
-  /** Returns when to call `solicitAck` if the oldest rumor in flight was sent at `sentAt`, or Infinity. */
-  protected abstract solicitAckAt(sentAt: number): number;
-  /** Prompts the peer for an acknowledgment, normally because one is overdue. */
-  protected abstract solicitAck(now: number): void;
+
+  // Life cycle.
 
   /** Time after which a rumor that was sent at once counts as unacknowledged, in milliseconds. */
   get ackTimeout(): number {
@@ -217,7 +243,10 @@ export abstract class Sender {
     return this.flights.size === 0;
   }
 
-  /** Whether the sender records nothing that is still useful, such as heavy traffic, silence or a rate limit. */
+  /**
+   * Whether the sender may be closed at once. Closing forgets that the sender is busy, that the peer is silent and when
+   * the last request was sent. Under load, the sender would also be needed again soon.
+   */
   get isDisposable(): boolean {
     if (!this.isIdle || this.pendingAck !== undefined || this.isBusy || this.isSilent || this.host.isLoaded)
       return false;
@@ -230,6 +259,7 @@ export abstract class Sender {
     const { isSilent, pendingAck, requestedAt, nextIds, heardAt, unansweredSince } = previous;
     for (const { origin, inFlight } of previous.flights.values())
       for (const { rumor, sentAt } of inFlight) this.onSent(origin, rumor, sentAt);
+    // This comes after `onSent`, which has set `unansweredSince` as if the rumors were new.
     Object.assign(this, { isSilent, pendingAck, requestedAt, nextIds, heardAt, unansweredSince });
     for (const { origin, isQueued } of previous.flights.values())
       if (isQueued) this.queueRumors(origin, origin.nextId, true);
@@ -243,40 +273,44 @@ export abstract class Sender {
 
   // Sending.
 
-  /** See `Delivery.trySend`. */
-  trySend(batch: RumorBatch, origin: Origin, isNew: boolean, _wasStreamed: boolean): boolean {
+  /**
+   * Sends the rumors of a batch that fit in the window, and queues the rest. Returns whether any rumor was sent.
+   *
+   * @param isNew False if mongering forwards the rumors again after a coin flip.
+   * @param _wasStreamed Whether this node has received the rumors in a stream. Only a `PeersterSender` uses it.
+   */
+  trySend(batch: RumorBatch, origin: Origin, isNew = true, _wasStreamed = false): boolean {
+    // Without a Status for this origin, assume that the peer has the earlier rumors. Its acknowledgment corrects that.
     const nextId = (this.nextIds[origin.slot] ??= batch[0].id);
     const flight = this.flights.get(origin);
-    let isSent = false;
+    let isAnySent = false;
     for (const rumor of batch) {
+      // A copy is already in flight, and its acknowledgment is not overdue yet.
+      if (flight !== undefined && flight.sentAt(rumor.id) > this.parts.context.now - this.ackTimeout) continue;
       const isMissing = rumor.id >= nextId;
-      if (!this.admitRumor(rumor, flight, isMissing, isNew)) continue;
+      // Mongering also picks peers that have the rumor. A rate limit bounds the cost of those copies.
+      const isRedundant = !isMissing || (!isNew && this.probablyHas(rumor));
+      if (isRedundant && !this.host.trySpendRedundantCopy()) continue;
       const hasSpace = isNew ? this.hasWindowSpace : this.hasSpaceAfterCoinFlip;
       if (isMissing && !hasSpace) {
-        // Do not queue rumors for an unresponsive peer, because the queue would refill the send window after every
-        // timeout. The peer's next Status will reveal what it is missing.
+        // Do not queue rumors for a silent peer, because the queue would refill the window after every timeout. The
+        // peer's next Status will reveal what it is missing.
         if (!this.isSilent) this.queueRumors(origin, lastOf(batch).id + 1, isNew);
         break;
       }
       // A rumor that the peer already has is not worth queuing, but the peer may be missing the rest of the batch.
       if (!hasSpace) continue;
-      if (isNew ? this.monger(origin, rumor) : this.send(origin, rumor)) isSent = true;
+      // After a coin flip, the strategy emits its own event.
+      const isSent = isNew ? this.monger(origin, rumor) : this.send(origin, rumor);
+      if (isSent) isAnySent = true;
+      // The amplification limit has blocked the rumor. The peer's replies to Status pings raise that limit.
       else if (isNew) pingUnvalidatedPeer(this.parts, this.peer, rumor, origin);
     }
-    if (isSent) this.armTimer();
-    return isSent;
+    if (isAnySent) this.armTimer();
+    return isAnySent;
   }
 
-  /** Returns whether a rumor is worth sending. A redundant rumor consumes one unit of the rate limit. */
-  private admitRumor(rumor: Rumor, flight: Flight | undefined, isMissing: boolean, isNew: boolean): boolean {
-    // A copy is already in flight, and its acknowledgment is not overdue yet.
-    if (flight !== undefined && flight.sentAt(rumor.id) > this.parts.context.now - this.ackTimeout) return false;
-    // Mongering also picks peers that have the rumor. The rate limit bounds the cost of those copies.
-    const isRedundant = !isMissing || (!isNew && this.isKnownToHave(rumor));
-    return !isRedundant || this.host.trySpendRedundantCopy();
-  }
-
-  /** See `PacketQueues.enqueue`. By default, the packet is sent at once and without a number. */
+  /** Sends a packet that is not a rumor (see `PacketQueues.enqueue`). By default, it leaves at once and unnumbered. */
   enqueue(packet: BulkPacket): QueuedPacket | undefined {
     return sendUnqueued(this.parts.context, packet, this.peer);
   }
@@ -291,7 +325,7 @@ export abstract class Sender {
     return false;
   }
 
-  /** See `Delivery.sendImmediately`. */
+  /** Sends a rumor even if the window is full. Returns false if the amplification limit blocks the packet. */
   sendImmediately(origin: Origin, rumor: Rumor): boolean {
     this.nextIds[origin.slot] ??= rumor.id;
     const isSent = this.send(origin, rumor);
@@ -322,34 +356,36 @@ export abstract class Sender {
   /** Records that a rumor is in flight. Returns its previous send time, or -Infinity for a first transmission. */
   protected onSent(origin: Origin, rumor: Rumor, now: number): number {
     const flight = this.openFlight(origin);
-    const at = flight.indexOf(rumor.id);
-    const next = flight.inFlight[at];
+    const index = flight.indexOf(rumor.id);
+    const existing = flight.inFlight[index];
     const bytes = this.charge(rumor);
     const sent = { rumor, bytes, sentAt: now };
     this.usedAt = now;
     this.unansweredSince ??= now;
-    if (next?.rumor.id === rumor.id) {
-      this.flightBytes += bytes - next.bytes;
-      flight.inFlight[at] = sent;
-      return next.sentAt;
+    // A retransmission replaces the earlier copy, so that the rumor takes its part of the window only once.
+    if (existing?.rumor.id === rumor.id) {
+      this.flightBytes += bytes - existing.bytes;
+      flight.inFlight[index] = sent;
+      return existing.sentAt;
     }
-    if (next === undefined) flight.inFlight = append(flight.inFlight, sent);
-    else flight.inFlight.splice(at, 0, sent);
+    if (existing === undefined) flight.inFlight = append(flight.inFlight, sent);
+    else flight.inFlight.splice(index, 0, sent);
     this.flightBytes += bytes;
     if (this.inFlightCount++ === 0) this.inFlightSince = now;
     if (this.inFlightCount >= BUSY_THRESHOLD) this.isBusy = true;
     return NEVER;
   }
 
-  /**
-   * Returns whether mongering may forward a rumor to this peer after a coin flip. The send window must have space.
-   * Under load, nothing else may be in flight to the peer.
-   */
+  /** A copy after a coin flip is often a duplicate, so under load it may use only a window that is empty. */
   private get hasSpaceAfterCoinFlip(): boolean {
     return this.hasWindowSpace && (this.inFlightCount === 0 || !this.host.isLoaded);
   }
 
-  private isKnownToHave(rumor: Rumor): boolean {
+  /**
+   * Returns whether a recent rumor came from the peer, or the peer has sent gossip since the rumor arrived. Under load,
+   * the result is false, and `hasSpaceAfterCoinFlip` limits the copies instead.
+   */
+  private probablyHas(rumor: Rumor): boolean {
     if (this.host.isLoaded) return false;
     const entry = this.parts.rumors.recentEntry(rumor);
     return (
@@ -379,7 +415,7 @@ export abstract class Sender {
     this.nextIds[origin.slot] = Math.max(this.nextIdOf(origin), nextId);
   }
 
-  /** Returns whether the sender is waiting for a Status that lists an origin. */
+  /** Returns whether an origin has a flight, so that the sender is waiting for a Status that lists the origin. */
   awaits(origin: Origin): boolean {
     return this.flights.has(origin);
   }
@@ -389,13 +425,17 @@ export abstract class Sender {
     this.onHeard(this.parts.context.now);
     const acknowledged: Rumor[] = [];
     for (const origin of listed) {
+      // An origin that the sender does not track has nothing in flight, and an entry for it would only cost memory.
       if (this.nextIds[origin.slot] === undefined) continue;
       for (const rumor of this.onAcknowledged(origin, nextIds[origin.slot] as number)) acknowledged.push(rumor);
     }
     return acknowledged;
   }
 
-  /** See `Delivery.onRouteRumorAck`. */
+  /**
+   * Handles an acknowledgment that names an origin but no ID, with which the reference dialect answers a route rumor.
+   * Returns the route rumors that precede the first message in flight, which now count as acknowledged.
+   */
   onRouteRumorAck(origin: Origin): readonly Rumor[] {
     const flight = this.flights.get(origin);
     if (flight === undefined) return [];
@@ -403,7 +443,10 @@ export abstract class Sender {
     return this.takeInFlight(flight, firstMessage < 0 ? undefined : firstMessage);
   }
 
-  /** Handles the peer's first Status after an absence. Rumors in flight to a silent peer are considered lost. */
+  /**
+   * Handles the first Status of a new peer, or of a peer that was absent. Rumors that were sent while the peer was
+   * silent are considered lost, so that the reply to this Status can send them again.
+   */
   onReturned(_isFarBehind: boolean): void {
     if (this.isSilent) for (const flight of this.flights.values()) this.takeInFlight(flight);
   }
@@ -421,6 +464,7 @@ export abstract class Sender {
     const flight = this.flights.get(origin);
     this.nextIds[origin.slot] = nextId;
     const acknowledged = flight === undefined ? [] : this.takeInFlight(flight, flight.indexOf(nextId));
+    // If the peer has advanced by 30 IDs and only 2 of them were in flight here, other nodes are sending it the rest.
     if (acknowledged.length < gained * MIN_OWN_FRACTION && this.host.isLoaded)
       this.receivedFromOthersAt[origin.slot] = now;
     return acknowledged;
@@ -444,6 +488,7 @@ export abstract class Sender {
     return Math.min(expiresAt, this.solicitAckAt(oldest));
   }
 
+  /** Called by the timer that all senders of the node share, so also when this sender has nothing to do. */
   onTimer(now: number): void {
     this.expire(now);
     if (this.solicitAckAt(this.findOldestSentAt()) <= now) this.solicitAck(now);
@@ -469,8 +514,8 @@ export abstract class Sender {
     const isUnanswered = this.unansweredSince !== undefined && this.unansweredSince <= cutoff;
     if (isUnanswered) this.onSilent();
     for (const flight of this.flights.values()) {
-      const firstRecent = isUnanswered ? -1 : flight.inFlight.findIndex(({ sentAt }) => sentAt > cutoff);
-      const count = firstRecent < 0 ? flight.inFlight.length : firstRecent;
+      const firstRecent = flight.inFlight.findIndex(({ sentAt }) => sentAt > cutoff);
+      const count = isUnanswered || firstRecent < 0 ? flight.inFlight.length : firstRecent;
       if (count === 0) continue;
       this.hasEverTimedOut = true;
       for (const rumor of this.takeInFlight(flight, count)) this.host.listener.onTimeout?.(rumor, this.peer);
@@ -489,7 +534,7 @@ export abstract class Sender {
     return oldest;
   }
 
-  // State.
+  // State per origin.
 
   /** Discards all state of an origin. */
   removeOrigin(origin: Origin): void {
@@ -501,7 +546,7 @@ export abstract class Sender {
     Reflect.deleteProperty(this.receivedFromOthersAt, origin.slot);
   }
 
-  /** Forgets the origins with nothing outstanding if the arrays have grown beyond `MAX_RETAINED_ORIGINS` slots. */
+  /** Frees the memory of the origins without a flight if the arrays have grown beyond `MAX_RETAINED_ORIGINS` slots. */
   prune(): void {
     const { nextIds } = this;
     if (nextIds.length <= MAX_RETAINED_ORIGINS) return;
@@ -540,9 +585,3 @@ export abstract class Sender {
 export function rumorSize({ context: { outbox } }: NodeComponents, rumor: Rumor): number {
   return outbox.sizeOf(rumor) - (outbox.overheadBytes ?? 0);
 }
-
-/**
- * Fraction of a peer's progress that this node's rumors must account for. Below this fraction, the peer counts as being
- * served by other nodes.
- */
-const MIN_OWN_FRACTION = 2 / 3;
