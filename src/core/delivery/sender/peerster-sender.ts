@@ -1,21 +1,37 @@
-// The sender for a Peerster neighbor. See "Terms" in docs/design/sender.md, and "Streams" in
-// docs/reference/protocol.md. delivery/stream-receiver.ts is the other end.
+// The sender for a Peerster neighbor. Read sender.ts first, and keep "Terms" in docs/design/sender.md at hand.
 //
-// A few rumors are sent at once and acknowledged by a Status (see sender.ts). Other rumors wait in a `RumorSequence`,
-// and numbered packets pass through a `PacketSequence`. `sendNext` decides which waiting data enters the `SendWindow`
-// next.
+// A single rumor should cost one datagram and its usual acknowledgment. A long transfer, however, needs congestion
+// control, and should come from only one of the neighbors that have the rumors. A rumor therefore takes one of two
+// paths. Its bytes count toward one counter at a time, and the window limits the sum of both counters.
 //
-// The sender follows queued or overdue data with checkpoints, which the neighbor answers immediately, as with POLL and
-// STAT in SSCOP (ITU-T Q.2110). A report repeats the number of its checkpoint, so it yields an exact round-trip time. A
-// lost checkpoint or report is repaired by another checkpoint.
+//   Path      Used for                           Counted in                 Freed by
+//   at once   a few new or missing rumors        `flightBytes`              a Status, a tree entry or `ackTimeout`
+//   stream    the other rumors, which are queued `congestion.bytesInFlight` a report
 //
-// Nothing is queued for an unvalidated address, whose next Status reveals what it is still missing.
+// A checkpoint moves the bytes of the first path to the second, so that its report covers them too. Private messages,
+// file blocks and other numbered packets share the second counter.
 //
-// Invariant: each byte in flight counts toward either `flightBytes` or the congestion controller's `bytesInFlight`.
+// In this shortened trace, A has Ann's rumors 1..20 of 1 kB each, B has none, and rumor 3 is lost once:
+//
+//   B -> A  Status: empty               The missing range is too large to send at once, so A queues it (`repair`).
+//   A -> B  checkpoint: I have 1..20    A asks for a grant (`flush`).
+//   B -> A  report: next ID 1, granted  B chooses A as its supplier for Ann (../stream-receiver.ts).
+//   A -> B  rumors 1..10                A sends what the window allows (`fillWindow`).
+//   A -> B  checkpoint: 1..10 arrived?
+//   B -> A  report: 3 is missing        The other rumors leave the window (`onReport`), and A sends 11..20.
+//   A -> B  checkpoint: 3 arrived?      A asks again, because the last checkpoint may have overtaken rumor 3.
+//   B -> A  report: 3 is missing
+//   A -> B  rumor 3, checkpoint
+//   B -> A  report: next ID 21
+//
+// A sender is active while it has a `Traffic` object. It becomes active when it queues something or needs a checkpoint
+// (`activate`), and inactive when it has been idle or has had no report for a while (`deactivate`). The sender for an
+// unvalidated address stays inactive, and the next Status from that address shows what it is still missing.
+//
+// Read `trySend`, `repair`, `flush` and `onReport` first. Then continue with the parts of `Traffic`, in their order.
 
 import { INITIAL_WINDOW_BYTES } from '../../peers/congestion.js';
 import { type Neighbor, NeighborFlag } from '../../peers/neighbor.js';
-import type { SendSnapshot } from '../../peers/queue-limit.js';
 import { MAX_RESPONSE_DELAY_MS, RoundTripTime } from '../../peers/round-trip-time.js';
 import type { QueuedPacket } from '../../protocol/context.js';
 import { invariant } from '../../protocol/invariant.js';
@@ -35,8 +51,9 @@ import type { Origin } from '../../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../../rumors/version-vector.js';
 import { MAX_CHEAP_STATUS_BYTES, type MissingRange, sendableRange, TREE_UPDATE_INTERVAL_MS } from '../statuses.js';
 import type { VectorComparison } from '../vector-comparison.js';
+import { Checkpoints } from './checkpoints.js';
 import { isRecordReport, PacketSequence, queueKindOf } from './packet-sequence.js';
-import { type RumorListing, RumorSequence } from './rumor-sequence.js';
+import { RumorSequence } from './rumor-sequence.js';
 import { SendWindow } from './send-window.js';
 import { type MissingRangeFilter, type ProgressQuery, rumorSize, Sender } from './sender.js';
 
@@ -46,7 +63,7 @@ const DISK_RETRY_MS = 2;
 const IDLE_TIMEOUT_FACTOR = 5;
 /** Bound on the number of a sender's first checkpoint, which keeps the numbers short on the wire. */
 const MAX_FIRST_CHECKPOINT = 2 ** 20;
-/** Maximum number of bytes in flight for which a Status alone justifies a retransmission: four full datagrams. */
+/** Maximum number of bytes in flight for which a Status alone justifies a retransmission. */
 const MAX_BLINDLY_RESENT_BYTES = 4_800;
 /** Number of bytes after which a flush yields to the event loop, so that keepalives are never far behind. */
 const MAX_FLUSH_BYTES = 262_144;
@@ -62,42 +79,25 @@ const MAX_UNVALIDATED_MISSING_RANGES = 64;
  */
 const RECENT_CHANGE_WINDOW_MS = 1_000;
 
-/**
- * Number of probe timeouts without a backoff while member records are in flight. A late record causes a false failure
- * report.
- */
-const QUICK_RECORD_PROBE_TIMEOUTS = 5;
-
-/** Number of probe timeouts in a row after which the path counts as interrupted or changed. */
-const SILENCE_PROBE_TIMEOUTS = 3;
-
 /** The kinds of traffic that take turns in the window. */
 const TURNS = ['rumors', 'private', 'routeAck', 'searchReply', 'dataRequest', 'dataReply', 'bestEffort'] as const;
 
-interface UnansweredCheckpoint {
-  readonly number: number;
-  readonly sentAt: number;
-  readonly listing: RumorListing;
-  readonly transmissionCount: number;
-  readonly snapshot: SendSnapshot | undefined;
-}
-
-/** The state that a sender needs only while it has queued traffic. Most senders of a large network never do. */
+/** The state of an active sender. Most senders of a large network never need it. */
 interface Traffic {
+  /** Decides when the sender may send. */
   readonly window: SendWindow;
+  /** Matches reports to checkpoints. */
+  readonly checkpoints: Checkpoints;
+  /** The stream. */
   readonly rumors: RumorSequence;
+  /** The numbered packets. */
   readonly packets: PacketSequence;
-  readonly unanswered: UnansweredCheckpoint[];
-  /** A query that waits until the rumors that it asks about have been sent. */
+  /** A progress query that waits until the rumors that it asks about have been sent. */
   query: ProgressQuery | undefined;
   /** Index of the entry of `TURNS` that goes next. */
   turn: number;
   /** Whether the last flush may have left traffic waiting for the window. */
   isBlocked: boolean;
-  /** Number of probe timeouts since the last report. */
-  probeTimeoutCount: number;
-  /** Time at which a report has ended a long silence, or Infinity once a later checkpoint has been answered. */
-  silenceEndedAt: number;
   /** Time of the last report, or of the last new traffic while no checkpoint was unanswered. */
   activeAt: number;
 }
@@ -105,10 +105,10 @@ interface Traffic {
 /** Sends to one Peerster neighbor under congestion control. */
 export class PeersterSender extends Sender implements Timer {
   private traffic: Traffic | undefined;
-  /** The event-loop iteration of the last rumor. The rumors of one iteration share datagrams. */
+  /** The event-loop iteration in which the last rumor was sent. The rumors of one iteration share datagrams. */
   private chargedIteration = -1;
-  /** Number of the next checkpoint. It differs between senders, so that a late report cannot match. */
-  private nextNumber = 1 + (Math.floor(this.parts.context.now) % MAX_FIRST_CHECKPOINT);
+  /** Starts from the clock, so that a late report for a closed sender is unlikely to match a new checkpoint. */
+  private nextCheckpointNumber = 1 + (Math.floor(this.parts.context.now) % MAX_FIRST_CHECKPOINT);
 
   override get isIdle(): boolean {
     return super.isIdle && this.traffic === undefined;
@@ -126,10 +126,35 @@ export class PeersterSender extends Sender implements Timer {
     return !this.parts.peers.isUnvalidated(this.peer);
   }
 
+  // Timeouts, in milliseconds.
+
+  /** Time after which a checkpoint counts as unanswered. */
+  get probeTimeout(): number {
+    const { minRetransmitTimeout, initialRetransmitTimeout } = this.parts.settings;
+    return Math.max(minRetransmitTimeout, this.rtt?.probeTimeout ?? initialRetransmitTimeout);
+  }
+
+  /** The `ackTimeout` setting, or the measured probe timeout if that is longer. */
+  override get ackTimeout(): number {
+    const { rtt } = this;
+    return Math.max(super.ackTimeout, rtt !== undefined && rtt.hasSample ? rtt.probeTimeout : 0);
+  }
+
+  /**
+   * Time without a report or progress after which the sender discards queued data. It is long even on a fast path,
+   * because the path may have become much slower since it was last measured.
+   */
+  get stallTimeout(): number {
+    return Math.max(MAX_RESPONSE_DELAY_MS, IDLE_TIMEOUT_FACTOR * this.ackTimeout);
+  }
+
+  // Activation.
+
   /** Schedules a flush, and returns the state to which the caller adds its traffic. */
   private activate(): Traffic {
     const traffic = (this.traffic ??= this.createTraffic());
-    if (traffic.unanswered.length === 0) traffic.activeAt = this.parts.context.now;
+    // If new traffic always counted, a steady publisher would never give up on a neighbor that has stopped answering.
+    if (!traffic.checkpoints.isAwaitingReport) traffic.activeAt = this.parts.context.now;
     this.host.wake(this);
     return traffic;
   }
@@ -138,18 +163,16 @@ export class PeersterSender extends Sender implements Timer {
     const { parts } = this;
     const rtt = (this.neighbor.rtt ??= new RoundTripTime(parts.settings.initialRetransmitTimeout));
     const window = new SendWindow(parts.context, rtt, this);
-    return {
-      window,
-      rumors: new RumorSequence(parts, this, window),
-      packets: new PacketSequence(parts, this.peer, window, this.host.pool),
-      unanswered: [],
-      query: undefined,
-      turn: 0,
-      isBlocked: false,
-      probeTimeoutCount: 0,
-      silenceEndedAt: Number.POSITIVE_INFINITY,
-      activeAt: 0,
-    };
+    const rumors = new RumorSequence(parts, this, window);
+    const packets = new PacketSequence(parts, this.peer, window, this.host.pool);
+    const checkpoints = new Checkpoints(parts, this, window, rumors, packets);
+    return { window, checkpoints, rumors, packets, query: undefined, turn: 0, isBlocked: false, activeAt: 0 };
+  }
+
+  /** Returns the time at which an idle sender releases its queues, or a waiting sender gives up on its neighbor. */
+  private findDeactivationTime({ activeAt, checkpoints, window, isBlocked }: Traffic): number {
+    const isWaiting = checkpoints.isAwaitingReport || window.congestion.bytesInFlight > 0 || isBlocked;
+    return activeAt + (isWaiting ? this.stallTimeout : IDLE_TIMEOUT_FACTOR * this.parts.settings.ackTimeout);
   }
 
   override close(): void {
@@ -163,27 +186,45 @@ export class PeersterSender extends Sender implements Timer {
     this.parts.context.timers.disarm(this);
     this.traffic = undefined;
     packets.close();
-    // The path may change before the sender is used again. Only keepalives would correct an estimate that is too long.
+    // The path may change before the sender is active again, so the next sample replaces the estimate.
     window.rtt.restart();
+    // If the neighbor was paused for 20 s during the last sample, the next lost rumor would count as in transit for
+    // even longer. An inactive sender takes no samples that could correct the estimate.
     if (window.rtt.probeTimeout > this.parts.settings.ackTimeout) this.forgetEstimate();
   }
 
+  /** Discards the round-trip estimate, unless the keepalives of a member link keep it current. */
   private forgetEstimate(): void {
     const neighbor = this.parts.peers.find(this.peer);
     if (neighbor?.rtt !== undefined && !neighbor.is(NeighborFlag.memberLink)) neighbor.rtt = undefined;
   }
 
-  // The rumors to send.
+  override removeOrigin(origin: Origin): void {
+    super.removeOrigin(origin);
+    if (this.traffic === undefined) return;
+    this.traffic.rumors.removeOrigin(origin);
+    // The origin's bytes have left the window, so other origins may continue.
+    this.host.wake(this);
+  }
+
+  // New rumors.
 
   override trySend(batch: RumorBatch, origin: Origin, isNew: boolean, wasStreamed: boolean): boolean {
     const nextId = (this.nextIds[origin.slot] ??= batch[0].id);
     const end = lastOf(batch).id + 1;
-    const queue = this.traffic?.rumors.queue;
-    const mustQueue =
-      (wasStreamed && this.isValidated) || (queue && (queue.hasUnsent(origin) || batch[0].id < queue.endOf(origin)));
-    if (!mustQueue) return super.trySend(batch, origin, isNew, wasStreamed);
+    // Rumors that arrived in a stream are part of a bulk transfer, which the neighbor may be getting from another node
+    // too. They are queued so that the neighbor can refuse them.
+    const needsGrant = wasStreamed && this.isValidated;
+    if (!needsGrant && !this.belongsToStream(origin, batch[0].id))
+      return super.trySend(batch, origin, isNew, wasStreamed);
     if (isNew && end > nextId) this.activate().rumors.queue.add(origin, nextId, end, wasStreamed ? 'relay' : 'push');
     return false;
+  }
+
+  /** Returns whether a rumor that was sent at once would overtake queued rumors of its origin, or duplicate one. */
+  private belongsToStream(origin: Origin, id: number): boolean {
+    const queue = this.traffic?.rumors.queue;
+    return queue !== undefined && (queue.hasUnsent(origin) || id < queue.endOf(origin));
   }
 
   protected queueRumors(origin: Origin, end: number, isNew: boolean): void {
@@ -197,7 +238,11 @@ export class PeersterSender extends Sender implements Timer {
     );
   }
 
-  /** A member that is short of CPU time pays per datagram, so a window must not have room for a hundred tiny ones. */
+  /**
+   * Charges a minimum for the first rumor of each iteration to a member. Small rumors that are published one by one
+   * each take a datagram, and about 90 of them would fit in one window. A member that is short of CPU time pays per
+   * datagram, so such a window would overload it.
+   */
   override charge(rumor: Rumor): number {
     const startsDatagram = this.chargedIteration !== this.host.iteration && this.neighbor.is(NeighborFlag.memberLink);
     this.chargedIteration = this.host.iteration;
@@ -208,12 +253,15 @@ export class PeersterSender extends Sender implements Timer {
     return this.traffic?.window.usedBytes ?? this.flightBytes;
   }
 
+  // Requested rumors.
+
   sendFrom(origin: Origin, firstId: number): void {
     this.nextIds[origin.slot] ??= firstId;
     if (this.isValidated) this.activate().rumors.request(origin, firstId);
-    else this.fillMissingRange({ origin, from: firstId });
+    else this.sendRangeAtOnce({ origin, from: firstId });
   }
 
+  /** Sends a requested rumor without waiting for a grant, unless a copy is probably still in transit. */
   sendUngranted(origin: Origin, rumor: Rumor): void {
     const sentAt = this.flights.get(origin)?.sentAt(rumor.id) ?? Number.NEGATIVE_INFINITY;
     this.nextIds[origin.slot] ??= rumor.id;
@@ -221,50 +269,35 @@ export class PeersterSender extends Sender implements Timer {
     this.armTimer();
   }
 
-  repair({ behind, status }: VectorComparison, filter: MissingRangeFilter | undefined): boolean {
-    // A neighbor that has restarted without its data waits only briefly for its earlier rumors (I5, T19). They may
-    // be held back because they seem to be in transit, or the window may be full. A checkpoint resolves both cases.
-    const mayHaveRestarted = status.scope.kind === 'all' && status.want.length === 0;
-    const mayAwaitIds = this.parts.mode.mayRecoverOwnRumors && mayHaveRestarted;
-    // The buffered rumors from before the neighbor's restart must expire before the neighbor can reuse their IDs.
-    if (mayAwaitIds && this.neighbor.stream !== undefined) this.neighbor.stream = undefined;
+  // Missing ranges.
+
+  repair(comparison: VectorComparison, filter: MissingRangeFilter | undefined): boolean {
+    if (isEmptyVector(comparison.status)) this.onPossibleDataLoss(comparison.behind);
+    return comparison.behind.length > 0 && this.repairRanges(comparison, filter);
+  }
+
+  /** Sends or queues each missing range that `filter` leaves to this sender. Returns whether there was any. */
+  private repairRanges({ behind, status }: VectorComparison, filter: MissingRangeFilter | undefined): boolean {
     const { isValidated } = this;
-    const hasLostRumors = mayAwaitIds && isValidated && behind.some(({ origin }) => origin.nextHop === this.peer);
-    if (hasLostRumors || (mayHaveRestarted && this.traffic?.unanswered[0])) this.solicitAck(this.parts.context.now);
-    if (behind.length === 0) return false;
-    const isLarge = isValidated && this.exceedsWindow(behind);
-    const missingRanges = behind.filter(({ origin }) => !filter?.isServed(origin, this.peer, mayAwaitIds));
-    for (const range of isValidated ? missingRanges : missingRanges.slice(0, MAX_UNVALIDATED_MISSING_RANGES)) {
-      const { origin, from } = range;
-      this.nextIds[origin.slot] = from;
-      const mustQueue = isLarge || this.isRepairedByCursor(range) || this.isReceivingFromOthers(origin);
-      if ((mustQueue || !this.fillMissingRange(range)) && isValidated)
-        this.activate().rumors.queue.add(origin, from, origin.nextId, 'repair');
+    // A grant takes one more round trip, but lets the neighbor choose one of the nodes that could send the rumors.
+    const needsGrant = isValidated && this.exceedsInitialWindow(behind);
+    const mayAwaitIds = this.parts.mode.mayRecoverOwnRumors && isEmptyVector(status);
+    const ranges = behind.filter(({ origin }) => !filter?.isServed(origin, this.peer, mayAwaitIds));
+    for (const range of isValidated ? ranges : ranges.slice(0, MAX_UNVALIDATED_MISSING_RANGES)) {
+      this.nextIds[range.origin.slot] = range.from;
+      if (needsGrant || this.mustAwaitReport(range)) this.queueRange(range);
+      else this.sendRangeAtOnce(range);
     }
-    return missingRanges.length > 0;
+    return ranges.length > 0;
   }
 
   /**
-   * Returns whether a missing range must wait for a report. That is the case if its origin is queued, if its rumors
-   * have timed out while a report is due, or if an earlier report contradicts the Status, which may have been
-   * overtaken.
+   * Returns whether missing ranges are too large to send at once, or are not all in memory. The bytes in flight are
+   * allowed on top of the initial window, because the ranges normally include those rumors.
    */
-  private isRepairedByCursor({ origin, from }: MissingRange): boolean {
-    const queue = this.traffic?.rumors.queue;
-    if (queue === undefined) return false;
-    if (queue.endOf(origin) > 0) return true;
-    const cursor = queue.cursors.get(origin);
-    if (cursor === undefined) return false;
-    return from < cursor.peerNextId || (!cursor.isDone && !this.flights.has(origin));
-  }
-
-  /**
-   * Returns whether the rumors that a peer is missing need a grant. A grant takes one more round trip, but lets the
-   * peer choose one of the neighbors that could send the rumors.
-   */
-  private exceedsWindow(missingRanges: readonly MissingRange[]): boolean {
+  private exceedsInitialWindow(ranges: readonly MissingRange[]): boolean {
     let room = INITIAL_WINDOW_BYTES + this.flightBytes;
-    for (const { origin, from } of missingRanges)
+    for (const { origin, from } of ranges)
       for (let id = from; id < origin.nextId; id++) {
         const rumor = origin.get(id, 'cached');
         if (rumor === undefined || (room -= rumorSize(this.parts, rumor)) < 0) return true;
@@ -272,11 +305,27 @@ export class PeersterSender extends Sender implements Timer {
     return false;
   }
 
-  /**
-   * Sends the rumors of a small missing range at once, unless they are still in transit. Returns false if some have to
-   * wait.
-   */
-  private fillMissingRange({ origin, from }: MissingRange): boolean {
+  /** Returns whether even a small missing range is left to the stream, because the Status may not show a loss. */
+  private mustAwaitReport({ origin, from }: MissingRange): boolean {
+    const queue = this.traffic?.rumors.queue;
+    // The stream is already sending this origin, so the missing rumors are probably queued or in transit.
+    if (queue !== undefined && queue.endOf(origin) > 0) return true;
+    const cursor = queue?.cursors.get(origin);
+    // A report has confirmed rumors that the Status shows as missing. The report may have overtaken the Status.
+    if (cursor !== undefined && from < cursor.peerNextId) return true;
+    // The origin's flight has timed out while a checkpoint asks about it. The rumors may still be on a slow path, but
+    // without their flight, `sendRangeAtOnce` would take them for unsent.
+    if (cursor !== undefined && !cursor.isDone && !this.flights.has(origin)) return true;
+    return this.isReceivingFromOthers(origin);
+  }
+
+  private queueRange({ origin, from }: MissingRange): void {
+    if (this.isValidated) this.activate().rumors.queue.add(origin, from, origin.nextId, 'repair');
+  }
+
+  /** Sends the rumors of a missing range that are not in transit. Queues the range if a rumor cannot be sent now. */
+  private sendRangeAtOnce(range: MissingRange): void {
+    const { origin, from } = range;
     const lostBefore = this.parts.context.now - Math.min(this.ackTimeout, Math.max(this.minTimeout, this.probeTimeout));
     const flight = this.flights.get(origin);
     const { to } = sendableRange(this.parts, origin, from, this.peer);
@@ -284,18 +333,20 @@ export class PeersterSender extends Sender implements Timer {
     for (let id = from; id < to; id++) {
       const sentAt = flight?.sentAt(id) ?? Number.NEGATIVE_INFINITY;
       if (sentAt > lostBefore) continue;
-      // Many rumors may only be waiting in the queue of a slow path, where more copies would delay the keepalives.
-      const hasRoom = Number.isFinite(sentAt) ? this.usedBytes <= MAX_BLINDLY_RESENT_BYTES : this.hasWindowSpace;
+      // If many bytes are in flight, an overdue rumor may just be waiting in the queue of a slow path. More copies
+      // would lengthen that queue and delay the keepalives, so a report must confirm the loss first.
+      const isRetransmission = Number.isFinite(sentAt);
+      const hasRoom = isRetransmission ? this.usedBytes <= MAX_BLINDLY_RESENT_BYTES : this.hasWindowSpace;
       const rumor = hasRoom ? origin.get(id) : undefined;
-      if (rumor === undefined || !this.monger(origin, rumor)) return false;
+      const isSent = rumor !== undefined && this.monger(origin, rumor);
+      if (!isSent) return this.queueRange(range);
       this.armTimer();
     }
-    return true;
   }
 
   /**
-   * Announces this node's capabilities once, so that the peer can batch its acknowledgments. The few bytes that an
-   * unvalidated peer may receive are better spent on a rumor.
+   * Announces this node's capabilities once, in a Status without entries, so that the peer can batch its
+   * acknowledgments. The few bytes that an unvalidated peer may receive are better spent on a rumor.
    */
   private greet(): void {
     if (this.neighbor.is(NeighborFlag.greeted) || !this.isValidated) return;
@@ -303,27 +354,49 @@ export class PeersterSender extends Sender implements Timer {
     this.parts.context.outbox.send(this.parts.vector.withEntries([]), this.peer);
   }
 
-  override removeOrigin(origin: Origin): void {
-    super.removeOrigin(origin);
-    if (this.traffic === undefined) return;
-    this.traffic.rumors.removeOrigin(origin);
-    this.host.wake(this);
+  // Restarts of the neighbor.
+
+  /**
+   * Handles an empty version vector, which may mean that the neighbor B has restarted without its data. B then waits
+   * only briefly for the rumors that it published before. If they come too late, B reuses their IDs in the course mode
+   * (I5), and publishes its new epoch out of order in the default mode (T19).
+   */
+  private onPossibleDataLoss(behind: readonly MissingRange[]): void {
+    const { context, mode } = this.parts;
+    // Data that was sent while B was down may fill the window. Only a report frees the window, and after the backoff,
+    // the next checkpoint can be a second away.
+    if (this.traffic?.checkpoints.isAwaitingReport) this.solicitAck(context.now);
+    if (!mode.mayRecoverOwnRumors) return;
+    // B's last checkpoint extends the time for which this node buffers out-of-order rumors from B. If B's old rumor 2
+    // stayed in the buffer, this node would accept it after B's new rumor 1.
+    if (this.neighbor.stream !== undefined) this.neighbor.stream = undefined;
+    // B is missing rumors that came through B, perhaps its own. This node may not resend them yet, because they seem to
+    // be in transit. A checkpoint makes B ask for its own rumors explicitly.
+    if (this.isValidated && behind.some(({ origin }) => origin.nextHop === this.peer)) this.solicitAck(context.now);
   }
 
-  // The other packets to send.
+  override onPossibleRestart(checkpointAt: number): void {
+    const hasDataInFlight = this.traffic?.checkpoints.isAwaitingReport || (this.flightBytes > 0 && this.isValidated);
+    if (hasDataInFlight) this.solicitAck(checkpointAt);
+  }
+
+  // Numbered packets.
 
   /** Queues a packet, and sends it at once if nothing is waiting. */
   override enqueue(packet: BulkPacket): QueuedPacket | undefined {
     const bytes = this.parts.context.outbox.sizeOf(packet) + MAX_SEQUENCE_BYTES;
+    // Nothing is queued for an unvalidated address, and a packet of nearly the maximum size has no room for a number.
     if (!this.isValidated || bytes > LIMITS.datagramBytes) return super.enqueue(packet);
     const { packets, window, isBlocked } = this.activate();
-    // Several blocks in one reply save CPU time, but they cannot be paced and are not retransmitted.
+    // A reply with several file blocks saves CPU time, but it leaves in one burst and is not retransmitted. It is split
+    // into single blocks unless it fits in the window and the path is likely to carry the burst.
     const allowsBurst = bytes <= INITIAL_WINDOW_BYTES || window.rtt.isShortAndLossless(this.parts.context.now);
-    const allowsBatch = allowsBurst && bytes <= window.congestion.window;
-    if (packet.kind === 'dataReply' && packet.more.length > 0 && !allowsBatch)
+    const mayStayWhole = allowsBurst && bytes <= window.congestion.window;
+    if (packet.kind === 'dataReply' && packet.more.length > 0 && !mayStayWhole)
       return splitReply(packet).map((part) => this.enqueue(part))[0];
     const queued = packets.add(packet, bytes);
     if (!isBlocked) packets.sendTurn(queueKindOf(packet));
+    // The caller reuses the memory of file blocks, so a packet that may still be sent needs its own copy.
     queued?.retain();
     return queued;
   }
@@ -336,9 +409,12 @@ export class PeersterSender extends Sender implements Timer {
     return this.traffic?.packets.has('private') === true;
   }
 
+  // Progress queries.
+
   /**
-   * Holds a query until the rumors that it asks about have been sent. If a query is already being held, the new query
-   * replaces it and is sent at once, because the neighbor may keep refusing the rumors.
+   * Postpones a query until the rumors that it asks about have been sent, because the neighbor cannot confirm them
+   * earlier. If a query is already waiting, the new query replaces it and is sent at once, because the neighbor may
+   * keep refusing the rumors.
    */
   query(query: ProgressQuery): void {
     if (this.traffic !== undefined && this.traffic.query === undefined) this.activate().query = query;
@@ -365,8 +441,9 @@ export class PeersterSender extends Sender implements Timer {
     return first === undefined || cursor?.hasUnsent !== true || cursor.next > first.lastId;
   }
 
-  // Sending.
+  // Flushing.
 
+  /** Called by the timer that `flush` arms. */
   fire(): void {
     this.host.wake(this);
   }
@@ -376,37 +453,21 @@ export class PeersterSender extends Sender implements Timer {
     const { now, timers } = this.parts.context;
     const { traffic } = this;
     if (traffic === undefined) return;
-    const { window, rumors, query } = traffic;
-    if (now >= this.findReleaseTime(traffic)) return this.deactivate(traffic);
+    const { window, checkpoints, rumors, query } = traffic;
+    if (now >= this.findDeactivationTime(traffic)) return this.deactivate(traffic);
     traffic.packets.dropBestEffort();
     let sendAt = this.fillWindow(traffic);
     if (query !== undefined && this.isAnswerable(query, rumors)) this.sendQuery(query);
-    if (now >= this.findProbeTimeoutAt(traffic)) this.onProbeTimeout(traffic);
-    if (this.needsCheckpoint(traffic)) this.sendCheckpoint();
-    // A checkpoint adds the rumors in flight to their cursors, whose backfill may then overtake other origins.
+    if (now >= checkpoints.probeTimeoutAt) checkpoints.onProbeTimeout();
+    if (checkpoints.isDue) this.sendCheckpoint();
+    // The checkpoint can make a cursor ready. If it has moved a new rumor of Ann into the stream, Ann's lost backfill
+    // may now overtake other origins (log-order.ts). The window would otherwise stay unused until a timer or a report.
     if (rumors.queue.readyCount > 0 && !traffic.isBlocked && rumors.loading.size === 0)
       sendAt = this.fillWindow(traffic);
-    const askAt = Math.min(window.checkpointAt, rumors.queue.reportDueAt, this.findProbeTimeoutAt(traffic));
-    timers.arm(this, Math.max(Math.min(this.findReleaseTime(traffic), sendAt, askAt), Math.floor(now) + 1));
-  }
-
-  /**
-   * Returns the time at which an idle sender releases its queues, or at which a busy sender gives up on its neighbor.
-   */
-  private findReleaseTime({ activeAt, unanswered, window, isBlocked }: Traffic): number {
-    const isWaiting = unanswered.length > 0 || window.congestion.bytesInFlight > 0 || isBlocked;
-    return activeAt + (isWaiting ? this.stallTimeout : IDLE_TIMEOUT_FACTOR * this.parts.settings.ackTimeout);
-  }
-
-  /** The path may have become much slower since it was last measured, so a sender never gives up quickly. */
-  get stallTimeout(): number {
-    return Math.max(MAX_RESPONSE_DELAY_MS, IDLE_TIMEOUT_FACTOR * this.ackTimeout);
-  }
-
-  /** The `ackTimeout` setting, or the measured probe timeout if that is longer. */
-  override get ackTimeout(): number {
-    const { rtt } = this;
-    return Math.max(super.ackTimeout, rtt !== undefined && rtt.hasSample ? rtt.probeTimeout : 0);
+    const askAt = Math.min(window.checkpointAt, rumors.queue.reportDueAt, checkpoints.probeTimeoutAt);
+    const dueAt = Math.min(this.findDeactivationTime(traffic), sendAt, askAt);
+    // A flush that stopped at `MAX_FLUSH_BYTES` could continue now, but must let the event loop run first.
+    timers.arm(this, Math.max(dueAt, Math.floor(now) + 1));
   }
 
   /** Sends until the window, the disk or `MAX_FLUSH_BYTES` stops the sender. Returns the time at which to continue. */
@@ -414,9 +475,15 @@ export class PeersterSender extends Sender implements Timer {
     const { now } = this.parts.context;
     const { window, rumors } = traffic;
     const limit = window.usedBytes + MAX_FLUSH_BYTES;
+    // Rumors that were being read from disk during the last flush get another try.
     if (rumors.loading.size > 0) rumors.loading.clear();
-    do rumors.queue.plan(window.congestion.window);
-    while (window.isOpen && window.usedBytes < limit && this.sendNext(traffic));
+    for (;;) {
+      // Each turn can finish an origin, so the queue decides again which origins are ready.
+      rumors.queue.plan(window.congestion.window);
+      if (!window.isOpen || window.usedBytes >= limit) break;
+      const hasTakenTurn = this.trySendNext(traffic);
+      if (!hasTakenTurn) break;
+    }
     if (!window.isOpen) window.congestion.onBlocked(now);
     traffic.isBlocked = !window.isOpen || window.usedBytes >= limit;
     if (traffic.isBlocked) return window.readyAt;
@@ -424,10 +491,11 @@ export class PeersterSender extends Sender implements Timer {
   }
 
   /** Gives one turn to the next kind of traffic that has something to send. Returns false if there is none. */
-  private sendNext(traffic: Traffic): boolean {
+  private trySendNext(traffic: Traffic): boolean {
     const { packets, rumors } = traffic;
     if (packets.isIdle) return rumors.sendTurn();
-    // An answer about history must precede the rumors that it announces.
+    // Member records are urgent. An answer about history can tell the neighbor to skip to a later ID, so it precedes
+    // the rumors that the neighbor can accept only after the skip.
     if (packets.sendTurn('members') || packets.sendTurn('history')) return true;
     return TURNS.some(() => {
       const kind = TURNS[traffic.turn] as (typeof TURNS)[number];
@@ -436,125 +504,73 @@ export class PeersterSender extends Sender implements Timer {
     });
   }
 
-  // Checkpoints.
+  // Checkpoints and reports.
 
-  private needsCheckpoint({ window, rumors, unanswered }: Traffic): boolean {
-    if (this.parts.context.now >= window.checkpointAt || rumors.queue.listAsking().length > 0) return true;
-    // Only a report can open a full window. While one is due, a further checkpoint would just fragment the window.
-    const isStuck = window.readyAt === Number.POSITIVE_INFINITY && unanswered.length === 0;
-    return isStuck && window.unlistedBytes + this.flightBytes > 0;
-  }
-
+  /** Moves the rumors that were sent at once into the stream's count, and asks about everything in flight. */
   sendCheckpoint(): void {
-    const { window, rumors, packets, unanswered } = this.traffic as Traffic;
-    const { now, outbox } = this.parts.context;
+    const { rumors, checkpoints } = this.traffic as Traffic;
     if (this.flightBytes > 0)
       for (const flight of this.flights.values()) rumors.adopt(flight, this.nextIdOf(flight.origin));
     this.flightBytes = 0;
-    const snapshot = window.onCheckpoint();
-    const number = this.nextNumber++;
-    const listing = rumors.takeListing();
-    const { unresolved, transmissionCount } = packets;
-    unanswered.push({ number, sentAt: now, listing, transmissionCount, snapshot });
-    const { entries } = listing;
-    const probeTimeout = Math.ceil(this.probeTimeout);
-    outbox.send(
-      { kind: 'checkpoint', number, entries, probeTimeout, ...(unresolved && { packets: [unresolved] }) },
-      this.peer,
-    );
+    checkpoints.send(this.nextCheckpointNumber++);
   }
 
-  /** Time after which a checkpoint counts as unanswered, in milliseconds. */
-  private get probeTimeout(): number {
-    const { minRetransmitTimeout, initialRetransmitTimeout } = this.parts.settings;
-    return Math.max(minRetransmitTimeout, this.rtt?.probeTimeout ?? initialRetransmitTimeout);
-  }
-
-  /**
-   * Without membership, the loss of a few small rumors is left to the strategy and to anti-entropy, as in the course. A
-   * path that may be slower than `ackTimeout` is measured first, because each Status would cause further copies.
-   */
+  /** A rumor that was sent at once is overdue after a probe timeout plus the time that its acknowledgment may wait. */
   protected solicitAckAt(sentAt: number): number {
-    if (this.flightBytes === 0 || !this.isValidated) return Number.POSITIVE_INFINITY;
-    const mayBeSlow = !this.isSilent && (this.hasEverTimedOut || this.flightBytes > STANDARD_BUNDLE_BYTES);
-    if (!(this.isBusy || mayBeSlow || this.neighbor.is(NeighborFlag.memberLink))) return Number.POSITIVE_INFINITY;
+    if (!this.asksAboutOverdueRumors) return Number.POSITIVE_INFINITY;
     const ackDelay = this.host.listener.ackDelayOf?.(this.peer) ?? 0;
-    // Without load, a tree entry also waits for the neighbor's next batch.
+    // Only a tree neighbor has an `ackDelay`. It acknowledges with tree entries, which it collects for longer while
+    // there is no load.
     const batchDelay = ackDelay > 0 && !this.host.isLoaded ? TREE_UPDATE_INTERVAL_MS : 0;
-    const askedAt = this.traffic?.unanswered.at(-1)?.sentAt ?? this.traffic?.activeAt ?? sentAt;
+    // A checkpoint or a report restarts the wait. An old rumor would otherwise make each later rumor overdue at once.
+    const askedAt = this.traffic?.checkpoints.unanswered.at(-1)?.sentAt ?? this.traffic?.activeAt ?? sentAt;
     return Math.max(askedAt, sentAt) + this.probeTimeout + Math.max(ackDelay, batchDelay);
+  }
+
+  /** Whether an overdue acknowledgment is worth a checkpoint, which makes the sender active. */
+  private get asksAboutOverdueRumors(): boolean {
+    if (this.flightBytes === 0 || !this.isValidated) return false;
+    // One lost datagram can hold up several rumors.
+    if (this.isBusy) return true;
+    // After a timeout, or with more than a datagram in flight, the path may be slower than `ackTimeout`. Each Status
+    // would then cause further copies of rumors that are still in transit, until a report has measured the path.
+    const mayBeSlow = this.hasEverTimedOut || this.flightBytes > STANDARD_BUNDLE_BYTES;
+    if (mayBeSlow && !this.isSilent) return true;
+    // Without membership, the loss of a few small rumors is left to the strategy and to anti-entropy, as in the course.
+    return this.neighbor.is(NeighborFlag.memberLink);
   }
 
   protected solicitAck(at: number): void {
     this.activate().window.requestCheckpoint(at);
   }
 
-  private findProbeTimeoutAt({ packets, unanswered, probeTimeoutCount, silenceEndedAt }: Traffic): number {
-    const records = packets.recordsInFlight[0];
-    const last = unanswered.at(-1) ?? records;
-    if (last?.sentAt === undefined) return Number.POSITIVE_INFINITY;
-    const timeout = this.probeTimeout;
-    // The estimate may have measured a pause of the neighbor, until a checkpoint from after the silence is answered.
-    if (Number.isFinite(silenceEndedAt)) return last.sentAt + Math.min(timeout, this.parts.settings.ackTimeout);
-    // A best-effort message cannot wait for a backoff, and only a report can open the window after an outage.
-    if (packets.hasUnsent('bestEffort')) return last.sentAt + timeout;
-    const doublings = Math.max(0, probeTimeoutCount - (records === undefined ? 0 : QUICK_RECORD_PROBE_TIMEOUTS));
-    return last.sentAt + Math.min(timeout * 2 ** doublings, Math.max(timeout, this.ackTimeout));
-  }
-
-  /** Requests another checkpoint. If its report arrives first, the earlier checkpoints or their reports were lost. */
-  private onProbeTimeout(traffic: Traffic): void {
-    const { now } = this.parts.context;
-    if (++traffic.probeTimeoutCount >= SILENCE_PROBE_TIMEOUTS) traffic.window.congestion.onPersistentCongestion(now);
-    traffic.packets.repeatRecords();
-    traffic.window.requestCheckpoint(now);
-  }
-
-  override onPossibleRestart(checkpointAt: number): void {
-    if (this.traffic?.unanswered[0] || (this.flightBytes > 0 && this.isValidated)) this.solicitAck(checkpointAt);
-  }
-
-  // Reports.
-
   override onReport(report: Checkpoint): void {
     const { traffic } = this;
     if (traffic === undefined) return;
-    if (isRecordReport(report)) traffic.packets.onRecordReport(report.packets ?? []);
-    else if (!this.resolveCheckpoint(report, traffic)) return;
-    if (traffic.probeTimeoutCount >= SILENCE_PROBE_TIMEOUTS) traffic.silenceEndedAt = this.parts.context.now;
-    traffic.probeTimeoutCount = 0;
-    traffic.activeAt = this.parts.context.now;
-    // The neighbor's record loses its estimate if its member link ends.
-    this.neighbor.rtt = traffic.window.rtt;
+    const { now } = this.parts.context;
+    const { checkpoints, packets, window } = traffic;
+    if (isRecordReport(report)) packets.onRecordReport(report.packets ?? []);
+    else {
+      const checkpoint = checkpoints.findAnswered(report);
+      if (checkpoint === undefined) return;
+      this.isSilent = false;
+      this.onHeard(now);
+      checkpoints.resolve(checkpoint, report);
+    }
+    checkpoints.onPathConfirmed();
+    traffic.activeAt = now;
+    // The end of a member link clears `neighbor.rtt`, even if the peer stays configured and this sender stays active.
+    // The timeouts read that field, so they would ignore the window's samples from then on.
+    this.neighbor.rtt = window.rtt;
     this.host.wake(this);
   }
 
-  /** Applies a report to the data that its checkpoint listed. Returns false if it matches no unanswered checkpoint. */
-  private resolveCheckpoint(report: Checkpoint, traffic: Traffic): boolean {
-    const { now, timers } = this.parts.context;
-    const { window, rumors, packets, unanswered } = traffic;
-    const index = unanswered.findIndex(({ number }) => number === report.number);
-    const checkpoint = unanswered[index];
-    // A report has one entry for each entry of its checkpoint, in the same order.
-    if (checkpoint?.listing.entries.length !== report.entries.length) return false;
-    // The samples from a silence may have measured a pause of the neighbor (RFC 9002, section 5.2).
-    if (checkpoint.sentAt >= traffic.silenceEndedAt) {
-      window.rtt.restart();
-      traffic.silenceEndedAt = Number.POSITIVE_INFINITY;
-    }
-    if (checkpoint.sentAt >= timers.resumedAt) {
-      window.rtt.addSample(now - checkpoint.sentAt);
-      if (checkpoint.snapshot !== undefined) window.congestion.onSnapshotReported(checkpoint.snapshot, now);
-    }
-    this.isSilent = false;
-    this.onHeard(now);
-    for (const overtaken of unanswered.splice(0, index + 1).slice(0, -1)) rumors.onUnanswered(overtaken.listing);
-    packets.onReport(report.packets ?? [], checkpoint.sentAt, checkpoint.transmissionCount);
-    rumors.onReport(checkpoint.listing, report.entries, checkpoint.sentAt);
-    return true;
-  }
-
-  /** Passes the acknowledged rumors of the flight to the strategy, and the last queued rumor once all have arrived. */
+  /**
+   * Applies the next ID that a report states for an origin, and passes the acknowledged rumors to the strategy.
+   *
+   * @param last The last queued rumor, if all queued rumors have just arrived. It stands for all of them, so that
+   *   mongering flips one coin for the transfer.
+   */
   onReported(origin: Origin, nextId: number, last: Rumor | undefined): void {
     const flight = this.flights.get(origin);
     const rumors = flight === undefined ? [] : this.takeInFlight(flight, flight.indexOf(nextId));
@@ -583,10 +599,9 @@ export class PeersterSender extends Sender implements Timer {
   }
 
   /**
-   * The acknowledgment normally contains the full version vector, which needs no extra datagram and also serves as
-   * anti-entropy. Under load, it lists only the origins of the acknowledged rumors, because the missing ranges of other
-   * origins are mostly rumors that are still in transit. If the version vector is large, the origins of the
-   * acknowledged rumors and the recently changed origins are listed.
+   * Sends the full version vector if possible, because it also serves as anti-entropy. A vector that is too large is
+   * reduced to the acknowledged and the recently changed origins. Under load, the Status lists only the acknowledged
+   * origins, because the peer would take the rumors of other origins that are still in transit for missing.
    */
   sendAck(origins: Set<Origin>, unknown: readonly Want[]): void {
     const { context, rumors, vector } = this.parts;
@@ -610,10 +625,10 @@ export class PeersterSender extends Sender implements Timer {
     super.checkInvariants();
     if (this.traffic === undefined) return;
     const { peer } = this;
-    const { window, rumors, packets, unanswered, isBlocked } = this.traffic;
+    const { window, checkpoints, rumors, packets, isBlocked } = this.traffic;
     invariant(this.isValidated, 'nothing is queued for an unvalidated address', { peer });
     packets.checkInvariants();
-    rumors.checkInvariants(unanswered.map(({ listing }) => listing));
+    rumors.checkInvariants(checkpoints.unanswered.map(({ listing }) => listing));
 
     const counted = window.congestion.bytesInFlight;
     const actual = rumors.bytesInFlight + packets.bytesInFlight;
@@ -630,7 +645,12 @@ export class PeersterSender extends Sender implements Timer {
     const isWaiting = isBlocked || rumors.loading.size > 0;
     invariant(ready === 0 || isWaiting, 'a ready cursor waits only for the window or the disk', { peer, ready });
     const expectsReport =
-      unanswered.length > 0 || Number.isFinite(window.checkpointAt) || packets.recordsInFlight.length > 0;
+      checkpoints.isAwaitingReport || Number.isFinite(window.checkpointAt) || packets.recordsInFlight.length > 0;
     invariant(counted === 0 || expectsReport, 'a report will free the bytes in flight', { peer, counted });
   }
+}
+
+/** Returns whether a Status says that its sender has no rumors at all. */
+function isEmptyVector({ scope, want }: Status): boolean {
+  return scope.kind === 'all' && want.length === 0;
 }
