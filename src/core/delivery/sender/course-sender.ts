@@ -1,9 +1,20 @@
 // The sender for a node of the EPFL course (CS-438), or for a neighbor that has not announced its capabilities yet.
+// Read sender.ts first.
 //
-// At most `sendWindow` rumors are in flight, or twice as many to fill a missing range. The origins of further rumors
-// wait in a queue. A Status is the only feedback. If none arrives while rumors are queued or the sender is busy, the
-// first rumor
-// in flight is sent again. See "Terms" in docs/design/sender.md.
+// Such a neighbor gives only one kind of feedback: it answers each rumor with a Status. This sender therefore has a
+// fixed window of `sendWindow` rumors. It queues origins instead of rumors, and each Status moves the window on
+// (`repair`). If no Status arrives while origins are queued or the sender is busy, it sends the first rumor in flight
+// again to provoke one (`solicitAck`).
+//
+// The window has two exceptions:
+//
+// - A rumor is *blocking* if the peer needs it next, or before it can accept a later rumor in flight. If rumors 2..9
+//   fill the window and the peer turns out to be missing rumor 1, no acknowledgment would free the window. A blocking
+//   rumor may therefore exceed the window.
+// - A peer is *catching up* if it is far behind when it appears or returns. Course nodes have no congestion control, so
+//   all such peers share the rate limit `catchUpRate`.
+//
+// Read `repair`, `sendQueued` and `sendMissingOf` first.
 
 import { RttEstimator } from '../../peers/meters.js';
 import { invariant } from '../../protocol/invariant.js';
@@ -29,13 +40,14 @@ export class CourseSender extends Sender {
   private isCatchingUp = false;
   /** Number of retransmission timeouts since the peer's last Status. */
   private retransmitTimeoutCount = 0;
-  /** Whether sending is paused only because of the `catchUpRate` limit. */
-  private isWaitingForPacer = false;
-  /** Number of times that sending has paused because of `catchUpRate`. */
+  /** Whether sending has stopped for `catchUpRate` or for a disk read. A timer then continues it, not a Status. */
+  private isPaused = false;
+  /** Number of times that sending has paused. */
   private pauseCount = 0;
   /** Time of the last rate-limited acknowledgment, if any. */
   private acknowledgedAt: number | undefined;
 
+  /** Closing the sender too early would reset the rate limit of its acknowledgments. */
   override get isDisposable(): boolean {
     const { context, settings } = this.parts;
     return (
@@ -46,13 +58,14 @@ export class CourseSender extends Sender {
 
   // The queue.
 
+  /** The origin goes first, so that a new rumor does not wait while the peer catches up on thousands of others. */
   protected queueRumors(origin: Origin): void {
-    this.enqueueOrigin(origin, true);
+    this.enqueueOrigin(origin, 'front');
   }
 
   sendFrom(origin: Origin, firstId: number): void {
     this.nextIds[origin.slot] = firstId;
-    this.enqueueOrigin(origin, false);
+    this.enqueueOrigin(origin, 'back');
     this.sendMissing();
   }
 
@@ -79,24 +92,25 @@ export class CourseSender extends Sender {
       if (this.queue.length >= capacity && !this.flights.get(origin)?.isQueued)
         this.evict(context.random.below(this.queue.length));
       this.nextIds[origin.slot] = from;
-      this.enqueueOrigin(origin, false);
+      this.enqueueOrigin(origin, 'back');
     };
+    // `behind` has the origins that the Status lists, followed by those that it omits.
     for (let at = 0; at < unlistedFrom; at++) enqueue(behind[at] as MissingRange);
-    const count = behind.length - unlistedFrom;
-    const first = listed.length >= MIN_TRUNCATED_ENTRIES && count > 0 ? context.random.below(count) : 0;
-    for (let step = 0; step < count && this.queue.length < capacity; step++)
-      enqueue(behind[unlistedFrom + ((first + step) % count)] as MissingRange);
+    const omittedCount = behind.length - unlistedFrom;
+    // A long Status may have been truncated to fit a datagram, so the peer may already have some omitted origins. With
+    // a fixed starting point, the same such origins would fill the queue after every Status.
+    const mayBeTruncated = listed.length >= MIN_TRUNCATED_ENTRIES;
+    const first = mayBeTruncated && omittedCount > 0 ? context.random.below(omittedCount) : 0;
+    for (let step = 0; step < omittedCount && this.queue.length < capacity; step++)
+      enqueue(behind[unlistedFrom + ((first + step) % omittedCount)] as MissingRange);
   }
 
-  /**
-   * Adds an origin to the send queue. If `isUrgent` is true, the origin goes to the front, so that a new rumor does not
-   * have to wait while the peer catches up on thousands of other origins.
-   */
-  private enqueueOrigin(origin: Origin, isUrgent: boolean): void {
+  /** Adds an origin to the send queue. An origin that is already queued keeps its place. */
+  private enqueueOrigin(origin: Origin, end: 'front' | 'back'): void {
     const flight = this.openFlight(origin);
     if (flight.isQueued) return;
     flight.isQueued = true;
-    if (isUrgent) this.queue.unshift(flight);
+    if (end === 'front') this.queue.unshift(flight);
     else this.queue.push(flight);
   }
 
@@ -138,84 +152,95 @@ export class CourseSender extends Sender {
     if (!this.isIdle) this.armTimer();
   }
 
-  /**
-   * Sends missing rumors origin by origin. During catch-up, the queue is rotated periodically so that an origin with
-   * many rumors does not starve the others.
-   */
+  /** Sends missing rumors origin by origin, and removes the origins from the queue that have nothing left to send. */
   private sendQueued(): void {
-    this.isWaitingForPacer = false;
+    this.isPaused = false;
     this.filterQueue((flight, position) => {
       const nextId = this.nextIdOf(flight.origin);
       if (nextId >= flight.origin.nextId) return false;
-      const mayWait = position >= MIN_SCANNED_ORIGINS && flight.inFlight.length === 0;
-      if (mayWait && (this.isWaitingForPacer || !this.hasUrgentSpace(nextId))) return true;
-      return this.sendMissingOf(flight, nextId);
+      // The queue can have thousands of origins, and each Status gets here. While nothing more can be sent, the origins
+      // at the back are skipped unless they have rumors in flight, which may need a retransmission.
+      const maySkip = position >= MIN_SCANNED_ORIGINS && flight.inFlight.length === 0;
+      if (maySkip && (this.isPaused || !this.hasSpaceForBlockingRumor(nextId))) return true;
+      return this.sendMissingOf(flight, nextId) === 'keep';
     });
-    if (this.isWaitingForPacer && ++this.pauseCount % PAUSES_PER_ORIGIN === 0)
-      this.queue.push(this.queue.shift() as Flight);
+    // Under the rate limit, the first origin would take all turns until its last rumor, so the queue rotates.
+    if (this.isPaused && ++this.pauseCount % PAUSES_PER_ORIGIN === 0) this.queue.push(this.queue.shift() as Flight);
   }
 
-  /** Sends an origin's rumors from `nextId` on. Returns false if this node has nothing that the peer can use. */
-  private sendMissingOf(flight: Flight, nextId: number): boolean {
+  /** Sends an origin's rumors from `nextId` on, and returns whether the origin stays in the queue. */
+  private sendMissingOf(flight: Flight, nextId: number): 'keep' | 'drop' {
     const { now } = this.parts.context;
     const { origin } = flight;
-    if ((!this.isCatchingUp && this.isReceivingFromOthers(origin)) || this.isSuspended(flight)) return true;
-    const { from, to: end } = sendableRange(this.parts, origin, nextId, this.peer);
-    if (nextId >= end || nextId < from) return false;
+    if (!this.isCatchingUp && this.isReceivingFromOthers(origin)) return 'keep';
+    if (now < flight.suspendedUntil) return 'keep';
+    if (this.needsSuspension(flight)) {
+      this.suspend(flight);
+      return 'keep';
+    }
+    const { from, to } = sendableRange(this.parts, origin, nextId, this.peer);
+    // This node cannot send the rumor that the peer needs next, and the peer would not accept later ones.
+    if (nextId < from || nextId >= to) return 'drop';
+    this.sendRange(flight, nextId, to);
+    return 'keep';
+  }
+
+  /** Sends the rumors from `from` up to `to` that are not in transit, until the window or the rate limit stops it. */
+  private sendRange(flight: Flight, from: number, to: number): void {
+    const { now } = this.parts.context;
+    const { origin } = flight;
     const lostBefore = now - this.retransmitTimeout;
-    for (let id = nextId; id < end; id++) {
+    for (let id = from; id < to; id++) {
       const sentAt = flight.sentAt(id);
       if (sentAt > lostBefore) continue;
-      if (sentAt === Number.NEGATIVE_INFINITY && !this.hasWindowSpace && !this.fillsMissingRange(flight, id)) break;
-      if (this.isCatchingUp && !this.host.catchUp.isReady(now)) {
-        this.isWaitingForPacer = true;
-        break;
+      // A retransmission needs no space, because it replaces the earlier copy in the window.
+      const isRetransmission = sentAt !== Number.NEGATIVE_INFINITY;
+      if (!isRetransmission && !this.hasWindowSpace && !this.mayExceedWindow(flight, id)) return;
+      const isRateLimited = this.isCatchingUp && !this.host.catchUp.isReady(now);
+      const rumor = isRateLimited ? undefined : readRumorOrPlaceholder(origin, id);
+      if (rumor === undefined) {
+        // No Status announces the end of the rate limit or of a disk read, so the timer has to continue.
+        this.isPaused = true;
+        return;
       }
-      // The range includes these kinds of holes only if the peer needs a placeholder.
-      const hole = origin.holes?.find(id)?.kind;
-      const rumor = hole === 'abandoned' || hole === 'unknown' ? routeRumor(origin.name, id) : origin.get(id);
-      // The rumor is being read from disk. Try again shortly, in the same way as after a pause for the rate limit.
-      if (rumor === undefined) this.isWaitingForPacer = true;
-      if (rumor === undefined || !this.monger(origin, rumor)) break;
+      const isSent = this.monger(origin, rumor);
+      if (!isSent) return;
       if (this.isCatchingUp) this.host.catchUp.spend(now, 1);
     }
-    return true;
   }
 
-  /**
-   * Returns whether a missing rumor may be sent even though the send window is full. This is allowed if the rumor fills
-   * a missing range, because the peer may be unable to accept any of the rumors in flight until that range is filled.
-   */
-  private fillsMissingRange({ origin, inFlight }: Flight, id: number): boolean {
+  /** Returns whether a rumor may be sent although the window is full, because later rumors depend on it. */
+  private mayExceedWindow({ origin, inFlight }: Flight, id: number): boolean {
     const nextId = this.nextIdOf(origin);
-    const blocksLaterRumors = id === nextId || id < (inFlight.at(-1)?.rumor.id ?? 0);
-    return blocksLaterRumors && this.hasUrgentSpace(nextId);
+    const isBlocking = id === nextId || id < (inFlight.at(-1)?.rumor.id ?? 0);
+    return isBlocking && this.hasSpaceForBlockingRumor(nextId);
   }
 
   /**
-   * Returns whether the larger window for rumors that fill a missing range has space. A quarter of this window is
-   * reserved for origins that the peer already has, because the peer may reject new origins if its origin table is
-   * full.
+   * Returns whether the larger window for blocking rumors has space. Its last part is reserved for origins that the
+   * peer already has. A peer with a full origin table rejects new origins, whose rumors would otherwise take all the
+   * space.
    */
-  private hasUrgentSpace(nextId: number): boolean {
-    return this.inFlightCount < this.parts.settings.sendWindow * (nextId > 1 ? 2 : 1.5);
+  private hasSpaceForBlockingRumor(nextId: number): boolean {
+    const peerHasOrigin = nextId > 1;
+    return this.inFlightCount < this.parts.settings.sendWindow * (peerHasOrigin ? 2 : 1.5);
   }
 
   /**
-   * Returns whether sending is suspended for this origin, and starts a suspension if necessary (L9).
-   *
-   * If a peer is still missing a rumor after repeated retransmissions, the datagram may be too large for the path. The
-   * origin is then suspended for a while, so that it does not block other origins.
+   * Returns whether the peer responds, but is still missing a rumor after repeated retransmissions. The datagram may be
+   * too large for the path, or the peer may have no room for the origin.
    */
-  private isSuspended(flight: Flight): boolean {
-    const { now } = this.parts.context;
-    const { ackTimeout } = this.parts.settings;
-    if (now < flight.suspendedUntil) return true;
-    if (flight.retries < MIN_RETRIES_BEFORE_SUSPENSION || now - flight.retriedSince < ackTimeout) return false;
+  private needsSuspension({ retries, retriedSince }: Flight): boolean {
+    const { context, settings } = this.parts;
+    return retries >= MIN_RETRIES_BEFORE_SUSPENSION && context.now - retriedSince >= settings.ackTimeout;
+  }
+
+  /** Takes an origin out of the window for a while, because one rumor must not block other origins (L9). */
+  private suspend(flight: Flight): void {
+    const { context, settings } = this.parts;
     this.takeInFlight(flight);
     flight.retries = 0;
-    flight.suspendedUntil = now + SUSPENSION_FACTOR * ackTimeout;
-    return true;
+    flight.suspendedUntil = context.now + SUSPENSION_FACTOR * settings.ackTimeout;
   }
 
   protected get hasWindowSpace(): boolean {
@@ -228,6 +253,7 @@ export class CourseSender extends Sender {
    */
   override onReplied(): void {
     if (this.queue.length === 0 || this.inFlightCount > 0 || !this.parts.peers.isUnvalidated(this.peer)) return;
+    // A Status ping lists one origin, so the shortest name makes the cheapest ping.
     const shorter = (a: Flight, b: Flight): Flight => (b.origin.name.length < a.origin.name.length ? b : a);
     const { origin } = this.queue.reduce(shorter);
     const missing = origin.get(this.nextIdOf(origin));
@@ -241,9 +267,12 @@ export class CourseSender extends Sender {
     this.rtt.onSent(origin, rumor.id, now, isFirst, this.parts.settings.ackTimeout);
     if (isFirst) return sentBefore;
     // Count a retry only if the peer has responded since the previous copy and is still missing exactly this rumor.
+    // Otherwise an outage, or the loss of an earlier rumor, would count toward a suspension.
     const flight = this.flights.get(origin) as Flight;
-    if (this.heardAt >= sentBefore && rumor.id === this.nextIdOf(origin) && flight.retries++ === 0)
-      flight.retriedSince = now;
+    if (this.heardAt >= sentBefore && rumor.id === this.nextIdOf(origin)) {
+      if (flight.retries === 0) flight.retriedSince = now;
+      flight.retries++;
+    }
     return sentBefore;
   }
 
@@ -279,14 +308,18 @@ export class CourseSender extends Sender {
   protected solicitAckAt(sentAt: number): number {
     const isWaiting = this.queue.length > 0 || (this.isBusy && this.inFlightCount > 0);
     if (!isWaiting || this.parts.peers.isUnvalidated(this.peer)) return Number.POSITIVE_INFINITY;
+    // Each Status restarts the timeout, and each timeout without a Status doubles it.
     const since = Math.max(this.heardAt, this.inFlightCount > 0 ? sentAt : this.usedAt);
     const retransmitAt = since + this.retransmitTimeout * 2 ** this.retransmitTimeoutCount;
-    return this.isWaitingForPacer ? Math.min(retransmitAt, this.host.catchUp.readyAt) : retransmitAt;
+    return this.isPaused ? Math.min(retransmitAt, this.host.catchUp.readyAt) : retransmitAt;
   }
 
-  /** Continues with the queue, or retransmits the first rumor in flight to trigger a Status. */
+  /**
+   * Continues after a pause, or else retransmits one rumor in flight to provoke a Status. With nothing in flight, tries
+   * the queue again, whose origins may have been suspended or left to other nodes.
+   */
   protected solicitAck(now: number): void {
-    if (this.isWaitingForPacer && this.host.catchUp.isReady(now)) return this.sendQueued();
+    if (this.isPaused && this.host.catchUp.isReady(now)) return this.sendQueued();
     this.retransmitTimeoutCount++;
     for (const { origin, inFlight } of this.flights.values()) {
       const [first] = inFlight;
@@ -304,14 +337,18 @@ export class CourseSender extends Sender {
 
   /** A course node reports its state only to acknowledge a rumor, so the query is an origin's latest rumor. */
   query({ number, origins }: ProgressQuery): void {
+    // Successive queries take turns among the origins.
     const origin = origins[number % origins.length];
     const rumor = origin?.get(origin.nextId - 1);
-    if (origin !== undefined && rumor !== undefined) this.trySend([rumor], origin, true, false);
+    if (origin !== undefined && rumor !== undefined) this.trySend([rumor], origin);
   }
 
   // Statuses for the peer.
 
-  /** A request can normally wait, because each acknowledgment from the peer lists all origins again. */
+  /**
+   * A request can normally wait until the peer has its missing rumors, because each acknowledgment from the peer lists
+   * all origins again. A catch-up is rate-limited, and would delay the request for too long.
+   */
   get requestsEagerly(): boolean {
     return this.isCatchingUp;
   }
@@ -325,33 +362,33 @@ export class CourseSender extends Sender {
   }
 
   sendAck(origins: Set<Origin>, unknown: readonly Want[], hasNewRumor: boolean): void {
-    const areAllRejected = origins.size === 0 && unknown.every(({ nextId }) => nextId !== 1);
-    if (this.mayAcknowledge(areAllRejected, hasNewRumor))
-      this.parts.context.outbox.send(fullStatusFor(this.parts, this.peer, [...origins]), this.peer);
+    const { now, outbox } = this.parts.context;
+    const minInterval = this.findMinAckInterval(origins, unknown);
+    if (minInterval !== undefined) {
+      const isTooSoon = this.acknowledgedAt !== undefined && now - this.acknowledgedAt < minInterval;
+      if (isTooSoon && !hasNewRumor) return;
+      this.acknowledgedAt = now;
+    }
+    outbox.send(fullStatusFor(this.parts, this.peer, [...origins]), this.peer);
   }
 
   /**
-   * Returns whether an acknowledgment may be sent now. The rate limit prevents endless
-   * exchanges of rumors and Statuses.
-   *
-   * When a Go implementation receives a Status that shows a missing range, it sends the first missing rumor, and this
-   * node acknowledges that rumor with another Status. If two such exchanges with one peer overlap, every rumor keeps
-   * arriving twice, which is expensive with a large version vector. Skipping the acknowledgment of a duplicate ends one
-   * of the two exchanges.
-   *
-   * The longer interval `ackTimeout` applies in two cases in which the peer would never stop resending. In the first
-   * case, the peer mistakes a truncated version vector for a complete one and resends the omitted origins. In the
-   * second case, this node keeps rejecting the peer's rumors because its origin table is full.
+   * Returns the minimum time before an acknowledgment without a new rumor, or undefined if there is no limit. A course
+   * node answers a Status that shows a missing range with a rumor, and this node answers that rumor with a Status. The
+   * limit slows down the exchanges that would repeat without progress.
    */
-  private mayAcknowledge(areAllRejected: boolean, hasNewRumor: boolean): boolean {
-    const { context, settings, vector } = this.parts;
-    const bytes = maxStatusBytesFor(this.parts, this.peer);
-    if (!areAllRejected && vector.fits(Math.min(MAX_CHEAP_STATUS_BYTES, bytes))) return true;
-    const minInterval = areAllRejected || !vector.fits(bytes) ? settings.ackTimeout : settings.minRetransmitTimeout;
-    const { acknowledgedAt } = this;
-    if (!hasNewRumor && acknowledgedAt !== undefined && context.now - acknowledgedAt < minInterval) return false;
-    this.acknowledgedAt = context.now;
-    return true;
+  private findMinAckInterval(origins: Set<Origin>, unknown: readonly Want[]): number | undefined {
+    const { settings, vector } = this.parts;
+    const maxBytes = maxStatusBytesFor(this.parts, this.peer);
+    // This node has rejected the rumors, for example because its origin table is full, so the peer keeps resending
+    // them. An entry with a next ID of 1 is no rejection, because it asks for the origin's first rumor.
+    if (origins.size === 0 && unknown.every(({ nextId }) => nextId !== 1)) return settings.ackTimeout;
+    if (vector.fits(Math.min(MAX_CHEAP_STATUS_BYTES, maxBytes))) return undefined;
+    // The peer mistakes a truncated version vector for a complete one, and keeps resending the omitted origins.
+    if (!vector.fits(maxBytes)) return settings.ackTimeout;
+    // If two exchanges with one peer overlap, each rumor keeps arriving twice, and each copy costs a large Status.
+    // Skipping the acknowledgment of a duplicate ends one of the two exchanges.
+    return settings.minRetransmitTimeout;
   }
 
   override checkInvariants(): void {
@@ -368,15 +405,18 @@ export class CourseSender extends Sender {
 }
 
 /**
- * Number of origins at the front of a peer's send queue that `sendQueued` always examines. The queue can contain
- * thousands of origins, so later ones are skipped while the send window or the rate limit blocks sending.
+ * Returns the rumor to send for an ID in a `sendableRange`, or undefined while the rumor is being read from disk. The
+ * range includes an abandoned or unknown hole only if the peer cannot skip it, so an empty route rumor takes its place.
  */
+function readRumorOrPlaceholder(origin: Origin, id: number): Rumor | undefined {
+  const hole = origin.holes?.find(id)?.kind;
+  return hole === 'abandoned' || hole === 'unknown' ? routeRumor(origin.name, id) : origin.get(id);
+}
+
+/** Number of origins at the front of a peer's send queue that `sendQueued` examines even if the window is full. */
 const MIN_SCANNED_ORIGINS = 64;
 
-/**
- * Number of times that the `catchUpRate` limit pauses sending before the next origin in the queue gets a turn. One to
- * eight rumors are sent between two pauses.
- */
+/** Number of times that sending pauses before the next origin in the queue gets a turn. */
 const PAUSES_PER_ORIGIN = 128;
 
 /**
@@ -401,10 +441,8 @@ const MAX_BEHIND_ORIGINS = 4_096;
  * it, an attacker could exhaust memory by requesting all origins from many addresses.
  */
 const MAX_BEHIND_ORIGINS_RESTRICTED = 64;
+/** Number of open senders above which the reduced size limit applies to all peers. */
 const MAX_UNRESTRICTED_SENDERS = 128;
 
-/**
- * Number of entries at which a Status may have been truncated to fit a datagram. The neighbor may then already have
- * some of the omitted origins. This node therefore starts at a random origin when it sends their rumors.
- */
+/** Number of entries at which a Status may have been truncated to fit a datagram. */
 const MIN_TRUNCATED_ENTRIES = 128;
