@@ -195,12 +195,14 @@ export class PacketSequence {
     const earlier = packet.kind === 'dataReply' && this.findReply(packet, queue);
     if (earlier) return earlier;
     const limit = this.findExceededLimit(queue, bytes);
-    // `RecordSender` limits its own packets, which the traffic to other neighbors must not displace.
+    // Member records are exempt, because `RecordSender` limits them itself. File blocks for other neighbors could
+    // otherwise fill the shared pool and keep further records from being queued.
     if (limit !== undefined && packet.kind !== 'members') {
       outbox.onLimit?.(limit);
       return undefined;
     }
-    // Each private message costs a datagram and an acknowledgment, so a window must not have room for hundreds of them.
+    // Each private message costs a datagram and an acknowledgment. At their real size, hundreds of small messages would
+    // fit in the initial window and fill the queue of a slow receiver, which would then lose its member links.
     const minBytes = kind === 'private' ? MIN_QUEUED_BYTES : kind === 'bestEffort' ? MIN_BEST_EFFORT_BYTES : 0;
     const entry = new Entry(this, queue, packet, Math.max(bytes, minBytes), now);
     this.queues.set(kind, queue);
@@ -253,7 +255,7 @@ export class PacketSequence {
       entry.wasMissing = false;
       total += entry.bytes;
       this.parts.sendDirectly(withSequence(entry.packet, entry.number), this.peer);
-      // The neighbor reports member records without a checkpoint.
+      // `window.onSent` would request a checkpoint, but the neighbor reports member records without one.
       if (kind === 'members') window.congestion.onSent(entry.bytes, entry.sentAt);
       else window.onSent(entry.bytes);
     }

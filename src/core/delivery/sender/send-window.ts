@@ -57,7 +57,8 @@ export class SendWindow {
     const { window } = this.congestion;
     const isDue = this.unlistedBytes >= Math.max(Math.min(MIN_CHECKPOINT_BYTES, window / 2), window / 4);
     this.requestCheckpoint(isDue ? now : now + Math.max(CHECKPOINT_DELAY_MS, this.rtt.smoothed / 2));
-    // One checkpoint per flush is cheaper, but a lossy path needs finer feedback.
+    // The checkpoint normally waits for the end of the flush, because it would otherwise cut a bundle short and cost an
+    // extra report. A lossy path gets it now, so that the whole window does not depend on one checkpoint.
     if (isDue && !this.rtt.isLossless(now)) this.sender.sendCheckpoint();
   }
 
@@ -66,7 +67,9 @@ export class SendWindow {
     this.checkpointAt = Math.min(this.checkpointAt, time);
   }
 
-  /** Records a checkpoint. Returns a snapshot if the checkpoint follows its data closely enough to meet the same queue. */
+  /**
+   * Records a checkpoint. Returns a snapshot if the checkpoint follows its data closely enough to meet the same queue.
+   */
   onCheckpoint(): SendSnapshot | undefined {
     const { now } = this.context;
     const followsData = this.unlistedBytes > 0 && now - this.lastSentAt <= CHECKPOINT_DELAY_MS;
