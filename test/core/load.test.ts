@@ -154,4 +154,15 @@ describe('sending to a course node under load', () => {
     expect(received).toBeGreaterThan(400);
     expect(received).toBeLessThanOrEqual(520);
   });
+
+  test('a peer that is catching up receives a second origin before the first one is complete', () => {
+    const node = nodeWithRumors(400, { catchUpRate: 100 }).receive(b, rumor('Bob', 1, 'x'));
+    node.wait(60_000).clear();
+    const nextIds = { Ann: 1, Bob: 1 };
+    while (nextIds.Bob === 1 && nextIds.Ann <= 400) {
+      node.receive(a, courseVector('Ann', nextIds.Ann, 'Bob', nextIds.Bob)).wait(10);
+      for (const sent of node.takeRumors()) nextIds[sent.rumor.origin as 'Ann' | 'Bob'] = sent.rumor.id + 1;
+    }
+    expect(nextIds.Ann).toBeLessThan(300);
+  });
 });

@@ -59,6 +59,42 @@ describe('the receiver of a stream', () => {
     expect([isRefused(b, 'Ann'), isRefused(a, 'Bob'), isRefused(b, 'Bob')]).toEqual([true, false, true]);
   });
 
+  test('leaves the role of the disk reader with a neighbor that has replaced a stalled one', () => {
+    const node = createNode();
+    const onDisk = { ...entry(100), isOnDisk: true };
+    ask(node, a, onDisk);
+    expect(ask(node.wait(DEFAULT_SETTINGS.ackTimeout), b, onDisk)?.isRefused).toBe(false);
+    expect(ask(node.receive(b, rumorFrom('Ann', 1, 'x')), a, onDisk)?.isRefused).toBe(true);
+  });
+
+  test('refuses a second neighbor after it has caught up with the supplier, which may send more', () => {
+    const node = createNode();
+    ask(node, a, entry(2));
+    node.receive(a, rumorFrom('Ann', 1, 'x'));
+    expect([b, a].map((from) => ask(node, from, entry(2))?.isRefused)).toEqual([true, false]);
+  });
+
+  test('gives no new timeout to a neighbor that replaces a stalled supplier and sends nothing either', () => {
+    const c = peer(3);
+    const node = new NodeHarness({ peers: [a, b, c] });
+    ask(node, a, entry(100));
+    node.wait(DEFAULT_SETTINGS.ackTimeout);
+    expect([b, c].map((from) => ask(node, from, entry(100))?.isRefused)).toEqual([false, false]);
+  });
+
+  test('keeps a supplier for a limited time while it delivers only another origin', () => {
+    const node = createNode();
+    const bob = { ...entry(100), origin: originOf('Bob') };
+    ask(node, a, entry(100));
+    ask(node, a, bob);
+    const refusals = [1, 2, 3, 4, 5].map((id) => {
+      ask(node.wait(0.9 * DEFAULT_SETTINGS.ackTimeout).receive(a, rumorFrom('Bob', id, 'x')), a, bob);
+      // The long probe timeout keeps `b` from getting a trial.
+      return ask(node, b, entry(100), 1_000)?.isRefused;
+    });
+    expect(refusals).toEqual([true, true, true, true, false]);
+  });
+
   test('waits longer for a supplier whose rumors have been arriving slowly', () => {
     const node = createNode();
     const { ackTimeout } = DEFAULT_SETTINGS;
@@ -216,6 +252,23 @@ describe('the sender of a stream', () => {
     expect(sent.flatMap(({ packet }) => (packet.kind === 'checkpoint' ? packet.entries : []))).not.toEqual([]);
   });
 
+  test.each([
+    { state: 'are overdue', waitMs: DEFAULT_SETTINGS.ackTimeout / 2 },
+    { state: 'have timed out', waitMs: 1.5 * DEFAULT_SETTINGS.ackTimeout },
+  ])('waits for the report if a Status omits many rumors that $state', ({ waitMs }) => {
+    const node = sendDirectly().wait(waitMs).clear();
+    expect(idsOf(node.receive(b, vector()).takeSent())).toEqual([]);
+  });
+
+  test.each([
+    { bytes: 10, asks: false },
+    { bytes: 1_000, asks: true },
+  ])('asks about two overdue rumors only if they exceed a datagram ($bytes bytes each)', ({ bytes, asks }) => {
+    const node = new NodeHarness({ name: 'Ann', peers: [b] }).receive(b, vector());
+    node.publish('x'.repeat(bytes), 'y'.repeat(bytes)).wait(DEFAULT_SETTINGS.ackTimeout / 2);
+    expect(node.takePackets('checkpoint').length > 0).toBe(asks);
+  });
+
   test('counts the rumors that were sent without a stream against its initial window', () => {
     const node = sendDirectly().publish(...Array.from({ length: 20 }, () => 'x'.repeat(1_000)));
     expect(idsOf(node.takeSent())).toEqual([11, 12]);
@@ -299,6 +352,12 @@ describe('the sender of a stream', () => {
     const sent = node.wait(50).clear().receive(b, vector()).takeSent();
     expect(idsOf(sent)).toEqual([]);
     expect(idsOf(report(node, lastCheckpointOf(sent).number, entry(1)))).toContain(1);
+  });
+
+  test('does not send even one rumor at once for a Status that a report may have overtaken', () => {
+    const { node, number } = queueRumors();
+    report(node, number, entry(101));
+    expect(idsOf(node.wait(50).clear().receive(b, vector('Ann', 100)).takeSent())).toEqual([]);
   });
 
   test('repairs a loss quickly again after a neighbor has paused for 20 s', () => {
