@@ -1,5 +1,5 @@
-// Finds the segments of a log by following the `previous` links back from the newest segment. The index file repeats a
-// segment's header, so the chain includes segments that are damaged or missing.
+// Finds the segments of a log by following the `previous` field of each start record, from the newest segment back. The
+// index file repeats a segment's head, so the chain includes segments that are damaged or missing.
 
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { readIndexHead, type SegmentHead } from './index-file.js';
@@ -10,14 +10,14 @@ import { indexName, listSegments, Segment, segmentName } from './segment.js';
 
 export interface ChainedSegment {
   readonly number: number;
-  /** Undefined if both copies of the header are lost. */
+  /** Undefined if both copies of the head are lost. */
   readonly head: SegmentHead | undefined;
   /** Size of the file, or 0 if it is missing. */
   readonly bytes: number;
   readonly next: ChainedSegment | undefined;
 }
 
-/** Returns the segments, oldest first. Throws DISK_FAILED if their numbers contradict their links. */
+/** Returns the segments, oldest first. Throws DISK_FAILED if their numbers contradict their start records. */
 export function findChain(disk: LogDisk): ChainedSegment[] {
   const numbers = listSegments(disk);
   const chain: ChainedSegment[] = [];
