@@ -27,7 +27,7 @@ export const ACCOUNT_METADATA_KEY = 'peerster-account';
 
 /** For each class, the fraction of the budget that all calls together may use after a charge of that class. */
 const FRACTIONS = {
-  /** A stream or a large call. The budget beyond this fraction is the reserve. */
+  /** A stream or a large call. */
   bulk: 3 / 4,
   /** A send. Many sends can be waiting for the backlog or for replicas, so they get only a part of the reserve. */
   publish: 7 / 8,
@@ -106,7 +106,7 @@ export class CallBudget {
     return this.usedBytes <= maxUsed;
   }
 
-  /** Adds to the bytes in use, or subtracts from them. */
+  /** Negative `bytes` release a charge. */
   charge(bytes: number, { isReadOnly, connection }: CallProfile): void {
     this.usedBytes += bytes;
     if (!isReadOnly) return;
@@ -160,8 +160,9 @@ export abstract class CallAccount {
    */
   waitingSince = performance.now();
   /**
-   * Time since which a part of the next streamed request has been buffered, or Infinity. The handler of such a call is
-   * already running, so `waitingSince` does not notice a client that stops in the middle of a request.
+   * Time since which bytes of a request stream have been buffered without the handler taking a request, or Infinity.
+   * The handler is already running, so `waitingSince` does not notice a client that stops in the middle of a request.
+   * The time also runs if complete requests are waiting for a slow handler.
    */
   incompleteSince = Number.POSITIVE_INFINITY;
   /** Whether the call is a `poll` whose handler has started and has not responded yet. */

@@ -3,9 +3,9 @@
 // core/delivery/replica-tracker.ts).
 //
 // A send can fail before or after its messages are published, and the error must tell the client whether to retry.
-// `MessageSender.sendReplicated` in send.ts goes through these phases:
+// `MessageSender.sendReplicated` in send.ts calls these functions, and publishes before the last one:
 //
-//   Phase                    Published  Errors
+//   Function                 Published  Errors
 //   checkMinReplicas         No         INVALID_REQUEST, TOO_FEW_PEERS: waiting would not help.
 //   awaitReadyToReplicate    No         REPLICAS_UNAVAILABLE, TIMED_OUT, CLOSED: a retry is safe.
 //   awaitReplicas            Yes        TIMED_OUT: a retry with the same request ID continues to wait.
@@ -51,7 +51,7 @@ export function isReadyToReplicate(node: Node, minReplicas: number): boolean {
   return node.areIdsFinal && !lacksNeighbors(node, minReplicas);
 }
 
-/** Waits until `isReadyToReplicate` is true. Throws REPLICAS_UNAVAILABLE, TIMED_OUT, or CLOSED once the node drains. */
+/** Waits until `isReadyToReplicate` is true. Throws if the wait times out or the node starts to drain. */
 export async function awaitReadyToReplicate(
   { control, notifier }: ServiceContext,
   minReplicas: number,
@@ -76,7 +76,7 @@ export async function awaitReadyToReplicate(
 
 /**
  * Asks the neighbors to confirm a range of published messages, and waits until `minReplicas` nodes have stored them.
- * Throws MESSAGE_DISCARDED, TIMED_OUT, or CLOSED once the node drains.
+ * Throws if the wait times out or cannot succeed, or if the node starts to drain.
  */
 export async function awaitReplicas(
   { control, notifier }: ServiceContext,
@@ -114,7 +114,7 @@ export async function awaitReplicas(
   throw apiError('TIMED_OUT', buildMessage, metadata);
 }
 
-/** Returns whether a node in a named cluster has too few neighbors for `minReplicas` at the moment. */
+/** Returns whether a node with a cluster name has too few neighbors for `minReplicas` at the moment. */
 function lacksNeighbors({ mode, neighbors }: Node, minReplicas: number): boolean {
   return mode.kind === 'cluster' && neighbors.length + 1 < minReplicas;
 }

@@ -151,7 +151,7 @@ export class MessageSender {
       origin: joinOrigin(response.origin, response.epoch ?? ''),
       firstId: response.id - messages.length + 1,
       lastId: response.id,
-      // A neighbor that has other messages under these IDs computes another digest, and does not confirm the range.
+      // A neighbor with another message under the first or the last ID does not confirm the range.
       digest: rangeDigest(messages[0] as Content, messages.at(-1) as Content),
     };
     await awaitReplicas(context, range, minReplicas, wait);

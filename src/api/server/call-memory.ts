@@ -133,6 +133,8 @@ abstract class MeteredCall extends CallAccount {
     if (!this.isPolling) this.waitingSince = Number.POSITIVE_INFINITY;
     try {
       for await (const response of method.call(this.meterRequests(requests), context)) {
+        // A closed account means that the call has ended. A unary method must still yield its response, because
+        // `readUnaryResponse` would otherwise return undefined to the code that encodes the response.
         if (!this.isOpen && method.responseStream) return;
         if (this.isOpen) this.onQueued(response.length + PREFIX_BYTES);
         yield response;
@@ -317,7 +319,8 @@ class GrpcCall extends MeteredCall {
     if (!stream.writableEnded) endCall(stream, error);
     if (!hasResponded) return;
     // If the client does not read, the status queues behind the unread responses, and their memory stays in use. A
-    // reset frees that memory. gRPC clients report this reset code as RESOURCE_EXHAUSTED.
+    // reset frees that memory. gRPC clients report this reset code as RESOURCE_EXHAUSTED. An incoming chunk can cause
+    // the eviction, and a reset from within the HTTP/2 parser could free the stream that the parser is working on.
     runAfterParsing(() => {
       stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
       stream.destroy();

@@ -24,8 +24,8 @@ export const FORGOTTEN_ID = 0;
 export class LogState {
   readonly metadata = new Map<string, string>();
   /**
-   * The ID after each origin's last rumor. The values are mutable objects because calling `Map.set` for every message
-   * would account for 10% of the startup time.
+   * The data behind `nextIds`. The values are mutable objects because calling `Map.set` for every message would
+   * account for 10% of the startup time.
    */
   private readonly ends = new Map<string, { nextId: number }>();
   private readonly record = new MessageRecord();
@@ -49,6 +49,7 @@ export class LogState {
 
   /** Updates the state for a message. Returns the position of the message, or undefined for a route rumor. */
   add({ kind, origin, id }: EntrySummary): number | undefined {
+    // Private and simple messages have the ID 0.
     if (id > 0) this.setNextId(origin, id + 1);
     return kind === 'route' ? undefined : this.position++;
   }
@@ -63,6 +64,7 @@ export class LogState {
     if (kind === RecordKind.metadata) this.setMetadata(readMetadata(body));
     else if (kind === RecordKind.nextId) this.setNextId(...readNextId(body));
     if (kind !== RecordKind.message) return undefined;
+    // A message record embeds the metadata that must be saved atomically with it, such as the request ID of its send.
     this.record.open(body, this.setMetadata);
     this.add(this.record);
     return this.record;

@@ -116,8 +116,9 @@ function correctTimestamp(segment: StoredSegment, corrections: readonly Correcti
   // log.
   if (lastAt <= wall) return lastAt + Math.max(0, ms);
   // Suppose that segments 1 and 2 have the timestamp 12:00, and get the correction "-1 hour" after a restart at 11:00.
-  // Segment 2 then grows beyond the end of that correction, but `lastAt` never decreases. After a restart at 10:00, the
-  // segments would have the times 11:00 and 12:00, so segment 1 would count as an hour old.
+  // Segment 2 then grows beyond the end of that correction, but `lastAt` never decreases. The node crashes before it
+  // stores new corrections. After a restart at 10:00, the segments would have the times 11:00 and 12:00. The latest
+  // time gets the age 0, so segment 1 would count as an hour old.
   const hasOutgrownCorrection = corrections.some(([correctionEnd]) => position < correctionEnd && correctionEnd < end);
   if (hasOutgrownCorrection && ms === 0) return wall;
   // A timestamp that is an hour ahead can also have a correction from a start in 1970. If the corrected time is further

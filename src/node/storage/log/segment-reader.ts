@@ -10,8 +10,8 @@
 // a method returns undefined or an estimate, and its `ReadMode` decides whether a load starts. `LogSegments` specifies
 // the results of the public methods.
 //
-// An origin's extents are in log order, which is not always ID order. If a node receives ID 1 as a route rumor, logs
-// the messages 2..500 and then receives a message with the ID 1 after all, the lowest ID is in the latest segment.
+// An origin's extents are in log order, which is not always ID order. A message replaces a route rumor with the same
+// ID (rule D5). If that happens to ID 1 after the messages 2..500 were logged, the lowest ID is in the latest segment.
 
 import { entrySize, type LogEntry } from '../../../core/rumors/log-entry.js';
 import { type LogSegments, NOT_LOGGED, type ReadMode } from '../../../core/rumors/log-segments.js';
@@ -55,6 +55,7 @@ export abstract class SegmentReader<Summary extends SegmentSummary> implements L
   /**
    * Returns the nearest position from `from` on that may match, searching forward if `step` is 1 and backward if it is
    * -1. One call scans at most one index, so the caller must test the entry at the result and then seek again.
+   * Returns an infinite value if no position can match, or undefined if the caller must wait for the index.
    */
   seek(from: number, selector: Selector, step: 1 | -1): number | undefined {
     const position = this.skipSegments(from, selector, step);

@@ -147,8 +147,8 @@ export class SegmentScan {
     if (intactAt !== undefined && this.rulesOutTornWrite()) return intactAt;
     const indexedEnd = this.findIndexedEnd();
     if (indexedEnd > segment.at) return intactAt ?? indexedEnd;
-    // The snapshot was synced before the file got its name, so it is damaged even if nothing intact follows.
-    // A file that ends before the cursor still needs a range that is not empty.
+    // An invalid snapshot is damage even if nothing intact follows (see `rulesOutTornWrite`). A file that ends before
+    // the cursor still needs a range that is not empty.
     return this.isRestOfSnapshotLost() ? Math.max(segment.size, segment.at + 1) : undefined;
   }
 
@@ -235,14 +235,16 @@ export class SegmentScan {
       else summary.add(summarizeRow(row), row, undefined);
       if (position % STEP_DAMAGED_ENTRIES === 0) yield;
     }
-    // `LogStore.resume` writes the bytes after `syncedEnd` again. An unreadable block was loaded as zeros, which must
-    // not replace its contents.
+    // `LogStore.resume` writes the bytes after `syncedEnd` again, in case their sync had failed. An unreadable block
+    // was loaded as zeros, which must not replace its contents.
     segment.at = segment.syncedEnd = to;
   }
 
   /** Returns whether a range may contain an entry whose ID or position is unknown, and could thus be used again. */
   private mayHideUnknownEntries({ rows, to }: DamagedRange): boolean {
     if ([...rows.values()].some(isUnidentified)) return true;
+    // Suppose that the damage covers message 7, which has the last row, and the header of the next group. The range is
+    // long enough for a message, but its part after message 7 is not.
     const extendsBeyondRows = to > endOfRecord(this.loadAllRows().at(-1)) + GROUP_HEADER_BYTES;
     return extendsBeyondRows && this.segment.mayHideMessage(to);
   }
@@ -325,7 +327,8 @@ function isUnidentified({ origin }: IndexRow): boolean {
 /**
  * Throws DISK_FAILED for a placeholder, which is a `damaged` gap that a build before 1.0 wrote in place of a damaged
  * rumor. The index lists a placeholder as a rumor. A node would offer that rumor to its peers without being able to
- * send it, and would ignore its copy in the repair file.
+ * send it, and would ignore its copy in the repair file. A `damaged` gap with the ID 0 is harmless. It replaced a
+ * record without a known rumor ID, such as a private message, and the index lists it as a gap.
  */
 function rejectPlaceholder(entry: StoredEntry): void {
   if (entry.kind !== 'gap' || entry.gap.reason !== 'damaged' || entry.gap.lastId === 0) return;
