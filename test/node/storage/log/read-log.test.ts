@@ -136,3 +136,25 @@ describe('crash recovery reads a sealed segment in spite of its summary', () => 
     expect(recoverLog(disk, 0).state.nextIdOf('Ann')).toBe(3);
   });
 });
+
+describe('crash recovery with damaged snapshots', () => {
+  test.each([[[]], [[2]], [[3]], [[4]], [[2, 3]], [[3, 4]], [[2, 4]], [[2, 3, 4]]])(
+    'keeps the next IDs and the metadata of the first of four segments if the segments %j are truncated',
+    (truncated) => {
+      let disk = new TestLogDisk();
+      for (const [at, origin] of ['Ann', 'Bob', 'Cid', 'Dan'].entries()) {
+        const { store } = openLog(disk, { retention: { age: 16_000 }, now: () => at * 3_000 });
+        if (at === 0) store.setMetadata('key', 'value');
+        store.append(message(1, 'text', origin));
+        store.flush();
+        disk.run();
+        disk = disk.afterKill();
+      }
+      for (const [name, file] of disk.files)
+        if (truncated.some((number) => segmentName(number) === name)) file.bytes = file.bytes.slice(0, 35);
+      const { state, segments } = recoverLog(disk, 10_000);
+      expect(segments).toHaveLength(4);
+      expect([state.nextIds.get('Ann'), state.metadata.get('key')]).toEqual([2, 'value']);
+    },
+  );
+});
