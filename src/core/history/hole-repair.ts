@@ -162,7 +162,7 @@ export class HoleRepair implements Timer {
         repair.passId = Math.max(repair.passId, to);
       }
       // A neighbor that is catching up may have stopped at the hole.
-      if (request.isUrgent) this.node.history.announce(origin.name);
+      if (request.isUrgent) this.node.history.sendNextId(origin.name);
     }
     return (repair.request = undefined);
   }
@@ -213,7 +213,7 @@ export class HoleRepair implements Timer {
 interface HoleRepairHost {
   readonly membership: Membership | undefined;
   readonly antiEntropy: { sendVector(peer: Peer): void } | undefined;
-  readonly history: { announce(origin: string): void };
+  readonly history: { sendNextId(origin: string): void };
 }
 
 function findDamaged({ holes }: Origin): number | undefined {
