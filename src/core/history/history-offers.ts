@@ -10,6 +10,11 @@ import { LIMITS } from '../protocol/limits.js';
 import type { HistoryRange } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 
+/** Returns whether a peer's report of discarded history can make this node skip rumors. */
+export function isCredible({ mode, peers }: NodeComponents, peer: Peer): boolean {
+  return mode.isAuthorized(peer) && peers.isValidated(peer);
+}
+
 export interface Offer extends HistoryRange {
   readonly peer: Peer;
   /** The neighbor's epoch, if the neighbor is a member. */
