@@ -1,5 +1,5 @@
-// Answers the history requests of other nodes. These functions keep no state. See history.ts for the requesting side
-// and an example.
+// Answers the history requests of other nodes (H2 in docs/reference/protocol.md). These functions keep no state. See
+// history.ts for the requesting side and an example.
 //
 //   Request  Reply
 //   query    An `offer`, followed by the rumors from the requested ID on if this node has that ID.
@@ -7,7 +7,7 @@
 //   list     A Status with one page of the version vector (see startup-check.ts).
 //   scan     One page of `tombstones` (see tombstone-scanner.ts).
 //
-// A page is much larger than its request, whose address may be spoofed, so an unvalidated peer gets no page.
+// A page can be much larger than its request, whose address may be spoofed, so an unvalidated peer gets no page.
 
 import type { NodeComponents } from '../delivery/components.js';
 import type { Delivery } from '../delivery/delivery.js';
