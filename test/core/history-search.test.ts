@@ -9,7 +9,7 @@ import { peer, peers } from './node-harness.js';
 
 const MEMBERS = peers(10);
 
-/** Returns a search for Ann's first rumor. In each sweep, the member with port N answers with the start 10 N. */
+/** Returns a search for Ann's first rumor. In each survey, the member with port N answers with the start 10 N. */
 function startSearch() {
   const ignore = (): void => undefined;
   const context = { now: 0, timers: { arm: ignore, armBy: ignore } };
@@ -33,58 +33,58 @@ function startSearch() {
   const searches = new HistorySearch(parts as unknown as NodeComponents, overlay as unknown as Overlay, () => true);
   const range = (firstId: number) => ({ origin: 'Ann', firstId, nextId: 1_000, publishedAt: undefined });
   const search = searches.start(range(1));
-  const sweep = (): void => {
+  const survey = (): void => {
     searches.fire(context.now);
     for (const member of MEMBERS) searches.onOffer([range(10 * member.port)], member);
   };
   /** Calls `conclude` with the members at `ports` as neighbors. Each reports a history start of at least `lowestId`. */
   const conclude = (lowestId: number, ports: readonly number[]): boolean =>
     searches.conclude(search, lowestId, new Map(ports.map((port) => [peer(port), Math.max(lowestId, 10 * port)])));
-  return { context, searches, dialed, sweep, conclude };
+  return { context, overlay, range, searches, dialed, survey, conclude };
 }
 
 test('a search dials the next member if the best member has discarded more rumors since its answer', () => {
-  const { dialed, sweep, conclude } = startSearch();
-  sweep();
+  const { dialed, survey, conclude } = startSearch();
+  survey();
   expect([conclude(25, [1]), dialed]).toEqual([false, [2]]);
   expect(conclude(20, [1, 2])).toBe(true);
 });
 
 test('a search dials the best member again if its member link has closed', () => {
-  const { dialed, sweep, conclude } = startSearch();
-  sweep();
+  const { dialed, survey, conclude } = startSearch();
+  survey();
   expect(conclude(10, [1, 5])).toBe(true);
   expect([conclude(50, [5]), dialed]).toEqual([false, [1]]);
 });
 
 test('a search does not dial a member again that has discarded more rumors, even if its member link has closed', () => {
-  const { context, dialed, sweep, conclude } = startSearch();
-  sweep();
+  const { context, dialed, survey, conclude } = startSearch();
+  survey();
   conclude(500, [1]);
   context.now += 1_000;
   expect([conclude(500, [10]), dialed]).toEqual([false, [2, 2]]);
 });
 
 test('a search still considers a member that has lost only the missing ID since its offer', () => {
-  const { context, searches, dialed, sweep, conclude } = startSearch();
+  const { context, searches, dialed, survey, conclude } = startSearch();
   searches.fire(context.now);
   searches.onOffer([{ origin: 'Ann', firstId: 1, nextId: 1_000, publishedAt: undefined }], peer(1));
   expect(conclude(10, [1])).toBe(false);
-  sweep();
+  survey();
   expect([conclude(50, [5]), dialed]).toEqual([false, [1]]);
 });
 
 test('a search keeps dialing a live member that has offered older rumors', () => {
-  const { context, dialed, sweep, conclude } = startSearch();
-  sweep();
+  const { context, dialed, survey, conclude } = startSearch();
+  survey();
   conclude(50, [5]);
   context.now += 600_000;
   expect([conclude(50, [5]), dialed]).toEqual([false, [1, 1]]);
 });
 
 test('a search ends although every member keeps discarding rumors', () => {
-  const { context, dialed, sweep, conclude } = startSearch();
-  sweep();
+  const { context, dialed, survey, conclude } = startSearch();
+  survey();
   const outcomes = Array.from({ length: 4 }, () => {
     context.now += 1_000;
     return conclude(500, dialed);
@@ -94,9 +94,9 @@ test('a search ends although every member keeps discarding rumors', () => {
 });
 
 test('a search asks the members once more if their answers are old', () => {
-  const { context, sweep, conclude } = startSearch();
+  const { context, survey, conclude } = startSearch();
   const outcomes = Array.from({ length: 2 }, () => {
-    sweep();
+    survey();
     context.now += DEFAULT_SETTINGS.historyTimeout;
     return conclude(10, [1]);
   });
@@ -113,4 +113,31 @@ test('a search waits a minute for a live member that does not answer, but only o
   expect(conclude(10, [])).toBe(true);
   searches.start({ origin: 'Ann', firstId: 20, nextId: 20, publishedAt: undefined });
   expect([0, DEFAULT_SETTINGS.historyTimeout].map(isWaitingAfter)).toEqual([true, false]);
+});
+
+test('a search ignores a member that is behind, and a range that describes another ID', () => {
+  const { context, range, searches, dialed, survey, conclude } = startSearch();
+  searches.fire(context.now);
+  searches.onOffer([{ ...range(1), nextId: 1 }], peer(1));
+  searches.onOffer([{ ...range(700), wantedId: 600 }], peer(2));
+  survey();
+  expect([conclude(50, [5]), dialed]).toEqual([false, [2]]);
+});
+
+test('a search waits for missing member records, but only for historyTimeout', () => {
+  const { context, overlay, searches, survey, conclude } = startSearch();
+  overlay.knowsAllMembers = false;
+  survey();
+  expect(conclude(10, [1])).toBe(false);
+  searches.fire((context.now += DEFAULT_SETTINGS.historyTimeout));
+  expect(conclude(10, [1])).toBe(true);
+});
+
+test('a search pauses before it dials a different member', () => {
+  const { context, dialed, survey, conclude } = startSearch();
+  survey();
+  conclude(50, [5]);
+  expect([conclude(25, [1, 5]), dialed]).toEqual([false, [1]]);
+  context.now += 1_000;
+  expect([conclude(25, [1, 5]), dialed]).toEqual([false, [1, 2]]);
 });
