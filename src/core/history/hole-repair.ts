@@ -161,7 +161,8 @@ export class HoleRepair implements Timer {
         if (request.isUrgent) rumors.abandon(origin, { from: request.id, to });
         repair.passId = Math.max(repair.passId, to);
       }
-      // A neighbor that is catching up may have stopped at the hole.
+      // A neighbor that is catching up from this node may have stopped at the damaged record. This Status shows the
+      // neighbor that it is still behind, so that it asks again.
       if (request.isUrgent) this.node.history.sendNextId(origin.name);
     }
     return (repair.request = undefined);
@@ -192,7 +193,8 @@ export class HoleRepair implements Timer {
     const hasPassed = (factor: number, since = openedAt): boolean =>
       context.now - since >= factor * settings.historyTimeout;
     if (hasPassed(MAX_TIMEOUT_FACTOR)) return true;
-    // A node that has just restarted may have no neighbor until another node contacts it.
+    // A node that has just restarted may have no neighbor until another node contacts it. If it gave up at once,
+    // its readers would get a gap although a copy is seconds away.
     if (neighbors.length === 0) return !mode.awaitsFirstNeighbor || hasPassed(SILENCE_TIMEOUT_FACTOR, this.aloneSince);
     const isAwaited = (peer: Peer): boolean =>
       !starts.has(peer) && (isUrgent || peers.hasCapability(peer, Capability.history));
