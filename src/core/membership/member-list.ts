@@ -59,7 +59,7 @@ export class MemberList {
   }
 
   /** Returns the entry that is listed under a name. */
-  holderOf(name: string): MemberEntry | undefined {
+  ownerOf(name: string): MemberEntry | undefined {
     return this.byName.get(name)?.entry;
   }
 

@@ -60,8 +60,8 @@ const EXPIRY_INTERVAL_MS = 250;
  */
 const SEQUENCE_MARGIN = 2 ** 32;
 /**
- * Number of detection times for which a joiner retries if no member with a link to the name's holder has refused it. A
- * crashed holder stays reachable for up to one more `linkTimeout` for each member on the path that crashes too.
+ * Number of detection times for which a joiner retries if no member with a link to the name's owner has refused it. A
+ * crashed owner stays reachable for up to one more `linkTimeout` for each member on the path that crashes too.
  */
 const SECONDHAND_DETECTION_TIMES = 3;
 /**
@@ -145,7 +145,7 @@ export class MemberTable implements LinkState, Timer {
   /** Returns the neighbor on a shortest path to a member, or undefined if no path leads to the member. */
   nextHopTo(name: string): Peer | undefined {
     this.search();
-    const entry = this.members.holderOf(name);
+    const entry = this.members.ownerOf(name);
     const vertex = entry && this.store.graph.firstHopTo(entry.vertex);
     if (vertex === undefined) return undefined;
     const { epoch } = this.store.at(vertex).record;
@@ -200,10 +200,10 @@ export class MemberTable implements LinkState, Timer {
   }
 
   findRival(name: string, epoch: string, address: string): MemberRecord | undefined {
-    const holder = this.members.holderOf(name);
-    if (holder === undefined || !holder.isLive) return undefined;
-    // Two running nodes cannot have one address, so a joiner at the holder's address is its successor.
-    return holder.record.epoch !== epoch && holder.record.address !== address ? holder.record : undefined;
+    const owner = this.members.ownerOf(name);
+    if (owner === undefined || !owner.isLive) return undefined;
+    // Two running nodes cannot have one address, so a joiner at the owner's address is its successor.
+    return owner.record.epoch !== epoch && owner.record.address !== address ? owner.record : undefined;
   }
 
   onNameRefused(address: string, isFirsthand: boolean): void {
@@ -460,13 +460,13 @@ export class MemberTable implements LinkState, Timer {
 
   /** Lists a live entry, unless another live epoch has its name. Returns the same as `settle`. */
   private claimName(entry: MemberEntry, now: number): number | undefined {
-    const holder = this.members.holderOf(entry.record.name);
-    if (holder === this.store.self) return this.defendName(entry, now);
-    if (holder?.isLive === true) return NEVER;
-    // Report the holder's departure first, if it arrived in the same batch.
-    if (holder?.record.departure !== undefined) this.settle(holder, now);
-    this.change(entry, holder === undefined ? 'joined' : 'restarted');
-    if (holder !== undefined) this.scheduleExpiry(now + UNLISTED_EXPIRY_MS);
+    const owner = this.members.ownerOf(entry.record.name);
+    if (owner === this.store.self) return this.defendName(entry, now);
+    if (owner?.isLive === true) return NEVER;
+    // Report the owner's departure first, if it arrived in the same batch.
+    if (owner?.record.departure !== undefined) this.settle(owner, now);
+    this.change(entry, owner === undefined ? 'joined' : 'restarted');
+    if (owner !== undefined) this.scheduleExpiry(now + UNLISTED_EXPIRY_MS);
     return undefined;
   }
 

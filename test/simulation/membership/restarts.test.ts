@@ -22,7 +22,7 @@ describe('a member that restarts at a new address', () => {
     }
   });
 
-  test('is refused in the end if the running holder of its name is out of its reach', async () => {
+  test('is refused in the end if the running owner of its name is out of its reach', async () => {
     const links = [0, 1, 2].map((node) => [node, node + 1] as const);
     const cluster = new EmulatedCluster({ seed: 1, nodes: 4, links });
     await cluster.network.crash(3);
