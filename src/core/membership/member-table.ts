@@ -1,35 +1,41 @@
-// Membership by link state, after OSPF (RFC 2328) and DNCP (RFC 7787). See section V of docs/reference/protocol.md.
+// Decides which members of a cluster are alive, although each node is in contact with just a few neighbors. The method
+// is link state, after OSPF (RFC 2328) and DNCP (RFC 7787). See section V of docs/reference/protocol.md.
 //
-// Each member publishes one record, which describes only the member itself and lists its links. A link counts if the
-// records at both ends list it. A member is alive while a path of such links leads to it. No node declares another
-// node dead, so a node with a faulty network cannot evict healthy members.
+// Each member floods one record, which describes the member itself and lists its member links ("links" in this
+// directory). Every node builds a graph from the links that the records at both ends list, and searches it. No node
+// declares another node dead, so a node with a faulty network cannot evict healthy members. In the chain A - B - C:
 //
-// Flooding: a new record is queued for every other neighbor and sent reliably (record-sender.ts). The table sends, and
-// searches the graph, at most once per `BATCH_INTERVAL_MS`. Only the records of live members and departures are
-// forwarded, so the record of a dead member never reaches a node that has forgotten it.
+//   1. C crashes. The last records are A: [B], B: [A, C] and C: [B].
+//   2. B's link to C times out (overlay.ts), and B publishes the record B: [A].
+//   3. A receives that record. C's record still lists B, but one end is not enough, so C is unreachable.
+//   4. After `failureDelay`, in which C could have opened another link, A reports that C has failed.
 //
-// Repair: keepalives carry a hash of the live records. On a new link, and if the hashes keep differing, a node sends a
-// summary with one hash per range of epochs. The neighbor responds with its records in the ranges that differ.
+// Terms:
 //
-// States of a name (member-list.ts):
+//   entry      The latest record of one epoch, with what this node has derived from it (record-store.ts).
+//   reachable  A path in the graph leads from this node to the entry.
+//   stale      The entry has been unreachable for `failureDelay`, so this node may have missed newer records. It stays
+//              stale until a newer record arrives, or until it has been reachable for `failureDelay`.
+//   live       Reachable and not stale.
+//   departure  A record that announces that its member has left.
+//   owner      The entry that the member list (member-list.ts) shows under a name. Other entries are "unlisted".
+//   batch      One pass that searches the graph, updates the member list and sends the queued records.
+//   stall      In this file, time in which this node did not run, as shown by a late timer (local-health.ts).
 //
-//   (unlisted) -> alive    an epoch of the name is live
-//   alive -> failed        the epoch has been unreachable for `failureDelay`; its record is now stale
-//   failed -> alive        the epoch is live again, or another epoch of the name is live
-//   alive, failed -> left  the epoch's record announces a departure
-//   failed, left -> (unlisted)  after `memberExpiry`
+// States of a name in the member list:
 //
-// When a partition heals, the stale records of the other side connect before their replacements arrive, and can lead to
-// members that have died meanwhile. A stale record therefore becomes live only after it has been reachable for
-// `failureDelay`. A newer record needs no such delay.
+//   (none) -> alive          an epoch of the name is live
+//   alive -> failed          the owner has become stale
+//   failed, left -> alive    the owner is live again, or another live epoch replaces it
+//   alive, failed -> left    the owner's departure has arrived
+//   failed, left -> (none)   after `memberExpiry`
 //
-// Name conflicts: if two epochs of a name stay live for one detection time, both publish their uptimes, which do not
-// depend on wall clocks. The earlier starter keeps publishing new records, and the later starter leaves when it
-// receives one. A member's published uptime never decreases, so at most one of the two leaves. Reachability alone proves
-// nothing: the previous epoch of a restarted node stays reachable for longer if one of its neighbors crashes too.
+// Flooding can miss a neighbor, for example one whose link is new. Keepalives therefore carry a hash of the live
+// records. On a new link, and if the hashes keep differing, a node sends a summary with one hash per range of epochs.
+// The neighbor responds with its live records in the ranges that differ.
 //
-// Forced leave: on request, a node publishes the departure of a member that is not alive. If the member is running after
-// all, it replaces that record like any other record that it did not publish.
+// Read `receiveRecord`, `runBatch` and `settle` first. link-state.ts documents the methods that the overlay calls, and
+// name-claim.ts handles another member that has this node's name.
 //
 // Invariant: `unsettled` contains every entry whose state may change without a further packet or link change.
 
@@ -42,28 +48,24 @@ import type { Timer } from '../protocol/timers.js';
 import type { LinkedMember, LinkState, LinkStateListener, MembershipContext } from './link-state.js';
 import { LocalHealth } from './local-health.js';
 import { MemberList, type StateChange, stateAfter } from './member-list.js';
+import { detectionTimeOf, NameClaim } from './name-claim.js';
 import { RecordSender } from './record-sender.js';
 import { type MemberEntry, RecordStore } from './record-store.js';
-import { compareRecords, infoOf, isUpdated, startedLater } from './records.js';
+import { compareRecords, infoOf, isUpdated } from './records.js';
 
 /** Minimum interval between batches, in milliseconds. A change after a quiet period is sent at once. */
 const BATCH_INTERVAL_MS = 50;
 /** Maximum time that a leaving node waits for acknowledgments, in milliseconds. */
 const LEAVE_TIMEOUT_MS = 500;
-/** Time for which an unreachable record that is not listed is kept, in milliseconds. It may yet become connected. */
+/** Time for which an unreachable, unlisted entry is kept, in milliseconds. A later record may still connect it. */
 const UNLISTED_EXPIRY_MS = 60_000;
 /** Minimum interval between scans for expired records, in milliseconds. */
 const EXPIRY_INTERVAL_MS = 250;
 /**
- * Amount by which a sequence number may exceed the Unix time in milliseconds. A fixed maximum would let one forged
- * record silence a member forever. This maximum grows, so the member can always publish a higher number.
+ * Amount by which a sequence number may exceed the Unix time in milliseconds. With a fixed maximum, a member could
+ * never replace a forged record that has the highest number. This maximum grows, so a higher number becomes available.
  */
 const SEQUENCE_MARGIN = 2 ** 32;
-/**
- * Number of detection times for which a joiner retries if no member with a link to the name's owner has refused it. A
- * crashed owner stays reachable for up to one more `linkTimeout` for each member on the path that crashes too.
- */
-const SECONDHAND_DETECTION_TIMES = 3;
 /**
  * A forced departure has the next multiple of this number as its sequence number. It thus also replaces the member's
  * last records, which may have reached only some nodes.
@@ -71,6 +73,9 @@ const SECONDHAND_DETECTION_TIMES = 3;
 const FORCED_SEQUENCE_STEP = 2 ** 24;
 
 const NEVER = Number.POSITIVE_INFINITY;
+
+/** When to check an entry again: at a time in milliseconds, in each batch that runs anyway, or after it has changed. */
+type NextCheck = number | 'every-batch' | 'settled';
 
 /** The records of all members, and the states that follow from them. */
 export class MemberTable implements LinkState, Timer {
@@ -80,20 +85,19 @@ export class MemberTable implements LinkState, Timer {
   hasLeft = false;
   private readonly store: RecordStore;
   private readonly health: LocalHealth;
-  private readonly senders = new Map<Peer, RecordSender>();
+  private readonly nameClaim: NameClaim;
+  /** The queue of outgoing records for each link, with the oldest link first. */
+  private readonly recordSenders = new Map<Peer, RecordSender>();
+  /** The entries that the next batch passes to `settle`. */
   private readonly unsettled = new Set<MemberEntry>();
   /** The cached value of `reachable`. */
   private liveRecords: readonly MemberRecord[] | undefined;
 
   // Monotonic times, in milliseconds.
-  private lastBatchAt = -NEVER;
+  private lastBatchAt = Number.NEGATIVE_INFINITY;
   private nextBatchAt = NEVER;
   private nextExpiryAt = NEVER;
   private leaveDeadline = NEVER;
-  private defendedAt = -NEVER;
-  private uptimePublishedAt = -NEVER;
-  private readonly startedAt: number;
-  private firstRefusalAt: number | undefined;
 
   constructor(
     private readonly context: MembershipContext,
@@ -111,24 +115,31 @@ export class MemberTable implements LinkState, Timer {
       choosesNeighbors: false,
       departure: undefined,
     };
-    this.startedAt = context.now;
     this.store = new RecordStore(own, context.now);
     this.members = new MemberList(context, this.store);
     this.health = new LocalHealth(context.settings.linkTimeout);
+    this.nameClaim = new NameClaim(context, this.store.self, (uptime) => this.publish({ uptime }));
   }
+
+  // Queries.
 
   get self(): MemberRecord {
     return this.store.self.record;
+  }
+
+  get isLeaving(): boolean {
+    return this.self.departure !== undefined;
   }
 
   get hash(): number {
     return this.store.hash >>> 0;
   }
 
+  /** The records of the other live members, nearest first. Unlike `isReachable`, the list leaves out stale entries. */
   get reachable(): readonly MemberRecord[] {
     this.liveRecords ??= this.store
       .listLive()
-      .slice(1)
+      .slice(1) // The nearest entry is this node.
       .map(({ record }) => record);
     return this.liveRecords;
   }
@@ -144,72 +155,44 @@ export class MemberTable implements LinkState, Timer {
 
   /** Returns the neighbor on a shortest path to a member, or undefined if no path leads to the member. */
   nextHopTo(name: string): Peer | undefined {
-    this.search();
+    this.updateReachability();
     const entry = this.members.ownerOf(name);
     const vertex = entry && this.store.graph.firstHopTo(entry.vertex);
     if (vertex === undefined) return undefined;
     const { epoch } = this.store.at(vertex).record;
-    for (const { neighbor } of this.senders.values()) if (neighbor.epoch === epoch) return neighbor.peer;
+    for (const { neighbor } of this.recordSenders.values()) if (neighbor.epoch === epoch) return neighbor.peer;
     return undefined;
-  }
-
-  onLinkUp(neighbor: LinkedMember): void {
-    const sender = new RecordSender(this.context, neighbor);
-    this.senders.set(neighbor.peer, sender);
-    this.firstRefusalAt = undefined;
-    if (this.senders.size > LIMITS.memberLinks) this.context.outbox.onLimit?.('memberLinks');
-    this.publishLinks();
-    this.queueMissedDepartures(sender);
-  }
-
-  onLinkDown({ peer }: LinkedMember): void {
-    if (this.senders.delete(peer)) this.publishLinks();
-  }
-
-  onNeighborHash(peer: Peer, hash: number): void {
-    const sender = this.senders.get(peer);
-    if (sender === undefined) return;
-    sender.resume(); // A link that has given up on its packets gets no further report.
-    const { now, settings } = this.context;
-    if (hash === this.hash || !sender.isIdle) sender.differsSince = undefined;
-    else if (sender.differsSince === undefined) sender.differsSince = now;
-    // A single difference usually means only that a record is on its way.
-    else if (now - sender.differsSince >= settings.keepaliveInterval / 2) {
-      sender.differsSince = undefined;
-      sender.isSummaryDue = true;
-      this.scheduleBatch();
-    }
-  }
-
-  onTimer(dueAt: number): void {
-    const { now, settings } = this.context;
-    const lost = this.health.measure(dueAt, now);
-    if (lost < 1) return;
-    // The limit ensures that a node that hardly runs still reports failures.
-    for (const entry of this.unsettled)
-      if (entry.lostTime < settings.linkTimeout) entry.lostTime += Math.floor(Math.min(lost, now - entry.since));
-  }
-
-  update(changes: Partial<Pick<MemberRecord, 'address' | 'choosesNeighbors' | 'tags'>>): void {
-    const before = this.self;
-    const after = { ...before, ...changes };
-    const isVisible = isUpdated(before, after);
-    if (this.isLeaving || (!isVisible && after.choosesNeighbors === before.choosesNeighbors)) return;
-    this.publish(changes);
-    if (isVisible) this.members.onUpdated(this.store.self);
   }
 
   findRival(name: string, epoch: string, address: string): MemberRecord | undefined {
     const owner = this.members.ownerOf(name);
     if (owner === undefined || !owner.isLive) return undefined;
-    // Two running nodes cannot have one address, so a joiner at the owner's address is its successor.
+    // Two running nodes cannot have one address, so a joiner at the owner's address is the owner after a restart.
     return owner.record.epoch !== epoch && owner.record.address !== address ? owner.record : undefined;
   }
 
-  onNameRefused(address: string, isFirsthand: boolean): void {
-    this.firstRefusalAt ??= this.context.now;
-    const timeout = this.detectionTime * (isFirsthand ? 1 : SECONDHAND_DETECTION_TIMES);
-    if (this.context.now - this.firstRefusalAt >= timeout) this.yieldName(address);
+  // This node's own record.
+
+  onLinkUp(neighbor: LinkedMember): void {
+    const sender = new RecordSender(this.context, neighbor);
+    this.recordSenders.set(neighbor.peer, sender);
+    this.nameClaim.onAccepted();
+    if (this.recordSenders.size > LIMITS.memberLinks) this.context.outbox.onLimit?.('memberLinks');
+    this.publishLinks();
+    this.queueMissedDepartures(sender);
+  }
+
+  onLinkDown({ peer }: LinkedMember): void {
+    if (this.recordSenders.delete(peer)) this.publishLinks();
+  }
+
+  update(changes: Partial<Pick<MemberRecord, 'address' | 'choosesNeighbors' | 'tags'>>): void {
+    const before = this.self;
+    const after = { ...before, ...changes };
+    const needsEvent = isUpdated(before, after);
+    if (this.isLeaving || (!needsEvent && after.choosesNeighbors === before.choosesNeighbors)) return;
+    this.publish(changes);
+    if (needsEvent) this.members.onUpdated(this.store.self);
   }
 
   /** Publishes whether this node is about to leave. */
@@ -217,64 +200,12 @@ export class MemberTable implements LinkState, Timer {
     if (!this.isLeaving) this.publish({ isDraining: isDraining || undefined });
   }
 
-  /** Publishes this node's departure. Does nothing if the node is already leaving. */
-  leave(departure: NonNullable<MemberRecord['departure']> = 'left'): void {
-    if (this.isLeaving) return;
-    this.publish({ departure, neighbors: [] });
-    this.leaveDeadline = this.context.now + LEAVE_TIMEOUT_MS;
-    this.members.change(this.store.self, departure);
-    this.listener?.onLeaving();
-    this.finishLeaving();
-  }
-
-  /** Publishes the departure of another member, whose record this node may have forgotten. */
-  forceLeave({ name, epoch, address }: Pick<MemberRecord, 'name' | 'epoch' | 'address'>): void {
-    const known = this.store.find(epoch);
-    if (known === undefined) this.makeRoom();
-    const last = known?.record ?? { name, epoch, address, uptime: 0, sequence: 0, tags: {}, choosesNeighbors: true };
-    const sequence = (Math.floor(last.sequence / FORCED_SEQUENCE_STEP) + 1) * FORCED_SEQUENCE_STEP;
-    const entry = this.accept({ ...last, sequence, neighbors: [], isDraining: undefined, departure: 'left' }, known);
-    this.settle(entry, this.context.now);
-  }
-
-  /** Processes records or a summary. Packets from nodes without a link are ignored. */
-  receive({ records, summary }: MemberUpdate, from: Peer): void {
-    const sender = this.senders.get(from);
-    if (sender === undefined || this.hasLeft) return;
-    for (const record of records) this.receiveRecord(record, sender);
-    if (summary.length === 0) return;
-    sender.receivedSummary = summary;
-    this.scheduleBatch();
-  }
-
-  /** Continues after a neighbor has reported which packets it has received. */
-  onReport(from: Peer): void {
-    this.senders.get(from)?.resume();
-    this.finishLeaving();
-  }
-
-  fire(now: number): void {
-    // The overlay also reports stalls, but its timer may fire after this one.
-    this.onTimer(this.nextBatchAt);
-    if (now >= this.nextBatchAt) this.runBatch(now);
-    if (now >= this.nextExpiryAt) this.removeExpired(now);
-    this.finishLeaving();
-    this.arm();
-  }
-
-  get isLeaving(): boolean {
-    return this.self.departure !== undefined;
-  }
-
-  private get detectionTime(): number {
-    return this.context.settings.linkTimeout + this.context.settings.failureDelay;
-  }
-
   private publishLinks(): void {
+    // A departure must list no links. The batch lets `fire` finish the leave if it was waiting just for a lost link.
     if (this.isLeaving) return this.scheduleBatch();
     // The oldest links come first, so a node with too many links lists the same ones every time.
-    const epochs = [...this.senders.values()].slice(0, LIMITS.memberLinks).map(({ neighbor }) => neighbor.epoch);
-    this.publish({ neighbors: [...new Set(epochs)].sort() });
+    const listed = [...this.recordSenders.values()].slice(0, LIMITS.memberLinks);
+    this.publish({ neighbors: [...new Set(listed.map(({ neighbor }) => neighbor.epoch))].sort() });
   }
 
   private publish(changes: Partial<MemberRecord>): void {
@@ -283,140 +214,104 @@ export class MemberTable implements LinkState, Timer {
     this.scheduleBatch();
   }
 
-  private flood(entry: MemberEntry): void {
-    for (const sender of this.senders.values()) if (sender.neighbor.peer !== entry.source) sender.queue.add(entry);
-    entry.source = undefined;
+  // The records of other members.
+
+  /** Processes records or a summary. Packets from nodes without a link are ignored. */
+  receive({ records, summary }: MemberUpdate, from: Peer): void {
+    const sender = this.recordSenders.get(from);
+    if (sender === undefined || this.hasLeft) return;
+    for (const record of records) this.receiveRecord(record, sender);
+    if (summary.length === 0) return;
+    sender.receivedSummary = summary;
+    this.scheduleBatch();
   }
 
-  /** Queues the departures that a new neighbor may have missed while it was cut off. Summaries do not cover them. */
-  private queueMissedDepartures(sender: RecordSender): void {
-    const known = this.store.find(sender.neighbor.epoch);
-    const cutOffAt = known === undefined || known.isLive ? this.context.now : known.since;
-    for (const entry of this.store.unreachable) {
-      const { departure, sequence } = entry.record;
-      if (departure === undefined) continue;
-      // A neighbor that has restarted may have stored the address of a member that was forced to leave meanwhile.
-      const isForced = sequence % FORCED_SEQUENCE_STEP === 0 && this.members.listingOf(entry) !== undefined;
-      if (isForced || entry.since >= cutOffAt - 2 * this.detectionTime) sender.queue.add(entry);
+  /** Processes one record. `sender` is the outgoing queue for the neighbor from which the record has come. */
+  private receiveRecord(record: MemberRecord, sender: RecordSender): void {
+    const known = this.store.find(record.epoch);
+    if (known === undefined) return this.receiveNewRecord(record, undefined, sender);
+    const order = compareRecords(record, known.record);
+    if (order > 0) this.receiveNewRecord(record, known, sender);
+    else if (order === 0) sender.queue.delete(known);
+    else if (!known.isLive) {
+      // The neighbor is behind on a member that is not live, for example because it has missed the member's departure.
+      // Summaries cover just the live records, so they would not correct the neighbor.
+      sender.queue.add(known);
+      this.scheduleBatch();
     }
   }
 
-  private receiveRecord(record: MemberRecord, sender: RecordSender): void {
+  /** Processes the first record of an epoch, or a record that is newer than the record in `known`. */
+  private receiveNewRecord(record: MemberRecord, known: MemberEntry | undefined, sender: RecordSender): void {
     const { outbox, wallTime } = this.context;
-    const from = sender.neighbor.peer;
-    const entry = this.store.find(record.epoch);
-    const order = entry === undefined ? 1 : compareRecords(record, entry.record);
-    if (entry !== undefined && order <= 0) {
-      if (order === 0) sender.queue.delete(entry);
-      // Flooding and repair would never correct the neighbor, because they skip records that are not live.
-      else if (!entry.isLive) {
-        sender.queue.add(entry);
-        this.scheduleBatch();
-      }
-    } else if (!infoOf(record).isValid || record.sequence > wallTime + SEQUENCE_MARGIN)
-      outbox.emit({ kind: 'dropped', reason: 'malformed', from, bytes: 0 });
-    // This node did not publish the record. A higher sequence number replaces the forgery everywhere.
-    else if (entry === this.store.self) this.publish({ sequence: record.sequence + 1 });
-    else if (entry !== undefined || this.makeRoom()) this.accept(record, entry, sender);
+    if (!infoOf(record).isValid || record.sequence > wallTime + SEQUENCE_MARGIN)
+      return outbox.emit({ kind: 'dropped', reason: 'malformed', from: sender.neighbor.peer, bytes: 0 });
+    // Another node has forged a record of this node, or has forced it to leave. A higher sequence number refutes that.
+    if (known === this.store.self) return this.publish({ sequence: record.sequence + 1 });
+    const room = known === undefined ? this.makeRoom() : 'has-room';
+    if (room === 'has-room') this.accept(record, known, sender);
   }
 
-  /** Stores and floods a new record of another member. `sender` is unset if this node has created the record. */
+  /** Stores and floods a new record of another member. A forced departure that this node creates has no `sender`. */
   private accept(record: MemberRecord, known: MemberEntry | undefined, sender?: RecordSender): MemberEntry {
     const { now } = this.context;
     const entry = known ?? this.store.add(record, now);
     if (known === undefined) this.scheduleExpiry(now + UNLISTED_EXPIRY_MS);
-    else {
-      const before = entry.record;
-      if (before.name !== record.name) this.members.forget(entry);
-      this.store.replace(entry, record);
-      sender?.queue.delete(entry);
-      if (record.departure === undefined && isUpdated(before, record)) this.members.onUpdated(entry);
-    }
-    if (entry.isStale) {
-      entry.since = Math.floor(now);
-      entry.lostTime = 0;
-    }
-    entry.isStale = false;
+    else this.replaceRecord(entry, record);
+    sender?.queue.delete(entry);
     entry.source = sender?.neighbor.peer;
     if (record.departure !== undefined) this.listener?.onDeparture(record.epoch);
-    // A record is forwarded even if it disconnects its member, so that the member can refute a forgery in time.
+    // `isLive` is the result of the previous search, so a record is forwarded even if it disconnects its member. A
+    // forged record without links thus reaches the member, which refutes it before `failureDelay` has passed. The
+    // record of a dead member waits in `setLive`, so that it does not reach nodes that have forgotten the member.
     if (entry.isLive || record.departure !== undefined) this.flood(entry);
     this.liveRecords = undefined;
     this.unsettled.add(entry);
     this.scheduleBatch();
-    if (this.hasLostNameTo(entry)) this.yieldName(record.address);
+    if (this.nameClaim.isLostTo(entry)) this.yieldName(record.address);
     return entry;
   }
 
-  /** Returns whether there is room for another record, after evicting an unreachable one if necessary. */
-  private makeRoom(): boolean {
-    if (this.store.size < LIMITS.memberRecords) return true;
-    this.context.outbox.onLimit?.('memberRecords');
-    for (const entry of this.store.unreachable) {
-      if (this.members.stateOf(entry) === 'alive') continue;
-      this.remove(entry);
-      return true;
-    }
-    return false;
+  private replaceRecord(entry: MemberEntry, record: MemberRecord): void {
+    const before = entry.record;
+    // A forged record can change an epoch's name. The entry would otherwise stay listed under both names.
+    if (before.name !== record.name) this.members.forget(entry);
+    this.store.replace(entry, record);
+    if (record.departure === undefined && isUpdated(before, record)) this.members.onUpdated(entry);
+    if (!entry.isStale) return;
+    // Suppose that the failed member C has opened a link to B, and that C's new record arrives before B's. Without a
+    // new `failureDelay`, C would be stale again in the next batch, and B's record would not revive it at once.
+    entry.isStale = false;
+    entry.since = Math.floor(this.context.now);
+    entry.lostTime = 0;
   }
 
-  private remove(entry: MemberEntry): void {
-    this.members.forget(entry);
-    this.store.remove(entry);
-    this.unsettled.delete(entry);
-    for (const { queue } of this.senders.values()) queue.delete(entry);
+  /** Queues a record for all neighbors except the neighbor from which it has come. */
+  private flood(entry: MemberEntry): void {
+    for (const { neighbor, queue } of this.recordSenders.values()) if (neighbor.peer !== entry.source) queue.add(entry);
+    entry.source = undefined;
   }
 
-  private scheduleBatch(at = this.context.now): void {
-    const due = Math.max(at, this.lastBatchAt + BATCH_INTERVAL_MS);
-    if (due >= this.nextBatchAt || this.hasLeft) return;
-    this.nextBatchAt = due;
-    this.context.timers.armBy(this, due);
-  }
+  // Repair of a neighbor's table.
 
-  private scheduleExpiry(at: number): void {
-    this.nextExpiryAt = Math.min(this.nextExpiryAt, at);
-  }
-
-  private arm(): void {
-    const next = Math.min(this.nextBatchAt, this.nextExpiryAt, this.leaveDeadline);
-    this.context.timers.arm(this, this.hasLeft ? NEVER : next);
-  }
-
-  /** Updates the states, and then sends what is due on each link. */
-  private runBatch(now: number): void {
-    this.lastBatchAt = now;
-    this.nextBatchAt = NEVER;
-    this.search();
-    for (const entry of this.unsettled) {
-      if (this.isLeaving) break;
-      const recheckAt = this.settle(entry, now);
-      if (recheckAt === undefined) this.unsettled.delete(entry);
-      else this.scheduleBatch(recheckAt);
-    }
-    for (const sender of this.senders.values()) {
-      this.answerSummary(sender);
-      sender.sendQueued();
-      if (sender.isSummaryDue) sender.sendSummary(this.store.rangeHashes);
+  onNeighborHash(peer: Peer, hash: number): void {
+    const sender = this.recordSenders.get(peer);
+    if (sender === undefined) return;
+    // If the neighbor's `Sender` has given up on its packets, no `onReport` follows that would send the other records.
+    sender.resume();
+    const { now, settings } = this.context;
+    // The hashes also differ while a record is on its way. A summary is therefore due only if two keepalives differ,
+    // and this node has no records left to deliver.
+    if (hash === this.hash || !sender.isIdle) sender.differsSince = undefined;
+    else if (sender.differsSince === undefined) sender.differsSince = now;
+    else if (now - sender.differsSince >= settings.keepaliveInterval / 2) {
+      sender.differsSince = undefined;
+      sender.isSummaryDue = true;
+      this.scheduleBatch();
     }
   }
 
-  /** Brings reachability up to date. A leaving node has no links in the graph, and keeps its last view. */
-  private search(): void {
-    if (this.isLeaving) return;
-    this.store.search(this.context.now, (entry) => {
-      this.setLive(entry, this.store.isReachable(entry) && !entry.isStale);
-      if (!entry.isLive) this.scheduleExpiry(entry.since + UNLISTED_EXPIRY_MS);
-      this.unsettled.add(entry);
-    });
-  }
-
-  private setLive(entry: MemberEntry, isLive: boolean): void {
-    this.store.setLive(entry, isLive);
-    this.liveRecords = undefined;
-    if (isLive && entry.source !== undefined) this.flood(entry);
-  }
-
+  /** Queues the live records in the ranges in which the neighbor's latest summary differs from this node's. */
   private answerSummary(sender: RecordSender): void {
     const { receivedSummary: theirs } = sender;
     const ours = this.store.rangeHashes;
@@ -429,72 +324,159 @@ export class MemberTable implements LinkState, Timer {
   }
 
   /**
-   * Applies the state change that is due for an entry, if any.
-   *
-   * @returns The time at which to check the entry again, Infinity to check it in every batch, or undefined if the entry
-   *   is settled.
+   * Queues the departures that a new neighbor may have missed, which summaries do not cover. If C leaves while A is cut
+   * off, A would otherwise keep C listed as failed, and keep dialing its address.
    */
-  private settle(entry: MemberEntry, now: number): number | undefined {
+  private queueMissedDepartures(sender: RecordSender): void {
+    const known = this.store.find(sender.neighbor.epoch);
+    const unreachableSince = known === undefined || known.isLive ? this.context.now : known.since;
+    // The neighbor was cut off before it became unreachable in the graph, because its links first had to time out.
+    const missedSince = unreachableSince - 2 * detectionTimeOf(this.context);
+    for (const entry of this.store.unreachable) {
+      const { departure, sequence } = entry.record;
+      if (departure === undefined) continue;
+      // A forced departure is sent for as long as it is listed. The neighbor may have been down at the time, and may
+      // now dial the member's address from its data directory.
+      const isForced = sequence % FORCED_SEQUENCE_STEP === 0 && this.members.listingOf(entry) !== undefined;
+      if (isForced || entry.since >= missedSince) sender.queue.add(entry);
+    }
+  }
+
+  /** Called when a neighbor has reported which packets it has received, which may make room for further records. */
+  onReport(from: Peer): void {
+    this.recordSenders.get(from)?.resume();
+    this.finishLeavingIfDone();
+  }
+
+  // The timer.
+
+  fire(now: number): void {
+    // The overlay also calls `onTimer`, but its timer may fire after this batch has reported a failure too early.
+    this.onTimer(this.nextBatchAt);
+    if (now >= this.nextBatchAt) this.runBatch(now);
+    if (now >= this.nextExpiryAt) this.removeExpired(now);
+    this.finishLeavingIfDone();
+    const next = Math.min(this.nextBatchAt, this.nextExpiryAt, this.leaveDeadline);
+    this.context.timers.arm(this, this.hasLeft ? NEVER : next);
+  }
+
+  /**
+   * Postpones the pending failure reports by the time for which a timer was late. The record that reconnects a member
+   * may have been waiting in the receive queue during this node's stall.
+   */
+  onTimer(dueAt: number): void {
+    const { now, settings } = this.context;
+    const stallMs = this.health.measure(dueAt, now);
+    if (stallMs < 1) return;
+    // Without the limit, a node that stalls again and again would never report a crash.
+    for (const entry of this.unsettled)
+      if (entry.lostTime < settings.linkTimeout) entry.lostTime += Math.floor(Math.min(stallMs, now - entry.since));
+  }
+
+  private scheduleBatch(at = this.context.now): void {
+    const due = Math.max(at, this.lastBatchAt + BATCH_INTERVAL_MS);
+    if (due >= this.nextBatchAt || this.hasLeft) return;
+    this.nextBatchAt = due;
+    this.context.timers.armBy(this, due);
+  }
+
+  private runBatch(now: number): void {
+    this.lastBatchAt = now;
+    this.nextBatchAt = NEVER;
+    this.updateReachability();
+    for (const entry of this.unsettled) {
+      if (this.isLeaving) break;
+      const nextCheck = this.settle(entry, now);
+      if (nextCheck === 'settled') this.unsettled.delete(entry);
+      else if (nextCheck !== 'every-batch') this.scheduleBatch(nextCheck);
+    }
+    for (const sender of this.recordSenders.values()) {
+      this.answerSummary(sender);
+      sender.sendQueued();
+      if (sender.isSummaryDue) sender.sendSummary(this.store.rangeHashes);
+    }
+  }
+
+  // The states of members.
+
+  private updateReachability(): void {
+    // The record of a leaving node lists no links, so a search would find all other members unreachable.
+    if (this.isLeaving) return;
+    this.store.search(this.context.now, (entry) => {
+      this.setLive(entry, this.store.isReachable(entry) && !entry.isStale);
+      if (!entry.isLive) this.scheduleExpiry(entry.since + UNLISTED_EXPIRY_MS);
+      this.unsettled.add(entry);
+    });
+  }
+
+  private setLive(entry: MemberEntry, isLive: boolean): void {
+    this.store.setLive(entry, isLive);
+    this.liveRecords = undefined;
+    // `accept` does not forward the record of a member that is not live yet, such as a joiner. `flood` clears `source`.
+    const awaitsFlooding = entry.source !== undefined;
+    if (isLive && awaitsFlooding) this.flood(entry);
+  }
+
+  /** Applies the state change that is due for an entry, if any. */
+  private settle(entry: MemberEntry, now: number): NextCheck {
     const { departure } = entry.record;
+    if (departure === undefined)
+      return this.store.isReachable(entry) ? this.settleReachable(entry, now) : this.settleUnreachable(entry, now);
     const state = this.members.stateOf(entry);
-    const dueAt = entry.since + this.context.settings.failureDelay;
-    if (departure !== undefined) {
-      if (state === 'alive' || state === 'failed') this.change(entry, departure);
-      return undefined;
-    }
-    if (!this.store.isReachable(entry)) {
-      if (entry.isStale) return undefined;
-      const failsAt = dueAt + entry.lostTime + Math.floor(this.health.margin);
-      if (now < failsAt) return failsAt;
-      entry.isStale = true;
-      if (state === 'alive') this.change(entry, 'unreachable');
-      return undefined;
-    }
-    if (entry.isStale && now < dueAt) return dueAt;
+    if (state === 'alive' || state === 'failed') this.changeState(entry, departure);
+    return 'settled';
+  }
+
+  private settleUnreachable(entry: MemberEntry, now: number): NextCheck {
+    if (entry.isStale) return 'settled';
+    // `lostTime` and the margin are 0 unless this node has stalled (see `onTimer`).
+    const failsAt = entry.since + this.context.settings.failureDelay + entry.lostTime + Math.floor(this.health.margin);
+    if (now < failsAt) return failsAt;
+    entry.isStale = true;
+    if (this.members.stateOf(entry) === 'alive') this.changeState(entry, 'unreachable');
+    return 'settled';
+  }
+
+  private settleReachable(entry: MemberEntry, now: number): NextCheck {
+    // Suppose that A is cut off from B - C - D, and that D crashes meanwhile. When A links to B again, A's stale
+    // records still show a path to D. The delay lets C's new record arrive before A would report D as alive.
+    const revivesAt = entry.since + this.context.settings.failureDelay;
+    if (entry.isStale && now < revivesAt) return revivesAt;
     entry.isStale = false;
     if (!entry.isLive) this.setLive(entry, true);
-    if (state === undefined) return this.claimName(entry, now);
-    if (state !== 'alive') this.change(entry, 'recovered');
-    return undefined;
+    const state = this.members.stateOf(entry);
+    if (state === undefined) return this.settleUnlisted(entry, now);
+    if (state !== 'alive') this.changeState(entry, 'recovered');
+    return 'settled';
   }
 
-  /** Lists a live entry, unless another live epoch has its name. Returns the same as `settle`. */
-  private claimName(entry: MemberEntry, now: number): number | undefined {
+  /** Makes a live, unlisted entry the owner of its name, unless the present owner is live too. */
+  private settleUnlisted(entry: MemberEntry, now: number): NextCheck {
     const owner = this.members.ownerOf(entry.record.name);
-    if (owner === this.store.self) return this.defendName(entry, now);
-    if (owner?.isLive === true) return NEVER;
-    // Report the owner's departure first, if it arrived in the same batch.
+    if (owner === this.store.self) return this.nameClaim.defend(entry, now);
+    // The owner is usually the crashed epoch of a restarted member, and becomes unreachable when its links time out.
+    if (owner?.isLive === true) return 'every-batch';
+    // If the owner's departure has arrived for this same batch, it must be reported while the owner is still listed.
     if (owner?.record.departure !== undefined) this.settle(owner, now);
-    this.change(entry, owner === undefined ? 'joined' : 'restarted');
+    this.changeState(entry, owner === undefined ? 'joined' : 'restarted');
+    // The previous owner is unlisted now, so it expires sooner.
     if (owner !== undefined) this.scheduleExpiry(now + UNLISTED_EXPIRY_MS);
-    return undefined;
+    return 'settled';
   }
 
-  /** Publishes the uptime for a rival epoch, and then proves that this node is running. Returns the same as `settle`. */
-  private defendName(rival: MemberEntry, now: number): number {
-    const hasPublishedUptime = this.uptimePublishedAt >= rival.since;
-    if (hasPublishedUptime && startedLater(this.self, rival.record)) return NEVER;
-    const interval = this.context.settings.keepaliveInterval / 4;
-    const dueAt = Math.max(rival.since + this.detectionTime, this.defendedAt + interval);
-    if (now < dueAt) return dueAt;
-    this.defendedAt = now;
-    if (!hasPublishedUptime) this.uptimePublishedAt = now;
-    this.publish({ uptime: Math.ceil(this.uptimePublishedAt - this.startedAt) });
-    return now + interval;
-  }
-
-  /** Returns whether an entry whose record has just changed has the better claim to this node's name. */
-  private hasLostNameTo({ record, isLive, since }: MemberEntry): boolean {
-    if (record.name !== this.self.name || record.departure !== undefined || !isLive) return false;
-    return this.uptimePublishedAt >= since && startedLater(this.self, record);
-  }
-
-  private change(entry: MemberEntry, reason: StateChange): void {
+  private changeState(entry: MemberEntry, reason: StateChange): void {
     const { now, settings } = this.context;
     const state = stateAfter(reason);
     this.members.change(entry, reason);
     if (state !== 'alive') this.scheduleExpiry(now + settings.memberExpiry);
     this.listener?.onMemberChanged(entry.record, state);
+  }
+
+  // Forgetting entries. An unreachable member that is still listed as alive is kept, so that its failure is reported.
+
+  /** Does not arm the timer. The end of the next `fire` does that. */
+  private scheduleExpiry(at: number): void {
+    this.nextExpiryAt = Math.min(this.nextExpiryAt, at);
   }
 
   private removeExpired(now: number): void {
@@ -512,19 +494,69 @@ export class MemberTable implements LinkState, Timer {
     this.nextExpiryAt = Math.max(next, now + EXPIRY_INTERVAL_MS);
   }
 
-  /** Leaves because the member at `address` keeps this node's name. */
+  /** If the table is full, evicts the entry that has been unreachable the longest. There may be no such entry. */
+  private makeRoom(): 'has-room' | 'full' {
+    if (this.store.size < LIMITS.memberRecords) return 'has-room';
+    this.context.outbox.onLimit?.('memberRecords');
+    for (const entry of this.store.unreachable) {
+      if (this.members.stateOf(entry) === 'alive') continue;
+      this.remove(entry);
+      return 'has-room';
+    }
+    return 'full';
+  }
+
+  private remove(entry: MemberEntry): void {
+    this.members.forget(entry);
+    this.store.remove(entry);
+    this.unsettled.delete(entry);
+    for (const { queue } of this.recordSenders.values()) queue.delete(entry);
+  }
+
+  // Leaving.
+
+  /** Publishes this node's departure. Does nothing if the node is already leaving. */
+  leave(departure: NonNullable<MemberRecord['departure']> = 'left'): void {
+    if (this.isLeaving) return;
+    this.publish({ departure, neighbors: [] });
+    this.leaveDeadline = this.context.now + LEAVE_TIMEOUT_MS;
+    this.members.change(this.store.self, departure);
+    this.listener?.onLeaving();
+    this.finishLeavingIfDone();
+  }
+
+  private finishLeavingIfDone(): void {
+    if (!this.isLeaving || this.hasLeft) return;
+    const mayWait = this.context.now < this.leaveDeadline;
+    if (mayWait && [...this.recordSenders.values()].some(({ isIdle }) => !isIdle)) return;
+    this.hasLeft = true;
+    this.context.timers.disarm(this);
+    this.listener?.onLeft();
+  }
+
+  onNameRefused(address: string, isFirsthand: boolean): void {
+    this.nameClaim.onRefused();
+    if (this.nameClaim.isRefusalFinal(isFirsthand)) this.yieldName(address);
+  }
+
+  /** Leaves because another member keeps this node's name. `address` belongs to that member or has reported it. */
   private yieldName(address: string): void {
     if (this.isLeaving) return;
     this.leave('name-conflict');
     this.context.outbox.emit({ kind: 'join-refused', reason: 'name-in-use', address });
   }
 
-  private finishLeaving(): void {
-    if (!this.isLeaving || this.hasLeft) return;
-    if (this.context.now < this.leaveDeadline && ![...this.senders.values()].every(({ isIdle }) => isIdle)) return;
-    this.hasLeft = true;
-    this.context.timers.disarm(this);
-    this.listener?.onLeft();
+  /**
+   * Publishes the departure of a member that is not alive, and whose record this node may have forgotten. If the member
+   * is running after all, it refutes the departure (see `receiveNewRecord`).
+   */
+  forceLeave({ name, epoch, address }: Pick<MemberRecord, 'name' | 'epoch' | 'address'>): void {
+    const known = this.store.find(epoch);
+    if (known === undefined) this.makeRoom();
+    const last = known?.record ?? { name, epoch, address, uptime: 0, sequence: 0, tags: {}, choosesNeighbors: true };
+    const sequence = (Math.floor(last.sequence / FORCED_SEQUENCE_STEP) + 1) * FORCED_SEQUENCE_STEP;
+    const entry = this.accept({ ...last, sequence, neighbors: [], isDraining: undefined, departure: 'left' }, known);
+    this.settle(entry, this.context.now);
   }
 
   checkInvariants(): void {
