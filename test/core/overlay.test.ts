@@ -129,6 +129,27 @@ describe('the link handshake', () => {
     expect(node.node.neighbors).toEqual([b, a]);
   });
 
+  test("ignores a delayed request from a neighbor's crashed epoch", () => {
+    const node = member();
+    const { stamp } = lastHandshake(node.receive(a, HELLO));
+    const epoch = 'a'.repeat(16);
+    dial(node.wait(100), a, { epoch });
+    node.receive(a, handshake(HandshakeType.request, MIN_STAMP, stamp, identityOf(a)));
+    expect(node.node.membership?.overlay.memberAt(a)?.epoch).toBe(epoch);
+  });
+
+  test('does not close a link whose acceptance was lost', () => {
+    const node = member(['1']).wait(0);
+    node.receive(a, handshake(HandshakeType.challenge, MIN_STAMP, lastHandshake(node).stamp)).wait(0);
+    expect(node.receive(a, keepalive(7, 9, 0)).takePackets('keepalive')).toEqual([]);
+  });
+
+  test('stops dialing a configured peer that has answered from another address', () => {
+    const node = member([], { peers: [a], settings: { linkTimeout: 60_000 } }).wait(100);
+    answer(node, b, HandshakeType.accept);
+    expect(dialedPorts(node.wait(10_000))).toEqual([]);
+  });
+
   test('creates no link to itself, and stops dialing its own address', () => {
     const node = member(['1']).wait(0);
     answer(node, a, HandshakeType.accept, { epoch: OWN_EPOCH });
@@ -243,6 +264,13 @@ describe('a full member', () => {
     const { type, referrals } = dial(node, c);
     expect([type, [...referrals].sort()]).toEqual([HandshakeType.redirect, ['1', '2']]);
     expect(dial(node, c, { flags: HandshakeFlag.essential }).type).toBe(HandshakeType.accept);
+  });
+
+  test('can suggest an address of the joiner itself without ending the search', () => {
+    const node = member(['1']).wait(0);
+    answer(node, a, HandshakeType.redirect, { referrals: ['2', '3'] });
+    answer(node.wait(0), b, HandshakeType.accept, { epoch: OWN_EPOCH });
+    expect(dialedPorts(node.wait(400))).toEqual([c.port]);
   });
 
   test('is asked for an essential link if the suggested members do not respond', () => {
@@ -363,6 +391,18 @@ describe('a former neighbor', () => {
   test('of a previous epoch is told that the link is gone, and is removed from the peers', () => {
     const node = member().receive(a, vector(), keepalive(7, 9, 0));
     expect([lastKeepalive(node), node.node.neighbors]).toEqual([keepalive(0, 7, 0, KeepaliveType.close), []]);
+  });
+});
+
+describe('a node whose only link ends', () => {
+  test('dials the members that it could reach before, without waiting for failureDelay', () => {
+    const others = peers(7).slice(1);
+    const common = { uptime: 0, sequence: 1, tags: {}, choosesNeighbors: true, departure: undefined };
+    const records = others.map((other) => ({ ...common, ...identityOf(other), neighbors: [identityOf(a).epoch] }));
+    const hub = { ...common, ...identityOf(a), neighbors: [...records.map(({ epoch }) => epoch), OWN_EPOCH] };
+    const node = linked({ settings: { minNeighbors: 1 } }).receive(a, memberUpdate([hub, ...records], []));
+    node.receive(a, keepalive(0, lastKeepalive(node.wait(1_000)).stamp, 0, KeepaliveType.close));
+    expect(dialedPorts(node.wait(900))).toEqual(expect.arrayContaining(others.map(({ port }) => port)));
   });
 });
 

@@ -116,6 +116,19 @@ describe('failure detection', () => {
     expect(viewOf(a)).toEqual(['a alive', 'b alive', 'c alive']);
   });
 
+  test("revives a failed member at once if its new record arrives before its neighbor's", () => {
+    const network = new TableNetwork();
+    const [a, b, c] = network.chain('a', 'b', 'c');
+    const [linkedB, linkedC] = [b.table.self, c.table.self];
+    network.crash(c);
+    network.run(2_000);
+    for (const record of [linkedC, linkedB]) {
+      network.inject(b, a, { ...record, sequence: 100 });
+      network.run(100);
+    }
+    expect(takeChanges(a)).toEqual(['c unreachable', 'c recovered']);
+  });
+
   test('reports no failure while it recovers from its own pause', () => {
     const network = new TableNetwork();
     const [a, b] = network.chain('a', 'b');
@@ -185,6 +198,12 @@ describe('leaving', () => {
     expect([a.table.hasLeft, a.timers.next()]).toEqual([true, Number.POSITIVE_INFINITY]);
   });
 
+  test('does not change the routes of the leaving node', () => {
+    const [a, b] = new TableNetwork().chain('a', 'b', 'c');
+    a.table.leave();
+    expect(a.table.nextHopTo('c')).toBe(b);
+  });
+
   test('becomes known across a partition when the partition heals', () => {
     const network = new TableNetwork();
     const [a, b, c] = network.chain('a', 'b', 'c');
@@ -225,6 +244,18 @@ describe('repair', () => {
     network.run(2_500);
     expect(b.table.members.find(record.name)?.tags).toEqual({ role: 'db' });
     expect(countRecordsSent(network, a, b)).toBeLessThan(30);
+  });
+
+  test("answers an outdated record with the member's departure", () => {
+    const network = new TableNetwork();
+    const [a, b, c] = network.chain('a', 'b', 'c');
+    const outdated = c.table.self;
+    c.table.leave();
+    network.run(2_000);
+    network.sent.length = 0;
+    network.inject(a, b, outdated);
+    network.run(100);
+    expect(countRecordsSent(network, b, a)).toBe(1);
   });
 
   test('sends nothing while the tables agree', () => {
