@@ -1,10 +1,10 @@
 // Tests how a node that has lost its log avoids reusing rumor IDs (I5 to I8 in docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
-import { rumor } from '../../src/core/protocol/packet.js';
-import { CourseHarness, courseVector, type NodeHarness, peer } from './node-harness.js';
+import { historyPacket, LISTED_ORIGINS, rumor, status, want } from '../../src/core/protocol/packet.js';
+import { CourseHarness, courseVector, DEFAULT_CAPABILITIES, type NodeHarness, peer } from './node-harness.js';
 
-const a = peer(1);
+const [a, b] = [peer(1), peer(2)];
 const recoveringNode = () => new CourseHarness({ peers: [a], settings: { idRecoveryTimeout: 200, coin: 0 } });
 
 test('a node with configured peers waits for a Status packet before it assigns its first rumor ID', () => {
@@ -172,6 +172,54 @@ describe('a restarted node whose earlier rumors return slowly', () => {
     for (let id = 1; id <= 100; id++)
       node.receive(a, courseVector('Me', id + 5), rumor('Me', id, 'not mine')).wait(100);
     expect(node.node.isSettled).toBe(true);
+  });
+});
+
+describe('a restarted node with extensions', () => {
+  const extendedNode = () => new CourseHarness({ peers: [a, b], settings: { idRecoveryTimeout: 200, extensions: 1 } });
+  const partialStatus = (name: string, nextId: number) =>
+    status([want(name, nextId)], LISTED_ORIGINS, DEFAULT_CAPABILITIES);
+  const offer = (firstId: number, nextId: number, holes?: { wantedId: number }) =>
+    historyPacket('offer', [{ origin: 'Me', firstId, nextId, publishedAt: undefined, ...holes }], DEFAULT_CAPABILITIES);
+
+  test('does not conclude from a partial Status that its IDs are unused', () => {
+    const node = extendedNode().receive(a, partialStatus('Ann', 1));
+    expect(node.node.isSettled).toBe(false);
+    node
+      .wait(200)
+      .publish('mine')
+      .receive(a, rumor('Me', 1, 'x'));
+    expect(node.wait(200).log).toEqual(['Me 1 mine', 'Me 2 mine']);
+  });
+
+  test('accepts a report of earlier rumors long after a partial Status without its name', () => {
+    const node = extendedNode().receive(a, partialStatus('Ann', 1)).wait(10_000);
+    node.receive(a, courseVector('Me', 2)).publish('mine');
+    expect(node.receive(a, rumor('Me', 1, 'x')).wait(200).log).toEqual(['Me 1 mine', 'Me 2 mine']);
+  });
+
+  test.each([
+    ['reported', courseVector('Me', 3)],
+    ['returned', rumor('Me', 1, 'x')],
+  ])('ignores an empty Status from one peer after another peer has %s an earlier rumor', (_verb, evidence) => {
+    const node = extendedNode().wait(200).publish('mine').receive(a, evidence).receive(b, courseVector());
+    expect(node.receive(a, rumor('Me', 2, 'y')).wait(200).log).toEqual(['Me 1 mine', 'Me 2 y', 'Me 3 mine']);
+  });
+
+  test('asks for its earlier rumors if they stop arriving after the first report', () => {
+    const node = extendedNode().receive(a, rumor('Me', 1, 'x'), partialStatus('Me', 3));
+    const queries = node.clear().wait(1_000).takePackets('history');
+    expect(queries).toMatchObject([{ packet: { history: { kind: 'query', ranges: [{ firstId: 2 }] } } }]);
+  });
+
+  test('polls a peer whose offer may end at a hole', () => {
+    const node = extendedNode().receive(a, offer(1, 4, { wantedId: 1 }));
+    expect(node.takePackets('poll')).toMatchObject([{ packet: { status: { want: [want('Me', 1)] } }, to: a }]);
+  });
+
+  test('keeps waiting for discarded earlier rumors although another peer has none', () => {
+    const node = extendedNode().receive(a, offer(5, 9, { wantedId: 1 }));
+    expect(node.receive(b, courseVector()).node.isSettled).toBe(false);
   });
 });
 

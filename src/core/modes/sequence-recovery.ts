@@ -1,18 +1,32 @@
-// Recovers a node's next rumor ID after a restart (I5 in docs/reference/protocol.md). Peers may still have rumors from
-// an earlier incarnation of the node, and new IDs must continue above those rumors.
+// ID recovery in the course mode (I5 and I7 in docs/reference/protocol.md).
 //
-// Recovery has three phases:
-// 1. Waiting. The node assigns no IDs until it has caught up with a peer's Status or the wait times out.
-// 2. Settled. The node assigns IDs, but they are unconfirmed. If an ID turns out to be in use, the node republishes the
-//    message under a new ID.
-// 3. Confirmed. All IDs are final, so a forged rumor cannot make the node republish its messages.
+// A node that restarts without its log would number its rumors from 1 again. Its peers still have *earlier rumors*,
+// which the node published before the restart, and would drop the new ones as duplicates. The node therefore waits
+// until its peers have returned the earlier rumors. It cannot wait forever, because the peers may be down. If it then
+// assigns an ID that turns out to be in use (a *conflict*), it republishes the message under a higher ID.
 //
-// Returning the earlier rumors takes longer the more there are. The node therefore neither settles nor republishes
-// while it makes progress toward the ID that a trusted peer has reported. If the rumors stop arriving, the node
-// asks that peer for them, because they may be queued behind the rumors of other origins.
+// Both cases, from test/core/restart.test.ts. The node had published x, y and z:
 //
-// A peer's Status can only prolong the wait. The next ID advances only for rumors that actually arrive, so a false
-// Status cannot exhaust the ID space.
+//   The peer answers in time                      The peer answers late
+//   node                     peer                 node                     peer
+//    |<--- Status: next 4 ----|                    | the wait times out     |
+//    |<--- rumors 1 to 3 -----|                    |---- rumor 1 "mine" --->|  dropped
+//    |<--- Status: next 4 ----|                    |<--- Status: next 4 ----|
+//    | the wait ends          |                    |<--- rumors 1 to 3 -----|
+//    |---- rumor 4 "new" ---->|                    |---- rumor 4 "mine" --->|
+//
+// The state consists of two flags. Each is set once, and either can be set first:
+//
+//   isSettled     The startup wait has ended, so the node may assign IDs. Set by a Status that shows no missing earlier
+//                 rumors (`onStatus`), or by the timer (`fire`).
+//   isConfirmed   The node will not republish anymore, so a forged rumor in its name cannot duplicate its messages.
+//                 Set by a trusted peer's Status that rules out a conflict (`mayConfirm`), or by `republish`.
+//
+// The timer first ends the startup wait, and later starts the republishing. Both are postponed while the node makes
+// progress toward the next ID that a trusted peer has reported, because a long history can take minutes to return.
+// A Status never advances the node's next ID, so a false Status cannot exhaust the IDs.
+//
+// Read `onStatus` and `fire` first, then `republish`.
 
 import type { NodeComponents } from '../delivery/components.js';
 import { historyRequest, sendHistory } from '../delivery/statuses.js';
@@ -24,7 +38,6 @@ import {
   status as createStatus,
   type HistoryRange,
   LISTED_ORIGINS,
-  type MessageRumor,
   type Status,
   type StatusScope,
   want,
@@ -32,6 +45,8 @@ import {
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { RestoredState } from '../rumors/log.js';
+import type { Origin } from '../rumors/origin.js';
+import { UnconfirmedMessages } from './unconfirmed-messages.js';
 
 export interface Publisher {
   /** Publishes messages under this node's next IDs. */
@@ -40,63 +55,45 @@ export interface Publisher {
   onSettled(): void;
 }
 
-/** Determines the first unused rumor ID of a node that may have restarted. */
+/** Determines the first unused rumor ID of a node that may have restarted. Times are monotonic milliseconds. */
 export class SequenceRecovery implements IdRecovery, Timer {
   isSettled: boolean;
-  /** Time from which the maximum wait is measured, in monotonic milliseconds. */
-  private startedAt: number;
-  private hasAwaitedHistory = false;
-  /** The messages with unconfirmed IDs that have been collected for republishing, for example before a gap. */
-  private displaced: MessageRumor[] | undefined;
-  /** The next unused ID that was recorded outside the log (`RestoredState.nextOwnId`). */
-  private readonly restoredNextId: number;
-  /** The highest next ID for this node's name that a peer's Status or the data directory has reported. */
-  private claimedNextId: number;
-  /**
-   * The ID below which all IDs are known to be in use, according to the data directory or a trusted peer. Only reports
-   * until `reportsUntil` count, so that a running node with the same name cannot prolong the recovery forever.
-   */
-  private usedEnd: number;
-  /** In monotonic milliseconds. Undefined until a trusted peer's Status has covered this node's name. */
-  private reportsUntil: number | undefined;
-  /** This node's next ID when it last made progress toward `usedEnd`, and that time in monotonic milliseconds. */
-  private progress: { readonly nextId: number; readonly at: number };
-  /** The trusted peer that last reported earlier rumors, and the time at which this node last asked for them. */
-  private reporter: Peer | undefined;
-  private requestedAt = Number.NEGATIVE_INFINITY;
-  /** Time until which the node waits for a streaming peer to report this node's IDs. Undefined until the node asks. */
-  private offerDueAt: number | undefined;
-  /**
-   * The first ID that this node assigned while it was still unknown which IDs it had used before restarting, or 0 if
-   * there is none. Any ID from this value through `unconfirmedTo` may therefore be a duplicate.
-   */
-  private unconfirmedFrom = 0;
-  private unconfirmedTo = 0;
-  /**
-   * Time until which peers may still report IDs that this node used before restarting, in monotonic milliseconds.
-   * Undefined until the first Status arrives.
-   */
-  private unconfirmedUntil: number | undefined;
   private isConfirmed = false;
-  /**
-   * IDs that this node assigned after restarting, but under which peers already have a different message. The new
-   * messages must be republished under fresh IDs.
-   */
-  private conflictingIds: Set<number> | 'all' | undefined;
-  /**
-   * IDs of rumors that this node published before it restarted, and that peers returned after it had begun to publish
-   * again. When ID conflicts force the node to republish its new messages, these old rumors are skipped.
-   */
-  private earlierIds: Set<number> | undefined;
-  /** Latest time at which conflicting messages are republished, in monotonic milliseconds. */
-  private reissueDeadline: number | undefined;
 
-  /**
-   * The node waits longer if the restored log ends below `nextOwnId` or may have lost data, because peers may still
-   * have the missing messages.
-   *
-   * @param mustWait Whether the node has peers and must therefore wait for a Status.
-   */
+  // What is known about the earlier rumors.
+
+  /** The next unused ID that the data directory has recorded outside the log. */
+  private readonly restoredNextId: number;
+  /** The highest next ID that any peer or the data directory has claimed. Below it, no Status ends the startup wait. */
+  private claimedNextId: number;
+  /** The highest next ID according to a trusted peer or the data directory. Below it, the timer waits for progress. */
+  private trustedNextId: number;
+  /** Time until which reports can raise `trustedNextId`. The first report from a trusted peer sets it. */
+  private reportsUntil: number | undefined;
+  /** This node's next ID when it last made progress toward `trustedNextId`, and the time of that progress. */
+  private progress: { readonly nextId: number; readonly at: number };
+
+  // The startup wait.
+
+  /** The node's start, or the end of the extra time that `onHistoryMissing` has granted. Limits count from here. */
+  private waitBaseAt: number;
+  private hasAwaitedHistory = false;
+  /** The trusted peer that last reported earlier rumors that this node is missing. */
+  private reporter: Peer | undefined;
+  private reporterQueriedAt = Number.NEGATIVE_INFINITY;
+  /** Deadline for the offer that answers the query of `onCheckpoint`. Undefined until that query is sent. */
+  private offerDueAt: number | undefined;
+
+  // Conflicts.
+
+  /** Exists from the first unconfirmed ID until the confirmation. */
+  private unconfirmed: UnconfirmedMessages | undefined;
+  /** Time by which all peers should have reported the earlier IDs. The first Status from any peer sets it. */
+  private unconfirmedUntil: number | undefined;
+  /** Time beyond which further conflicts do not postpone the republishing. */
+  private republishBy: number | undefined;
+
+  /** @param mustWait Whether the node has peers and must therefore wait for a Status. */
   constructor(
     private readonly parts: NodeComponents,
     private readonly publisher: Publisher,
@@ -105,37 +102,14 @@ export class SequenceRecovery implements IdRecovery, Timer {
   ) {
     const { context, rumors, settings } = parts;
     this.isSettled = !mustWait || settings.idRecoveryTimeout === 0;
-    this.startedAt = context.now;
+    this.waitBaseAt = context.now;
     this.restoredNextId = nextOwnId;
-    this.claimedNextId = this.usedEnd = nextOwnId;
+    this.claimedNextId = this.trustedNextId = nextOwnId;
     this.progress = { nextId: this.nextId, at: context.now };
-    const timeout = settings.idRecoveryTimeout * (this.isBehind || mayHaveLostData ? MAX_TIMEOUT_FACTOR : 1);
+    // If the log is incomplete, for example because it is an old backup, only the peers can return the rest.
+    const timeout = this.isBehindClaim || mayHaveLostData ? this.longTimeout : settings.idRecoveryTimeout;
     if (this.isSettled) rumors.skipOwnIds(nextOwnId);
     else context.timers.arm(this, context.now + timeout);
-  }
-
-  fire(now: number): void {
-    const { idRecoveryTimeout } = this.parts.settings;
-    if (this.nextId > this.progress.nextId) this.progress = { nextId: this.nextId, at: now };
-    if (now < (this.offerDueAt ?? now)) return this.parts.context.timers.arm(this, now + idRecoveryTimeout);
-    const givesUpAt = Math.max(this.progress.at + MAX_TIMEOUT_FACTOR * idRecoveryTimeout, this.startedAt);
-    if (!this.wasUsed(this.nextId) || now >= givesUpAt) return this.isSettled ? this.reissue() : this.settle();
-    this.parts.context.timers.arm(this, Math.min(now + idRecoveryTimeout, givesUpAt));
-    const requestAt = Math.max(this.progress.at, this.requestedAt) + REQUEST_INTERVAL_FACTOR * idRecoveryTimeout;
-    if (this.reporter === undefined || now < requestAt) return;
-    this.requestedAt = now;
-    this.request(this.reporter);
-  }
-
-  /** Asks a peer to send this node's missing rumors ahead of any other rumors. */
-  private request(peer: Peer): void {
-    if (this.parts.peers.hasCapability(peer, Capability.history))
-      sendHistory(this.parts, 'query', [historyRequest(this.parts.context.name, this.nextId)], peer);
-  }
-
-  /** Returns whether an ID is known to have been used before this node started. */
-  wasUsed(id: number): boolean {
-    return id < this.usedEnd;
   }
 
   /** Whether recovery has finished, so that this object can be discarded. */
@@ -143,64 +117,62 @@ export class SequenceRecovery implements IdRecovery, Timer {
     return this.isSettled && this.isConfirmed;
   }
 
-  /** Whether newly assigned IDs are final, because peers have had enough time to report all previously used IDs. */
+  /** Whether the node is confirmed, or the peers have had enough time to report the earlier IDs. */
   get isFinal(): boolean {
     return this.isConfirmed || (this.unconfirmedUntil !== undefined && this.parts.context.now > this.unconfirmedUntil);
   }
 
-  onIssued(id: number): void {
-    if (this.isConfirmed || (this.isFinal && !this.wasUsed(id))) return;
-    if (this.unconfirmedFrom === 0) this.unconfirmedFrom = id;
-    this.unconfirmedTo = id;
+  /** Returns whether a trusted peer or the data directory has shown that an ID was used before this node started. */
+  wasUsed(id: number): boolean {
+    return id < this.trustedNextId;
   }
 
-  /**
-   * Handles a peer's version vector, which shows the IDs that this node used before restarting. Only a trusted peer can
-   * confirm that the newly assigned IDs were unused.
-   */
+  // Learning from Statuses.
+
+  /** Handles all or part of a peer's version vector, which may show the IDs that this node used before restarting. */
   onStatus(status: Status, from: Peer): void {
     const { name, now } = this.parts.context;
-    this.unconfirmedUntil ??= now + MAX_TIMEOUT_FACTOR * this.parts.settings.idRecoveryTimeout;
+    this.unconfirmedUntil ??= now + this.longTimeout;
     let reportedNextId = 1;
     for (const { identifier, nextId } of status.want)
       if (identifier === name && nextId > reportedNextId) reportedNextId = nextId;
     if (reportedNextId > this.claimedNextId) this.claimedNextId = reportedNextId;
+    // Any host can become a discovered peer. If its empty Status confirmed the IDs, the node would ignore the conflicts
+    // that its configured peers reveal later.
     if (this.parts.peers.isTrusted(from)) {
       this.recordUsedIds(reportedNextId, status.scope);
       this.recordReporter(reportedNextId, from);
       if (this.mayConfirm(reportedNextId, status.scope, this.unconfirmedUntil)) this.confirm();
     }
 
-    if (this.isSettled) return;
-    // The next ID is reportedly in use, so keep waiting for the earlier rumors.
-    if (this.isBehind) return;
-    // A list of selected origins may omit this node even if the peer has its rumors.
+    if (this.isSettled || this.isBehindClaim) return;
+    // A Status that lists selected origins may omit this node even if the peer has its rumors.
     if (status.scope.kind === 'listed') return;
     this.settle();
   }
 
-  /** Raises `usedEnd` to the next ID that a trusted peer has reported for this node. */
+  /** Raises `trustedNextId` to the next ID that a trusted peer has reported for this node. */
   private recordUsedIds(reportedNextId: number, scope: StatusScope): void {
     const { now } = this.parts.context;
-    // A partial Status without rumors of this node may not cover its name, so it does not start the reporting period.
+    // A partial Status without rumors of this node may not cover its name, so it does not count as a report.
     if (reportedNextId === 1 && scope.kind !== 'all') return;
-    this.reportsUntil ??= now + MAX_TIMEOUT_FACTOR * this.parts.settings.idRecoveryTimeout;
-    // Ignore late reports, because a running node with the same name could otherwise prolong the recovery forever.
+    this.reportsUntil ??= now + this.longTimeout;
+    // If another running node has the same name, the reported ID keeps rising, and this node would wait forever.
     if (now > this.reportsUntil) return;
-    // A report that reveals no further IDs must not restart the timeout.
-    if (reportedNextId <= Math.max(this.usedEnd, this.nextId)) return;
-    this.usedEnd = reportedNextId;
-    this.progress = { nextId: this.nextId, at: now };
+    // A report that reveals no further IDs is not progress, and must not restart the timeout.
+    if (reportedNextId <= Math.max(this.trustedNextId, this.nextId)) return;
+    this.trustedNextId = reportedNextId;
+    this.recordProgress(now);
   }
 
-  /** Remembers a trusted peer that `fire` can ask for this node's earlier rumors. */
+  /** Remembers a trusted peer that has missing earlier rumors, so that the timer can ask that peer for them. */
   private recordReporter(reportedNextId: number, from: Peer): void {
     const { context, settings } = this.parts;
-    // The peer has no rumor that this node is missing.
     if (reportedNextId <= this.nextId) return;
-    // The node asks only for IDs below `usedEnd`, because later IDs may belong to another node with the same name.
+    // The IDs from `trustedNextId` on were reported late, and may belong to another node with the same name.
     if (!this.wasUsed(this.nextId)) return;
     this.reporter = from;
+    // The timer may be set to the long timeout, at which it would give up without ever having asked this peer.
     if (!this.isSettled) context.timers.armBy(this, context.now + settings.idRecoveryTimeout);
   }
 
@@ -208,177 +180,231 @@ export class SequenceRecovery implements IdRecovery, Timer {
   private mayConfirm(reportedNextId: number, scope: StatusScope, unconfirmedUntil: number): boolean {
     // A partial Status may omit this node even if the peer has its rumors.
     if (scope.kind !== 'all') return false;
-    // Earlier rumors are still missing, and their arrival may reveal a conflict.
+    // Another Status has shown earlier rumors that are still missing, and their arrival may reveal a conflict.
     if (this.wasUsed(this.nextId)) return false;
     // The peer has no rumors of this node, so there is no sign of a restart.
     if (reportedNextId === 1) return true;
     // The peer has rumors under IDs that this node has yet to assign.
     if (reportedNextId > this.nextId) return false;
-    // The peer may be missing the newest rumors from before the restart, so the other peers get time to report them.
+    // Suppose that A has the earlier rumor 1, and B has 1 and 2. After A's Status, this node assigns ID 2. It must stay
+    // unconfirmed for a while, so that it republishes that message when B's rumor 2 arrives.
     return this.parts.context.now > unconfirmedUntil;
   }
 
+  // Learning from checkpoints and offers.
+
   /**
-   * Handles a checkpoint from a trusted peer. A peer that streams sends no Status in reply to this node's Status, and it
-   * may send other origins first, so the node asks once for its own rumors.
+   * Handles a checkpoint. A peer that is far ahead answers this node's Status with a stream of rumors instead of a
+   * Status, and may send hundreds of other origins first. The startup wait would time out meanwhile, so the node asks
+   * once for its own rumors, and waits for the offer that answers the query.
    */
   onCheckpoint(from: Peer): void {
     if (!this.parts.peers.isTrusted(from)) return;
-    if (this.isSettled || this.reportsUntil !== undefined || this.offerDueAt !== undefined) return;
-    this.offerDueAt = this.parts.context.now + REQUEST_INTERVAL_FACTOR * this.parts.settings.idRecoveryTimeout;
-    this.request(from);
+    if (this.isSettled || this.hasTrustedReport || this.offerDueAt !== undefined) return;
+    this.offerDueAt = this.parts.context.now + this.queryInterval;
+    this.queryEarlierRumors(from);
   }
 
-  /**
-   * Handles a trusted peer's offer, which states the peer's next ID for this node. A configured peer that offers earlier
-   * rumors prolongs the wait, because a congested link can delay those rumors for any amount of time.
-   */
+  /** Handles an offer. A trusted peer's range of this node's IDs counts like an entry of a Status. */
   onOffer(ranges: readonly HistoryRange[], from: Peer): void {
-    const { name, now } = this.parts.context;
+    const { name, now, outbox } = this.parts.context;
     const own = ranges.find(({ origin }) => origin === name);
     if (own === undefined || !this.parts.peers.isTrusted(from)) return;
-    if (own.wantedId !== undefined && this.reportsUntil === undefined) {
-      // The peer's history has holes, so the offer may end before the last ID. A Status states that ID.
+    // An offer ends at the first hole. A peer that has IDs 1..3 and 8..9 offers 1..3, and this node would take 4 for
+    // its next ID. A poll makes the peer state its real next ID in a Status.
+    const hasHoles = own.wantedId !== undefined;
+    if (hasHoles && !this.hasTrustedReport) {
       const status = this.parts.vector.withEntries([want(name, this.nextId)]);
-      return void this.parts.context.outbox.send({ kind: 'poll', status }, from);
+      return void outbox.send({ kind: 'poll', status }, from);
     }
-    const isAwaited = now < (this.offerDueAt ?? now);
-    if (isAwaited) this.offerDueAt = now;
+    // The awaited offer matters even if it has no missing rumors, because it ends the wait that `onCheckpoint` began.
+    if (this.isAwaitingOffer(now)) this.offerDueAt = now;
     else if (own.nextId <= this.nextId) return;
-    if (this.parts.peers.isConfigured(from)) this.progress = { nextId: this.nextId, at: now };
+    // A congested link can delay the offered rumors for any amount of time. The node would reuse their IDs if it gave
+    // up on a configured peer that is still responding.
+    if (this.parts.peers.isConfigured(from)) this.recordProgress(now);
     this.onStatus(createStatus([want(name, own.nextId)], LISTED_ORIGINS), from);
   }
 
   /**
-   * Handles a received rumor that has this node's name and is new to this node. The rumor comes from before a restart
-   * or from another node with the same name, so all lower IDs must already be in use.
-   */
-  onOwnRumorReceived(id: number): void {
-    if (!this.isSettled) return this.extendWait();
-    if (this.unconfirmedFrom === 0) return;
-    (this.earlierIds ??= new Set()).add(id);
-    this.conflictingIds = 'all';
-    this.reissueSoon();
-  }
-
-  /**
-   * Handles a peer's report that it has discarded some of this node's earlier rumors. The startup wait is prolonged
-   * once, so that the node can skip those rumors and receive the later ones.
+   * Called when a peer has discarded the next earlier rumor, and `History` starts to look for it elsewhere. That search
+   * takes longer than the startup wait. The wait is prolonged once, so that the node can skip the discarded rumors and
+   * receive the later ones before it assigns an ID.
    */
   onHistoryMissing(): void {
     if (this.isSettled || this.hasAwaitedHistory) return;
     const { now, timers } = this.parts.context;
     this.hasAwaitedHistory = true;
+    // The next ID is in use, so a Status from a peer without earlier rumors must not end the wait.
     this.claimedNextId = Math.max(this.claimedNextId, this.nextId + 1);
-    this.startedAt = now + 2 * this.parts.settings.historyTimeout;
-    timers.arm(this, this.startedAt);
+    this.waitBaseAt = now + 2 * this.parts.settings.historyTimeout;
+    timers.arm(this, this.waitBaseAt);
   }
 
-  /** Handles a gap in this node's own rumors, whose IDs are therefore in use. Call this method before skipping. */
+  // Learning from rumors and gaps.
+
+  /** Handles an accepted rumor with this node's name. It is an earlier rumor, unless another node has the same name. */
+  onOwnRumorReceived(id: number): void {
+    if (!this.isSettled) return this.extendWait();
+    if (this.unconfirmed === undefined) return;
+    this.unconfirmed.addEarlierRumor(id);
+    this.scheduleRepublishing(this.unconfirmed);
+  }
+
+  /** Handles a gap in this node's own rumors, which shows that all lower IDs were in use. Call it before skipping. */
   onSkipping(): void {
     if (!this.isSettled) return this.extendWait();
-    if (this.unconfirmedFrom === 0) return;
-    this.collectIssued();
-    this.conflictingIds = 'all';
-    this.reissueSoon();
+    if (this.unconfirmed === undefined) return;
+    this.unconfirmed.collect(this.ownOrigin);
+    this.unconfirmed.markAllConflicting();
+    this.scheduleRepublishing(this.unconfirmed);
   }
 
   /** Records that a peer has a different message under one of this node's IDs. */
   onConflict(id: number): void {
-    if (this.unconfirmedFrom === 0 || id < this.unconfirmedFrom || id > this.unconfirmedTo) return;
-    this.conflictingIds ??= new Set();
-    if (this.conflictingIds !== 'all') this.conflictingIds.add(id);
-    this.reissueSoon();
+    if (!this.unconfirmed?.includes(id)) return;
+    this.unconfirmed.addConflict(id);
+    this.scheduleRepublishing(this.unconfirmed);
   }
 
-  /** Makes the newly assigned IDs final, unless an ID conflict is still unresolved. */
-  private confirm(): void {
-    if (this.conflictingIds !== undefined) return;
-    this.unconfirmedFrom = 0;
-    this.isConfirmed = true;
+  /** Records an ID that this node has just assigned. */
+  onIssued(id: number): void {
+    if (this.isConfirmed) return;
+    // A late ID is final, unless it is known to be in use. That happens if a peer has reported IDs up to 20 and then
+    // stalls, so that the node gives up and assigns ID 1.
+    if (this.isFinal && !this.wasUsed(id)) return;
+    (this.unconfirmed ??= new UnconfirmedMessages(id)).extendTo(id);
+  }
+
+  // Waiting.
+
+  /** Ends the startup wait or starts the republishing, unless earlier rumors are still expected. */
+  fire(now: number): void {
+    const { timers } = this.parts.context;
+    const nextCheckAt = now + this.parts.settings.idRecoveryTimeout;
+    if (this.nextId > this.progress.nextId) this.recordProgress(now);
+    if (this.isAwaitingOffer(now)) return timers.arm(this, nextCheckAt);
+    // A peer may report IDs and never send their rumors, so the node gives up after a long time without progress.
+    const givesUpAt = Math.max(this.progress.at + this.longTimeout, this.waitBaseAt);
+    if (this.wasUsed(this.nextId) && now < givesUpAt) {
+      timers.arm(this, Math.min(nextCheckAt, givesUpAt));
+      this.queryReporterIfStalled(now);
+    } else if (this.isSettled) this.republish();
+    else this.settle();
+  }
+
+  /** Asks for the earlier rumors if they have stopped arriving, because they may be queued behind other origins. */
+  private queryReporterIfStalled(now: number): void {
+    const queryAt = Math.max(this.progress.at, this.reporterQueriedAt) + this.queryInterval;
+    if (this.reporter === undefined || now < queryAt) return;
+    this.reporterQueriedAt = now;
+    this.queryEarlierRumors(this.reporter);
+  }
+
+  /** Asks a peer for an offer, and to send the missing earlier rumors ahead of any other rumors. */
+  private queryEarlierRumors(peer: Peer): void {
+    if (this.parts.peers.hasCapability(peer, Capability.history))
+      sendHistory(this.parts, 'query', [historyRequest(this.parts.context.name, this.nextId)], peer);
+  }
+
+  /** Extends the startup wait after an earlier rumor has arrived or has been skipped, because more may follow. */
+  private extendWait(): void {
+    const { now, timers } = this.parts.context;
+    // A peer that is ahead replies with rumors, and reports its next ID only later. Until then, a short pause does not
+    // show that the last rumor has arrived.
+    if (!this.hasTrustedReport) return timers.arm(this, now + this.longTimeout);
+    // The limit keeps the rumors of a running node with the same name from extending the wait forever.
+    timers.arm(this, Math.min(now + this.parts.settings.idRecoveryTimeout, this.waitBaseAt + this.longTimeout));
+  }
+
+  private recordProgress(now: number): void {
+    this.progress = { nextId: this.nextId, at: now };
   }
 
   private settle(): void {
     this.isSettled = true;
+    // The data directory shows that these IDs were used, even if no peer has returned their rumors.
     this.parts.rumors.skipOwnIds(this.restoredNextId);
     this.parts.context.timers.disarm(this);
     this.publisher.onSettled();
   }
 
-  /** Adds the unconfirmed messages to `displaced`. Returns false if some of them must be read from the disk first. */
-  private collectIssued(): boolean {
-    const own = this.parts.rumors.find(this.parts.context.name);
-    const displaced = (this.displaced ??= []);
-    const from = Math.max(this.unconfirmedFrom, own?.firstRetainedId ?? 1, (displaced.at(-1)?.id ?? 0) + 1);
-    for (let id = from; own !== undefined && id <= this.unconfirmedTo; id++) {
-      const rumor = own.get(id);
-      const hole = own.holes?.find(id);
-      if (hole !== undefined) id = hole.to - 1;
-      else if (rumor === undefined) return false;
-      else if (rumor.kind === 'rumor') displaced.push(rumor);
-    }
-    return true;
+  // Republishing.
+
+  /** Sets the timer for `republish`. Each new conflict postpones it up to a limit, so that one round handles all. */
+  private scheduleRepublishing(unconfirmed: UnconfirmedMessages): void {
+    const { now, timers } = this.parts.context;
+    const { idRecoveryTimeout } = this.parts.settings;
+    // Even without a timeout, the timer is needed if the next ID is reportedly in use too, or if collecting has begun.
+    // The latter means that the node is about to skip its next ID, or is waiting for the disk.
+    if (idRecoveryTimeout === 0 && !this.isBehindClaim && !unconfirmed.hasBegunCollecting) return this.republish();
+    this.republishBy ??= now + this.longTimeout;
+    timers.arm(this, Math.min(now + idRecoveryTimeout, this.republishBy));
   }
 
-  private get isBehind(): boolean {
-    return this.claimedNextId > this.nextId;
+  /** Republishes the messages whose IDs were already in use, if there are any. */
+  private republish(): void {
+    const { unconfirmed } = this;
+    const { now, timers } = this.parts.context;
+    if (!unconfirmed?.hasConflicts) return;
+    const result = unconfirmed.collect(this.ownOrigin);
+    if (result === 'reading') return timers.arm(this, now + READ_RETRY_MS);
+    // Confirming first makes the new IDs final. Two nodes with the same name would otherwise keep republishing in
+    // response to each other.
+    this.unconfirmed = undefined;
+    this.confirm();
+    // If a gap has used up the remaining IDs, `publish` would throw out of the timer.
+    for (const { content } of unconfirmed.listConflicting())
+      if (this.nextId <= LIMITS.maxRumorId) this.publisher.publish([content]);
+  }
+
+  /** Makes the assigned IDs final, unless a conflict is waiting for `republish`. */
+  private confirm(): void {
+    if (this.unconfirmed?.hasConflicts) return;
+    this.unconfirmed = undefined;
+    this.isConfirmed = true;
+  }
+
+  // Derived values.
+
+  private get ownOrigin(): Origin | undefined {
+    return this.parts.rumors.find(this.parts.context.name);
   }
 
   private get nextId(): number {
-    return this.parts.rumors.find(this.parts.context.name)?.nextId ?? 1;
+    return this.ownOrigin?.nextId ?? 1;
   }
 
-  /**
-   * Extends the startup wait because peers are still returning rumors that this node published before it restarted.
-   * Once a trusted peer has reported an ID, rumors beyond that ID extend the wait only up to a limit.
-   */
-  private extendWait(): void {
-    const { idRecoveryTimeout } = this.parts.settings;
-    const { now, timers } = this.parts.context;
-    const maxWait = MAX_TIMEOUT_FACTOR * idRecoveryTimeout;
-    // A peer that is ahead replies with rumors. Until it reports its last ID, a short pause does not mark their end.
-    if (this.reportsUntil === undefined) timers.arm(this, now + maxWait);
-    else timers.arm(this, Math.min(now + idRecoveryTimeout, this.startedAt + maxWait));
+  private get isBehindClaim(): boolean {
+    return this.claimedNextId > this.nextId;
   }
 
-  /**
-   * Schedules the republishing of messages whose IDs were already in use. Each new conflict postpones it, so that all
-   * conflicts are handled together. Beyond a limit, only progress toward `usedEnd` postpones it further.
-   */
-  private reissueSoon(): void {
-    const { now, timers } = this.parts.context;
-    const { idRecoveryTimeout } = this.parts.settings;
-    if (idRecoveryTimeout === 0 && !this.isBehind && this.displaced === undefined) return this.reissue();
-    this.reissueDeadline ??= now + MAX_TIMEOUT_FACTOR * idRecoveryTimeout;
-    timers.arm(this, Math.min(now + idRecoveryTimeout, this.reissueDeadline));
+  /** Whether a trusted peer has stated its next ID for this node. */
+  private get hasTrustedReport(): boolean {
+    return this.reportsUntil !== undefined;
   }
 
-  /**
-   * Republishes the messages whose IDs were already in use. This happens at most once per start. Otherwise, two nodes
-   * with the same name would keep republishing in response to each other.
-   */
-  private reissue(): void {
-    const { conflictingIds, unconfirmedTo, earlierIds } = this;
-    if (conflictingIds === undefined) return;
-    if (!this.collectIssued()) return this.parts.context.timers.arm(this, this.parts.context.now + READ_RETRY_MS);
-    const issued = this.displaced ?? [];
-    const isTaken = (id: number): boolean => conflictingIds === 'all' || conflictingIds.has(id);
-    const messages = issued.filter(({ id }) => id <= unconfirmedTo && isTaken(id) && earlierIds?.has(id) !== true);
-    this.conflictingIds = this.displaced = undefined;
-    this.confirm();
-    // A gap may have used up the remaining IDs.
-    for (const { content } of messages) if (this.nextId <= LIMITS.maxRumorId) this.publisher.publish([content]);
+  private isAwaitingOffer(now: number): boolean {
+    return this.offerDueAt !== undefined && now < this.offerDueAt;
+  }
+
+  private get longTimeout(): number {
+    return MAX_TIMEOUT_FACTOR * this.parts.settings.idRecoveryTimeout;
+  }
+
+  private get queryInterval(): number {
+    return QUERY_INTERVAL_FACTOR * this.parts.settings.idRecoveryTimeout;
   }
 }
 
 /**
- * Maximum time that a restarted node waits without progress for peers to return its earlier rumors, as a multiple of
- * `idRecoveryTimeout`. Peers get the same amount of time to report ID conflicts.
+ * The long timeout, as a multiple of `idRecoveryTimeout`. A node waits this long without progress for its earlier
+ * rumors, and peers get as long to report the earlier IDs.
  */
 const MAX_TIMEOUT_FACTOR = 25;
 
 /** Time without progress after which the node asks for its earlier rumors, as a multiple of `idRecoveryTimeout`. */
-const REQUEST_INTERVAL_FACTOR = 5;
+const QUERY_INTERVAL_FACTOR = 5;
 
 /** Delay before the node looks again for a message that is being read from the disk. */
 const READ_RETRY_MS = 10;
