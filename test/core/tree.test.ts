@@ -172,6 +172,39 @@ describe('the tree strategy', () => {
     expect(sentEntries(node.wait(300))).toEqual(['Ann 1 wanted from 2']);
   });
 
+  test('a node grafts the link to an announcer, and makes it the parent once it has delivered a rumor first', () => {
+    const node = treeNode(a, b)
+      .receive(a, rumorFrom('Ann', 1, 'x'), treeEntry('Ann', 2))
+      .receive(b, rumorFrom('Ann', 1, 'x'));
+    const entriesWithin = (ms: number) => sentEntries(node.wait(ms)).toSorted();
+    node.takeSent();
+    expect(entriesWithin(1_000)).toEqual(['Ann 2 advertised to 2', 'Ann 2 wanted from 1']);
+    node.receive(b, treeEntry('Ann', 3));
+    expect(entriesWithin(49)).toEqual([]);
+    expect(entriesWithin(1)).toEqual(['Ann 2 wanted from 2']);
+    node
+      .receive(b, rumorFrom('Ann', 2, 'y'))
+      .receive(b, rumorFrom('Ann', 3, 'z'))
+      .receive(a, rumorFrom('Ann', 3, 'z'));
+    // The former parent remains as an extra parent until the loss has faded from the estimate.
+    expect(entriesWithin(1_000)).toEqual(['Ann 4 wanted from 1', 'Ann 4 wanted from 2']);
+    for (let id = 4; id < 100; id++) {
+      node.wait(500).clear();
+      node.receive(b, rumorFrom('Ann', id, 'z')).receive(a, rumorFrom('Ann', id, 'z'));
+    }
+    expect(entriesWithin(1_000)).toEqual(['Ann 100 advertised to 1', 'Ann 100 wanted from 2']);
+  });
+
+  test('a node does not answer a Status with a rumor that may still be in transit through the tree', () => {
+    const node = treeNode(a, b)
+      .receive(a, rumorFrom('Ann', 1, 'x'))
+      .receive(b, treeEntry('Ann', 2))
+      .wait(1_000)
+      .clear();
+    expect(rumorsOf(node.receive(a, rumorFrom('Ann', 2, 'y')).receive(b, vector('Ann', 2)))).toEqual([]);
+    expect(rumorsOf(node.wait(500).receive(b, vector('Ann', 2)))).toEqual(['Ann 2 to 2']);
+  });
+
   test('a node requests a lost rumor when a later rumor reveals the missing range', () => {
     const node = treeNode(a, b)
       .receive(a, rumorFrom('Ann', 1, 'x'))
@@ -216,6 +249,11 @@ describe('the tree strategy', () => {
       .clear()
       .receive(a, rumorFrom('Me', 1, 'x'));
     expect(sentEntries(node.wait(1_000))).toEqual(['Me 2 advertised to 1']);
+  });
+
+  test('an origin does not adopt a subscriber as its parent', () => {
+    const node = treeNode(a).publish('x').clear();
+    expect(sentEntries(node.receive(a, treeEntry('Me', 2, true)).wait(1_000))).toEqual([]);
   });
 
   test('a neighbor that subscribes to an origin receives rumors starting from the first ID that it is missing', () => {

@@ -24,13 +24,20 @@ export class Announcements implements Timer {
     private readonly builder: EntryBuilder,
   ) {}
 
-  /**
-   * Queues a tree entry about an origin. Set `isAwaited` if the neighbor is waiting for the entry, for example because
-   * it acknowledges a rumor. `cancel` does not remove such entries.
-   */
-  add(treePeer: TreePeer, origin: string, isAwaited: boolean): void {
+  /** Queues a tree entry that `cancel` does not remove, for example because the entry acknowledges a rumor. */
+  addAwaited(treePeer: TreePeer, origin: string): void {
+    (treePeer.batch ??= new Map()).set(origin, true);
+    this.sendAfterDelay(treePeer);
+  }
+
+  /** Queues a tree entry that only announces an origin's rumors. */
+  add(treePeer: TreePeer, origin: string): void {
     treePeer.batch ??= new Map();
-    if (isAwaited || !treePeer.batch.has(origin)) treePeer.batch.set(origin, isAwaited);
+    if (!treePeer.batch.has(origin)) treePeer.batch.set(origin, false);
+    this.sendAfterDelay(treePeer);
+  }
+
+  private sendAfterDelay(treePeer: TreePeer): void {
     this.sendBy(
       treePeer,
       Math.max(this.parts.context.now + TREE_ACK_DELAY_MS, treePeer.sentAt + TREE_UPDATE_INTERVAL_MS),
