@@ -273,7 +273,7 @@ export class SequenceRecovery implements IdRecovery, Timer {
     // A late ID is final, unless it is known to be in use. That happens if a peer has reported IDs up to 20 and then
     // stalls, so that the node gives up and assigns ID 1.
     if (this.isFinal && !this.wasUsed(id)) return;
-    (this.unconfirmed ??= new UnconfirmedMessages(id)).extendTo(id);
+    (this.unconfirmed ??= new UnconfirmedMessages(id)).lastId = id;
   }
 
   // Waiting.

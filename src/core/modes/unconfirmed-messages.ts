@@ -6,7 +6,8 @@ import type { Origin } from '../rumors/origin.js';
 
 /** The range of a node's unconfirmed IDs, and the conflicts that have been found in that range. */
 export class UnconfirmedMessages {
-  private lastId: number;
+  /** The last ID of the range, which grows while the node publishes. */
+  lastId: number;
   /** The IDs whose messages must be republished. Undefined until the first conflict. */
   private conflictingIds: Set<number> | 'all' | undefined;
   /**
@@ -19,10 +20,6 @@ export class UnconfirmedMessages {
 
   constructor(private readonly firstId: number) {
     this.lastId = firstId;
-  }
-
-  extendTo(id: number): void {
-    this.lastId = id;
   }
 
   includes(id: number): boolean {

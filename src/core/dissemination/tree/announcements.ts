@@ -38,10 +38,8 @@ export class Announcements implements Timer {
   }
 
   private sendAfterDelay(treePeer: TreePeer): void {
-    this.sendBy(
-      treePeer,
-      Math.max(this.parts.context.now + TREE_ACK_DELAY_MS, treePeer.sentAt + TREE_UPDATE_INTERVAL_MS),
-    );
+    const { now } = this.parts.context;
+    this.sendBy(treePeer, Math.max(now + TREE_ACK_DELAY_MS, treePeer.sentAt + TREE_UPDATE_INTERVAL_MS));
   }
 
   /** Queues a tree entry and sends the neighbor's whole batch at the end of this event-loop iteration. */
