@@ -1,5 +1,6 @@
-// The exchanges between neighbors that need no state of their own: address validation, polls and capability queries
-// (X11 and X25 in docs/reference/protocol.md).
+// The exchanges between neighbors that need no state of their own. A node immediately answers an address challenge by
+// echoing its value, a poll with the requested version vector entries, and a capability query with a Status (X11 and
+// X25 in docs/reference/protocol.md).
 
 import type { NodeComponents } from '../delivery/components.js';
 import type { Peer } from '../protocol/context.js';
@@ -24,7 +25,10 @@ export function challengeIfUnvalidated({ context, peers, vector }: NodeComponent
     context.outbox.send({ kind: 'challenge', challenge, status: vector.withEntries([]) }, peer);
 }
 
-/** Returns the entries that a poll asks for. If the first of two entries is a node name, adds that node's epochs (T19). */
+/**
+ * Returns the entries that a poll asks for. A node that has no record of its earlier epochs asks for them with a poll
+ * of two entries, its name and its current origin. The answer then also lists the retained epochs of that name (T19).
+ */
 function answerPoll(parts: NodeComponents, poll: Status): Status {
   const answer = lookUp(parts, poll);
   const name = answer.want.length === 2 ? answer.want[0]?.identifier : undefined;
@@ -36,9 +40,12 @@ function answerPoll(parts: NodeComponents, poll: Status): Status {
 function lookUp({ rumors, vector }: NodeComponents, { want: requested, scope }: Status): Status {
   const entries = (scope.kind === 'listed' ? requested : []).map((entry) => {
     const origin = rumors.find(entry.identifier);
-    // A removed origin counts as unknown, because this node cannot send its rumors.
+    // Report ID 1 even if a tombstone records a higher next ID. The peer would otherwise expect rumors that this node
+    // can no longer send.
     if (origin === undefined) return want(entry.identifier, 1);
-    // A peer that is waiting for a previous epoch must not wait for messages that this node has discarded (T5).
+    // Suppose that the peer defers a rumor until it has IDs 5..9 of the previous epoch, and that this node has
+    // discarded all messages of that epoch. The peer does not skip IDs while a neighbor appears to be ahead (T5), so
+    // the true next ID would keep it waiting. Repeat the peer's own entry instead.
     const isDiscarded = !origin.hasMessages && entry.nextId < origin.firstRetainedId;
     return isDiscarded ? entry : origin.want;
   });

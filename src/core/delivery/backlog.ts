@@ -58,7 +58,8 @@ export class Backlog {
 
   onPublished(batch: RumorBatch): void {
     const { limits } = this.parts.rumors;
-    // A backlog that includes older batches is full because of its number of messages.
+    // `offsets` serves only to measure the backlog in bytes, so drop the batches that are no longer retained or are far
+    // behind. A backlog that reaches back that far is already full by its number of messages.
     const firstId = Math.max(
       this.own?.firstRetainedId ?? 1,
       batch[0].id - Math.ceil(limits.logEntries * MAX_LOG_FRACTION),

@@ -86,7 +86,10 @@ export function offerHistory(parts: NodeComponents, missing: readonly MissingRan
   sendHistory(parts, 'offer', ranges, peer);
 }
 
-/** Returns the entry of a query or a fetch that asks for an origin's rumors from `id` on (H2). */
+/**
+ * Returns the entry of a query or a fetch. The peer answers either with the range of IDs that it can send, and sends
+ * the origin's rumors from `id` on if it has that ID (H2).
+ */
 export function historyRequest(origin: string, id: number): HistoryRange {
   return { origin, firstId: id, nextId: id, publishedAt: undefined };
 }
@@ -115,7 +118,11 @@ export function solicitStatus(parts: NodeComponents, peer: Peer): void {
   parts.context.outbox.send(asksCapabilities ? { kind: 'capabilityQuery', status } : status, peer);
 }
 
-/** Offers the origins that published least recently, because later epochs must wait for them (T10). */
+/**
+ * Offers origins that the peer's version vector omits. A peer that has removed origins gets an offer first, so that it
+ * can request or decline each origin (T10). The origins that published least recently go first, because later epochs
+ * must wait for them.
+ */
 export function offerOldest(parts: NodeComponents, origins: readonly Origin[], peer: Peer): void {
   const timeOf = (origin: Origin): number => parts.mode.publishedAtOf?.(origin) ?? 0;
   const oldest = [...origins].sort((a, b) => timeOf(a) - timeOf(b)).slice(0, MAX_OFFERED_ORIGINS);

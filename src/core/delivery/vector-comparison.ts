@@ -1,5 +1,5 @@
-// Compares a peer's version vector with this node's (G9 in docs/reference/protocol.md). `UnlistedOrigins` limits the
-// CPU time that small Statuses can consume.
+// Compares a peer's version vector with this node's, in both directions and for every origin in either vector (G9 in
+// docs/reference/protocol.md). `UnlistedOrigins` limits the CPU time that small Statuses can consume.
 
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';

@@ -48,7 +48,8 @@ export class AntiEntropy implements Timer {
     this.parts.peers.departures?.ping();
     // A peer that has stopped responding gets an additional Status, so that it catches up quickly when it returns.
     const silentPeer = delivery.findSilentPeer();
-    // Skip the exchange if the strategy has already sent the vector in this period, unless lost messages need repair.
+    // Skip the exchange if the strategy has already sent the vector in this period. Do not skip it during a repair of
+    // holes in the log, because `sendVector` also requests the missing messages from some peers.
     const canSkip =
       this.node.holeRepair?.isActive !== true && strategy.hasSentVectorSince?.(now - antiEntropy) === true;
     if (canSkip) return silentPeer === undefined ? undefined : this.sendVector(silentPeer);
@@ -81,7 +82,8 @@ export class AntiEntropy implements Timer {
   /** Whether to send a fingerprint instead of the version vector, if the peer supports fingerprints. */
   private get prefersFingerprint(): boolean {
     const { mode, rumors, vector } = this.parts;
-    // Each member adds an entry to the vector. A fingerprint keeps idle traffic constant.
+    // Each member that publishes adds an entry to the vector, so idle traffic would grow with the size of the cluster.
+    // A fingerprint has a constant size.
     if (this.node.membership !== undefined && rumors.origins.length > 0) return true;
     return mode.prefersFingerprint || !vector.fits(MAX_SMALL_VECTOR_BYTES);
   }

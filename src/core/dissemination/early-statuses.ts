@@ -64,7 +64,8 @@ export class EarlyStatuses implements Timer {
     const { at, receivedFrom } = entry;
     if (!this.isActive) this.cursor = context.random.below(Math.max(1, peers.count));
     if (this.startedAt >= 0 && at > this.startedAt) {
-      this.visited = []; // The earlier Statuses did not include this rumor.
+      // The rumor arrived after the first Status was sent, so the visited neighbors may need another Status.
+      this.visited = [];
       this.startedAt = -1;
     }
     if (at > this.since) {

@@ -212,7 +212,8 @@ export class StrategyMessages {
       isUnvalidated ? challenge : strategyMessage(this.strategy, first, challenge),
       peer,
     );
-    // With a long cluster name, the amplification budget may have no room for version vector entries.
+    // The cluster name is part of the datagram. With a long name, the challenge can exceed the amplification limit, and
+    // the peer would never be greeted. Try again without the version vector entries.
     if (!isSent && challenge.kind === 'challenge')
       context.outbox.send({ ...challenge, status: this.parts.vector.withEntries([]) }, peer);
   }

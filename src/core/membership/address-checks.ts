@@ -138,7 +138,9 @@ export class AddressChecks {
     }
     if (context.now < check.dueAt) return;
     const peer = address === table.self.address ? undefined : table.connections.open(address);
-    if (peer !== undefined && this.isChecking(peer)) return; // Several neighbors may publish the same address.
+    // Several neighbors may publish the same address. A second check would replace the handshake of the running check,
+    // so this check stays due until that one has ended.
+    if (peer !== undefined && this.isChecking(peer)) return;
     check.dueAt = context.now + FAILED_CHECK_INTERVAL_MS;
     const onResult: AddressCheckListener = (reply) => {
       if (reply?.epoch === link.epoch) check.dueAt = context.now + PASSED_CHECK_INTERVAL_MS;

@@ -113,7 +113,9 @@ export class Dialer {
   match({ type, echo }: Handshake, from: Peer): Dial | undefined {
     const isEchoed = ({ offset }: Dial): boolean => this.stamps.ageOf(echo, offset) <= MAX_HANDSHAKE_AGE_MS;
     const dial = this.dials.get(from);
-    // A late redirect for an earlier handshake must not end the handshake that insists on a link to the same member.
+    // Suppose that a full member redirects this node, and that no referral is left. The node then dials that member
+    // again with the `essential` flag. A late copy of the redirect would end the new handshake, and the node might
+    // never join a cluster of full members. A redirect therefore counts only if it echoes a request of this handshake.
     if (type === HandshakeType.redirect && (dial?.requestStamp === undefined || echo < dial.requestStamp))
       return undefined;
     if (dial !== undefined && isEchoed(dial)) return dial;
@@ -134,7 +136,8 @@ export class Dialer {
       dial.offset = this.stamps.offsetFor(from);
       this.dials.set(from, dial);
     }
-    // A late challenge comes from an overloaded listener, which needs more time and fewer packets.
+    // A challenge that took long suggests that the dialed member is overloaded. The usual timeout could end the
+    // handshake before that member answers, and rapid retries would add to its load, so both grow with the delay.
     const lag = this.roundTrip > LONG_ROUND_TRIP_MS ? this.roundTrip : 0;
     dial.expiresAt = dial.contact.retryAt = now + this.timeout + 2 * lag;
     dial.sendAt = now;

@@ -136,7 +136,9 @@ export class MemberLinks {
       return true;
     }
     if (ticksBetween(link.stamp, stamp) >= SHORT_STAMP_RANGE / 2) return false;
-    // An old echo confirms nothing, but its keepalive is still answered. Two nodes that were both paused have no other.
+    // A keepalive that echoes an old stamp does not confirm the link, but its own stamp is still recorded and a ping is
+    // still answered. After both nodes were paused, each has only an old stamp to echo. If they dropped these
+    // keepalives, neither would ever learn a recent stamp.
     const isRecent = age * STAMP_TICK_MS <= MAX_UNCONFIRMED_TIMEOUTS * settings.linkTimeout;
     if (isRecent && stamp !== link.stamp) {
       this.measureDelay(link, ticksBetween(link.stamp, stamp) * STAMP_TICK_MS);

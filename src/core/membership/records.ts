@@ -55,7 +55,8 @@ function isValid({ name, epoch, sequence, address, tags, neighbors, departure }:
     sequence >= 1 &&
     isEpoch(epoch) &&
     findNameError(name) === undefined &&
-    // Addresses appear in the same output as names, and are names in the testbed.
+    // An address must follow the rules for names, because it is printed in the same line-oriented output, where a
+    // control character could forge a line. In the testbed, a node's address is its name.
     findNameError(address) === undefined &&
     sizeOfTags(tags) <= LIMITS.tagBytes &&
     Object.entries(tags).every(([key, value]) => findTagError(key, value) === undefined) &&

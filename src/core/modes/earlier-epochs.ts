@@ -117,7 +117,8 @@ export class EarlierEpochs implements Timer {
   onStatus(packet: StatusContent, from: Peer): void {
     const inquiry = this.inquiries.get(from);
     if (inquiry === undefined) return;
-    // The peer's amplification limit may have blocked its answer. This node has just responded to the challenge.
+    // A challenge instead of an answer shows that the peer has not validated this node's address, so its amplification
+    // limit may have blocked the answer. This node has just responded to the challenge, so poll again at once.
     if (packet.kind === 'challenge' && inquiry.answerCount === 0) {
       this.recordProgress();
       inquiry.polledAt = undefined;
@@ -134,7 +135,8 @@ export class EarlierEpochs implements Timer {
     this.reportedAt ??= this.parts.context.now;
     // Each request makes the peer send a window of rumors, so only one peer gets a request.
     if (this.requestedAt === undefined) this.request('query', from);
-    // With a new `Sender`, the peer would retransmit a lost rumor only after the wait. A fetch makes it start over.
+    // The transfer has stalled, probably because a rumor was lost. The peer's new sender would retransmit the rumor
+    // only after this node has given up waiting and published out of order. A fetch makes the peer send it again now.
     else if (this.parts.context.now - Math.max(this.requestedAt, this.progressedAt) >= this.timeoutOf(REFETCH_FACTOR))
       this.request('fetch', from);
   }
@@ -159,7 +161,8 @@ export class EarlierEpochs implements Timer {
     if (inquiry.polledAt !== undefined && context.now < inquiry.polledAt + this.timeoutOf(RETRY_FACTOR)) return;
     inquiry.polledAt = context.now;
     this.inquiries.set(peer, inquiry);
-    // The reply repeats this node's current origin, which distinguishes it from a late reply to the previous epoch.
+    // The first entry asks for the epochs of this node's name. The reply repeats the second entry, so that this node
+    // can ignore a late reply to a poll that it sent before its restart.
     const status = vector.withEntries([want(context.name, 1), want(context.origin, 1)]);
     context.outbox.send({ kind: 'poll', status }, peer);
   }

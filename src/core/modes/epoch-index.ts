@@ -84,7 +84,8 @@ export class EpochIndex {
   update(origin: Origin, time: number | undefined, previous?: PreviousEpoch): void {
     const epochs = this.byName.get(nodeNameOf(origin.name)) as NodeEpochs;
     if (epochs.latest.name === this.parts.context.origin) return;
-    // A time in the future would keep an epoch the latest one long after it has ended.
+    // Cap the time at the present. If an epoch published with a clock that was a day ahead, it would otherwise outrank
+    // the node's later epochs for that day.
     const publishedAt = Math.min(time ?? 0, this.parts.wallTime);
     const isSuccessor = origin.name === this.parts.context.origin || previous?.epoch === epochOf(epochs.latest.name);
     if (origin === epochs.latest) epochs.rival = undefined;

@@ -53,7 +53,8 @@ export class OriginExpiry implements Timer {
     const newest = this.newest.get(origin);
     if (newest === undefined) this.newest.set(origin, { publishedAt, learnedAt: context.now });
     else {
-      // A time in the future must not outlast the correction of the publisher's clock.
+      // Normally the later time wins. But suppose that the publisher's clock was a year ahead and has been corrected.
+      // The maximum would keep the wrong time for that year, so a stored time in the future is replaced.
       const earlier = newest.publishedAt ?? 0;
       newest.publishedAt = earlier > wallTime ? publishedAt : Math.max(earlier, publishedAt);
       newest.learnedAt = context.now;

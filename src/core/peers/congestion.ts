@@ -69,12 +69,14 @@ export class CongestionController {
     this.bytesInFlight += bytes;
     this.batchBytes += bytes;
     this.lastBytes = bytes;
-    // Small rumors that were paced one by one would each need a datagram.
+    // Advance the pacer only once per few datagrams of data. If it delayed each small rumor separately, the rumors
+    // could not share a datagram.
     if (this.batchBytes < MIN_WINDOW_BYTES) return;
     const { rtt } = this;
     const window = Math.max(this.window, bytes);
     const gain = this.congestionWindow < this.slowStartThreshold ? 2 : 1.25;
-    // After a pause of the neighbor, the smoothed time stays far too high for many samples.
+    // If the neighbor pauses for seconds, the smoothed round-trip time stays far too high for many samples. Cap it by
+    // the latest sample, so that the pace recovers as soon as the neighbor responds again.
     const bytesPerMs = (gain * window) / Math.min(rtt.smoothed, 2 * rtt.latest + GRANULARITY_MS);
     const burstBytes = Math.min(MAX_BURST_BYTES, Math.max(INITIAL_WINDOW_BYTES, window / 4));
     const credit = Math.max(Math.min((burstBytes - this.batchBytes) / bytesPerMs, MAX_BURST_MS), GRANULARITY_MS);
@@ -107,7 +109,8 @@ export class CongestionController {
     this.bytesInFlight -= bytes;
     if (sentAt <= this.reducedAt) return;
     const floor = this.queueLimit.hasQueue ? MIN_WINDOW_BYTES : LOSSY_WINDOW_BYTES;
-    // In slow start, the window has doubled since the lost data was sent.
+    // A loss is noticed a round trip late. In slow start, the window has doubled in that time, so halve it to return to
+    // the size at which the data was lost.
     const factor = this.congestionWindow < this.slowStartThreshold ? 0.5 : DECREASE_FACTOR;
     const reduced = Math.max(floor, factor * this.congestionWindow);
     this.slowStartThreshold = Math.min(this.slowStartThreshold, reduced);

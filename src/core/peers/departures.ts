@@ -148,7 +148,8 @@ export class Departures implements Timer {
     const { latest } = this;
     this.pingCount++;
     if (latest === undefined || latest.duePing > this.pingCount || !this.queue.has(latest.peer)) return this.pingNext();
-    // A node that restarts usually does so soon. The backoff leaves at least every second ping to the other peers.
+    // A node that restarts usually does so soon, so the peer that departed last is pinged out of turn. The interval
+    // doubles each time, which leaves at least every second ping to the other departed peers.
     latest.interval *= 2;
     latest.duePing = this.pingCount + latest.interval;
     if (!this.host.poll(latest.peer)) this.pingNext();
@@ -200,8 +201,9 @@ export class Departures implements Timer {
   /** Returns whether a poll was sent. Polls are counted instead of time, because this node may have been paused. */
   private pollOrDepart(watch: Watch): boolean {
     if (watch.pollCount >= MAX_POLLS) {
-      // The address may be spoofed, or belong to a member that was linked to this node's previous epoch. Waits for
-      // replicas and for history would count on that peer forever.
+      // Forget a silent peer at once if it has never proved its address. The address may be spoofed, or come from a
+      // late packet of a member that was linked to this node's previous epoch. If the peer stayed listed, waits for
+      // replicas and for missing history would count on it and run into their timeouts.
       if (this.table.isUnvalidated(watch.neighbor.peer)) watch.forgetAt = this.context.now;
       this.depart(watch);
       return false;
@@ -223,7 +225,8 @@ export class Departures implements Timer {
 
   private readmit(watch: Watch): void {
     watch.idleFactor = 1;
-    // A restarted peer ignores fingerprints until it has validated this node's address, which takes a round trip.
+    // Wait before sending the version vector to the returned peer (`onPeerReturned`). The vector may go out as a
+    // fingerprint, which a restarted peer ignores until it has validated this node's address a round trip later.
     watch.syncAt = this.context.now + this.pollIntervalOf(watch);
     this.context.timers.armBy(this, watch.syncAt);
     this.table.setDeparted(watch.neighbor.peer, false);

@@ -87,7 +87,8 @@ export class QueueLimit {
     const { samples } = this;
     const delay = now - snapshot.sentAt;
     if (samples.push({ ...snapshot, delay }) > FILTER_SAMPLES) samples.shift();
-    // During ProbeRTT, data is sent only after the queue has drained.
+    // ProbeRTT shrinks the limit so far that new data is sent only after the queue has drained. The first sample for
+    // data sent since then therefore measures the path alone, and becomes the new base delay.
     if (snapshot.dataSentAt > this.probeRttSince) this.endProbeRtt(delay, now);
     if (Number.isFinite(this.probeRttSince)) return;
     this.baseDelay = Math.min(this.baseDelay, this.averageDelay);
@@ -96,7 +97,8 @@ export class QueueLimit {
 
   private endProbeRtt(delay: number, now: number): void {
     this.baseDelay = delay;
-    // Samples from a shorter path must not lower the new base delay.
+    // If the path has become longer, the stored samples still have the old, short delay. Raise them, because
+    // `addSample` would otherwise lower the new base delay to their average at once.
     for (const sample of this.samples) sample.delay = Math.max(sample.delay, delay);
     this.probeRttSince = Number.POSITIVE_INFINITY;
     this.nextProbeRttAt = now + PROBE_RTT_INTERVAL_ROUND_TRIPS * (delay + this.targetDelay);

@@ -81,7 +81,8 @@ export function estimateReachability(
   // Given `count` exponentially distributed intervals that add up to `observed`, this is the probability that the next
   // interval is longer than `silence`.
   const probability = (observed / (observed + silence)) ** count;
-  // Without enough samples, also allow for a peer that has as many peers as this node.
+  // A peer sends its Status to one of its peers per period, so a peer with many peers is rarely heard. Until enough
+  // samples show its real rate, allow for a peer that has as many peers as this node.
   const limit = Math.max(usualLimit, count < MAX_SAMPLES / 2 ? SILENT_INTERVALS * antiEntropy * peerCount : 0);
   if (silence > limit && probability < FALSE_ALARM_PROBABILITY) return 'unreachable';
   return silence > Math.min(Math.max(MIN_EVIDENCE_AGE_MS, limit), MAX_EVIDENCE_AGE_MS) ? 'unknown' : 'reachable';

@@ -83,7 +83,8 @@ export class OriginQuota implements Timer {
     this.counts.clear();
     this.hasRefusedTrusted = this.hasRefusedDiscovered = false;
     if (!hasRefusedTrusted && !hasRefusedDiscovered) return;
-    // Count the origins again, because their introducers may have been configured or removed in the meantime.
+    // Recount the origins that untrusted peers have introduced. The running count may be stale, because configuring or
+    // removing a peer changes whether it is trusted.
     const discovered = table.origins.filter(({ introducedBy }) => introducedBy && !this.peers.isTrusted(introducedBy));
     table.countByDiscoveredPeers = discovered.length;
     const poolSize = discoveredPoolSize(capacity);
@@ -109,7 +110,8 @@ export class OriginQuota implements Timer {
   private evict(pool: readonly Origin[], poolSize: number, count: number): void {
     if (count <= 0) return;
     const silent = pool.filter(({ name, isSilent }) => isSilent && name !== this.context.origin);
-    // This node's earlier epochs go last, because it may have their only copy.
+    // Origins without an introducing peer, such as this node's earlier epochs, go last, because this node may have
+    // their only copy.
     silent.sort((a, b) => Number(a.introducedBy === undefined) - Number(b.introducedBy === undefined));
     const victims = silent.slice(0, count).map(({ name }) => name);
     const active = pool.slice(Math.floor(poolSize * PROTECTED_FRACTION)).filter(({ isSilent }) => !isSilent);

@@ -146,7 +146,9 @@ export class Origin {
 
   /** Handles an ID that has no message in the log. Opens a hole if no route rumor is recorded for the ID either. */
   private getRouteRumor(id: number, mode: ReadMode): RouteRumor | undefined {
-    if (this.holes?.find(id)?.kind === 'lost') return routeRumor(this.name, id); // See `sendsPlaceholders`.
+    // This node has lost its own message. Send an empty placeholder, because a peer accepts rumors in ID order and
+    // could otherwise never accept the later ones (see `sendsPlaceholders`).
+    if (this.holes?.find(id)?.kind === 'lost') return routeRumor(this.name, id);
     const start = this.findRangeStart(id, mode);
     if (start === undefined) return undefined;
     if (start <= id) return this.lastRoute?.id === id ? this.lastRoute : routeRumor(this.name, id);
@@ -336,7 +338,8 @@ export class Origin {
       'the records of an origin end at its next ID',
       { origin, nextId, nextMessageId, firstRetainedId, routeCount },
     );
-    // A lookup on a disk could change its cache.
+    // Skip the remaining checks for a log on disk. Their lookup could change the log's cache, and checking invariants
+    // must not change how the node behaves.
     if (this.log.durable !== undefined || !this.hasMessages) return;
     const id = nextMessageId - 1;
     invariant(Number.isFinite(this.positionFrom(id)), 'a retained message is in the log or unsent', { origin, id });

@@ -71,7 +71,8 @@ export class ReorderBuffer {
     const { origin, id } = rumor;
     const known = this.byOrigin.get(origin)?.byId.get(id);
     if (known !== undefined && isSameRumor(known.rumor, rumor)) return void (known.at = now);
-    this.remove(known); // The origin has reused the ID.
+    // If a different rumor is buffered under this ID, the origin has reused the ID, and the new rumor replaces it.
+    this.remove(known);
     const buffered = { rumor: detachRumor(rumor), from, at: now };
     const group: OriginBuffer = this.byOrigin.get(origin) ?? { byId: new Map(), bytes: 0 };
     this.byOrigin.set(origin, group);
@@ -84,7 +85,8 @@ export class ReorderBuffer {
       exceeded = this.bytes > this.byteCapacity ? 'bufferedRumorBytes' : 'bufferedRumors';
       this.remove((this.oldest ??= this.byAge.values()).next().value);
     }
-    // An idle iterator would keep the set's old tables alive.
+    // Keep the iterator only while rumors are being evicted. An iterator that does not advance keeps the old hash
+    // tables of the set from being garbage collected.
     if (exceeded === undefined) this.oldest = undefined;
     return exceeded;
   }

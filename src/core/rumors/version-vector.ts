@@ -62,7 +62,8 @@ export class LocalVersionVector {
    */
   toSingleStatus(first: readonly Origin[], bytes: number): Status {
     if (this.fits(bytes)) return this.all();
-    // Mark the Status as partial in case the peer turns out to support extensions. Other peers ignore the mark.
+    // Mark the Status as partial in case the peer turns out to support extensions. Such a peer then does not conclude
+    // that this node is missing the omitted origins. Other peers ignore the mark.
     const scope = this.capabilities === 0 ? ALL_ORIGINS : LISTED_ORIGINS;
     if (first.length > 0) return this.fill(first, bytes, scope);
     const { version } = this.rumors;

@@ -58,7 +58,8 @@ export class DurabilityGate implements AppendListener {
     else if (this.log.full === undefined && !this.log.isStalled) this.delayed.push({ packet, to });
     else if (isRumor(packet) && packet.id < this.firstUnsyncedId) this.outbox.send(packet, to);
     else if (packet.kind === 'checkpoint' || packet.kind === 'checkpointReport') {
-      // The ranges stay, because the peer only echoes them and the sender must learn that those rumors are missing.
+      // Lower only `nextId`, and keep the `ranges` that a checkpoint asks about. The peer merely reports which of those
+      // IDs it is missing, and that report is how the sender learns to resend the rumors that this gate has dropped.
       const entries = packet.entries.map((entry) =>
         entry.origin === this.origin ? { ...entry, nextId: Math.min(entry.nextId, this.firstUnsyncedId) } : entry,
       );

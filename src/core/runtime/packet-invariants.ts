@@ -47,7 +47,8 @@ function checkRumor({ origin, id }: Rumor, rumors: RumorStore): void {
 function checkStatus(packet: StatusContent, rumors: RumorStore, isForCourseNode: boolean): void {
   if (packet.kind === 'history') return checkHistory(packet.history, rumors);
   for (const { identifier, nextId } of statusOf(packet).want) {
-    // The first rumor of a rejected origin is reported to a course node as received (see `Acknowledgments.nextIdFor`).
+    // One false claim is deliberate. If the origin table has no room for an origin, a course node would resend the
+    // origin's first rumor after every Status, so that rumor is reported as received (see `Acknowledgments.nextIdFor`).
     if (isForCourseNode && nextId === 2) continue;
     checkClaim('a Status never claims an ID that its sender does not have', identifier, nextId, rumors);
   }

@@ -188,7 +188,8 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   }
 
   sendDirectly(packet: Packet, to: Peer): void {
-    // Unlike a closure, `bind` allocates nothing in a node without an auditor.
+    // Only tests have an auditor. A closure that captured `packet` and `to` would make V8 allocate on every send, even
+    // without an auditor. `bind` allocates only if the call happens.
     this.auditor?.(this.name, checkPacketInvariants.bind(undefined, this, packet, to));
     (this.gate ?? this.host).send(packet, to);
   }

@@ -95,7 +95,8 @@ export class MissingRumors implements Timer {
     const [first] = missing.announcers;
     if (first === undefined) return;
     missing.dueAt = now + RETRY_INTERVAL_MS;
-    // The rumors are queued behind others in a stream that is making progress.
+    // A neighbor is already streaming this origin and is making progress, so the rumors are only waiting for their
+    // turn. A request to another neighbor would deliver them twice.
     if (this.delivery.isSupplied(missing.origin)) return;
     const announcer = missing.announcers.find(({ peer }) => !missing.asked.includes(peer)) ?? first;
     const { peer } = announcer;
