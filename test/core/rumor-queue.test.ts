@@ -77,6 +77,16 @@ describe('RumorQueue', () => {
     expect(queue.cursors.size).toBe(8);
   });
 
+  test('admits all long ranges of live rumors although they exceed the room of the foreground', () => {
+    const harness = new NodeHarness({ peers: [a] });
+    const queue = createQueue(harness);
+    for (const name of 'ABCDEFGH')
+      harness.receive(a, ...Array.from({ length: 32 }, (_, at) => rumorFrom(name, at + 1, 'x'.repeat(500))));
+    for (const origin of harness.node['parts'].rumors.origins) queue.add(origin, 1, origin.nextId, 'repair');
+    queue.plan(INITIAL_WINDOW_BYTES);
+    expect([...queue.cursors.values()].filter(({ priority }) => priority === 'foreground')).toHaveLength(8);
+  });
+
   test('admits the oldest origin although cursors that wait for the slice exceed the room', () => {
     const { queue, origins } = openLog([20, 100, 100, 100, 100, 100, 100]);
     const [oldest, ...later] = origins;

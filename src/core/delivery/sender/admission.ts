@@ -46,7 +46,6 @@ export class Admission {
   }
 
   hasRoomFor(range: WaitingRange): boolean {
-    if (isForeground(range)) return this.foregroundRoom > 0;
     // Cursors that are not due count only against a range that is not due either. Suppose that Ann's range is the
     // oldest, and that later origins have the cursors. They wait for the slice, and the slice waits for Ann. If they
     // kept Ann out, nothing would be sent.
@@ -54,7 +53,8 @@ export class Admission {
     // A long range needs no room. Suppose that eight long origins are interleaved in the logs of this node and of
     // another node. If this node asked for only four, the other node would supply the rest, and both would read their
     // whole log.
-    return range.to - range.from >= MIN_LONG_BACKFILL_IDS || this.backgroundRoom > 0;
+    if (range.to - range.from >= MIN_LONG_BACKFILL_IDS) return true;
+    return (isForeground(range) ? this.foregroundRoom : this.backgroundRoom) > 0;
   }
 
   onAdmitted(range: WaitingRange, cursor: Cursor): void {
