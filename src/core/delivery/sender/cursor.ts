@@ -182,7 +182,7 @@ export class Cursor {
     const { origin, end } = this;
     const firstId = this.lost[0]?.from ?? this.next;
     const position = order.positionOf(origin, firstId);
-    let firstNewId = firstId;
+    let firstLiveId = firstId;
     if (position !== UNORDERED) {
       // The cursor remembers the IDs that may overtake, so that each call does not charge them to the budget again.
       if (this.overtaking === undefined || firstId < this.overtaking.from) {
@@ -193,10 +193,10 @@ export class Cursor {
         }
         this.overtaking = order.overtake(origin, firstId, end);
       }
-      firstNewId = this.overtaking.to;
+      firstLiveId = this.overtaking.to;
     }
     // A long range of new rumors is a bulk transfer, for example backfill that this node is still receiving itself.
-    if (end - firstNewId <= MAX_SHORT_RANGE_IDS) this.priority = 'foreground';
+    if (end - firstLiveId <= MAX_SHORT_RANGE_IDS) this.priority = 'foreground';
   }
 
   /** Returns whether the cursor waits for the older rumors of other origins, and is not backing off. */

@@ -4,7 +4,7 @@
 // batches are cheaper to acknowledge and to store. See "Terms" in docs/design/sender.md.
 //
 //   log:  | passed | slice | waits for the slice | new messages, which never wait
-//                start    end               backfillEnd
+//                start    end               liveStart
 //
 // A new message can be delivered only after the earlier rumors of its origin. If these rumors are few, they overtake
 // the backfill of other origins. Each of them may cost a page read, so all origins of a sender share one budget.
@@ -22,20 +22,20 @@ export class LogOrder {
   private start = 0;
   private end = 0;
   /** The end of the log when this object was created. Later messages count as new. */
-  private readonly backfillEnd: number;
+  private readonly liveStart: number;
   /** Moving average of the size of the sent rumors, in bytes. */
   private rumorBytes = INITIAL_RUMOR_BYTES;
   /** Remaining budget for backfill that overtakes other origins, in rumors. */
   private overtakingBudget = OVERTAKING_BUDGET_IDS;
 
   constructor(private readonly rumors: RumorStore) {
-    this.backfillEnd = rumors.log.next;
+    this.liveStart = rumors.log.next;
   }
 
   /** Returns the log position of an origin's rumor, or `UNORDERED` if the rumor is new. */
   positionOf(origin: Origin, id: number): number {
     const position = origin.positionFrom(id);
-    return position < this.backfillEnd ? position : UNORDERED;
+    return position < this.liveStart ? position : UNORDERED;
   }
 
   /**
@@ -45,14 +45,14 @@ export class LogOrder {
     // An origin may take only half of the budget, so that the rest remains for origins with less backfill.
     const maxIds = Math.max(MAX_SHORT_RANGE_IDS, Math.floor(this.overtakingBudget / 2));
     const position = origin.positionFrom(Math.min(to - 1, from + maxIds));
-    return position >= this.backfillEnd && Number.isFinite(position);
+    return position >= this.liveStart && Number.isFinite(position);
   }
 
   /** Charges the backfill of a range to the budget, and returns its IDs. The caller must check `mayOvertake` first. */
   overtake(origin: Origin, from: number, to: number): IdRange {
-    const firstNewId = lowerBound(from, to, (id) => this.positionOf(origin, id) !== UNORDERED);
-    this.overtakingBudget -= firstNewId - from;
-    return { from, to: firstNewId };
+    const firstLiveId = lowerBound(from, to, (id) => this.positionOf(origin, id) !== UNORDERED);
+    this.overtakingBudget -= firstLiveId - from;
+    return { from, to: firstLiveId };
   }
 
   /** Returns whether the slice has reached or passed a position, so that its rumor may be sent. */
@@ -72,7 +72,7 @@ export class LogOrder {
 
   /** Returns the position up to which the slice may move while another node supplies the rumor at `position`. */
   leadOver(position: number): number {
-    return position + Math.floor((this.backfillEnd - position) * MAX_LEAD_FRACTION);
+    return position + Math.floor((this.liveStart - position) * MAX_LEAD_FRACTION);
   }
 
   onSent(bytes: number): void {
@@ -86,9 +86,9 @@ export class LogOrder {
    */
   advance(positions: readonly number[]): void {
     const first = Math.min(...positions.filter((position) => position !== UNORDERED));
-    if (first >= this.backfillEnd || (first >= this.start && first < this.end)) return;
+    if (first >= this.liveStart || (first >= this.start && first < this.end)) return;
     this.start = first;
-    this.end = first + Math.ceil(Math.min(this.maxLength, (this.backfillEnd - first) * MAX_REMAINDER_FRACTION));
+    this.end = first + Math.ceil(Math.min(this.maxLength, (this.liveStart - first) * MAX_REMAINDER_FRACTION));
   }
 
   private get maxLength(): number {

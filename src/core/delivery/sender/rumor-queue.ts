@@ -68,9 +68,8 @@ export class RumorQueue {
    *   has neither            opens a cursor     opens a free cursor, or waits     waits
    */
   add(origin: Origin, from: number, to: number, cause: SendCause): void {
-    const backfill = this.findWaitingBackfill(origin);
-    if (backfill !== undefined && cause !== 'repair')
-      this.waiting.set(origin, { ...backfill, to: Math.max(backfill.to, to) });
+    const old = this.findOldRange(origin);
+    if (old !== undefined && cause !== 'repair') this.waiting.set(origin, { ...old, to: Math.max(old.to, to) });
     else if (cause === 'push' || this.cursors.has(origin) || (cause === 'relay' && this.table.hasFreeCursor(origin))) {
       const cursor = this.openCursor(origin, from);
       cursor.extend(from, to, cause, this.parts.context.now, this.sender.ackTimeout);
@@ -80,7 +79,7 @@ export class RumorQueue {
   }
 
   /** Returns an origin's waiting range, unless the range begins with a new rumor. */
-  private findWaitingBackfill(origin: Origin): WaitingRange | undefined {
+  private findOldRange(origin: Origin): WaitingRange | undefined {
     const range = this.waiting.get(origin);
     return range?.position === UNORDERED ? undefined : range;
   }
@@ -90,7 +89,7 @@ export class RumorQueue {
    * origin would otherwise get the origin's new messages only after the slice has reached the old one.
    */
   private admitIfOvertaking(origin: Origin): void {
-    const range = this.findWaitingBackfill(origin);
+    const range = this.findOldRange(origin);
     if (range === undefined || this.table.isFull) return;
     if (this.order.mayOvertake(origin, range.from, range.to)) this.openCursor(origin, range.from);
   }
