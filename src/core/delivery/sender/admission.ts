@@ -1,7 +1,6 @@
 // A neighbor may be missing thousands of origins. If all had cursors, they would only share the same bandwidth, and
-// each would have to renew its grant. A queue therefore "admits" a waiting range, which gives the range a cursor, only
-// while the unsent rumors of the cursors fill less than a few congestion windows. This file decides whether a range has
-// room.
+// each would have to renew its grant. A queue therefore "admits" a waiting range, which gives the range a cursor, if
+// the unsent rumors of the cursors leave room, or if the range is long and due. See log-order.ts for the "slice".
 
 import type { IdRange } from '../../protocol/packet.js';
 import type { NodeComponents } from '../components.js';
@@ -16,13 +15,13 @@ const MIN_LONG_BACKFILL_IDS = 32;
 /** Size that is assumed for a rumor that is not in memory. */
 const ASSUMED_RUMOR_BYTES = 200;
 
-/** IDs that wait for a cursor. `position` is the log position of the first rumor, or `UNORDERED` if it is new. */
+/** IDs that wait for a cursor. `position` is the log position of the first rumor, or `UNORDERED` if it is live. */
 export type WaitingRange = IdRange & { readonly position: number };
 
 /** The room for further cursors during one pass over the waiting ranges, in bytes. */
 export class Admission {
   private backgroundRoom: number;
-  /** A few new rumors have their own room, because long origins can occupy the other room until the transfer ends. */
+  /** A few live rumors have their own room, because long origins can occupy the other room until the transfer ends. */
   private foregroundRoom: number;
   /** The bytes of the cursors that the slice has not reached. */
   private notDueBytes = 0;

@@ -3,8 +3,10 @@
 //
 // The neighbor cannot accept an epoch before the previous epoch of the same node (modes/epoch-order.ts). If later
 // epochs occupied all cursors, they would wait for an epoch that cannot be sent. An epoch can therefore take over the
-// cursor of a later epoch. A node's old epochs also get only as many cursors as the neighbor can defer rumors after a
-// loss.
+// cursor of a later epoch.
+//
+// If one epoch's rumor is lost, the neighbor defers the first rumor of each later epoch, and drops such rumors beyond
+// `LIMITS.heldEpochs`. That limit therefore also applies to the cursors of one node.
 
 import { nodeNameOf } from '../../protocol/epoch.js';
 import { LIMITS } from '../../protocol/limits.js';
@@ -15,7 +17,6 @@ import type { Cursor } from './cursor.js';
 /** Number of cursors from which origins have to wait. Pushes and flights get a cursor regardless. */
 const MAX_CURSORS = 1_024;
 
-/** The cursors of one sender. */
 export class CursorTable {
   readonly byOrigin = new Map<Origin, Cursor>();
   /** The cursors of each node's epochs by node name, in the order of the log. */
@@ -46,14 +47,14 @@ export class CursorTable {
   hasFreeCursor(origin: Origin): boolean {
     if (this.isFull) return false;
     const name = nodeNameOf(origin.name);
-    // The latest epoch is exempt from the limit per node. A neighbor with a full origin table refuses the old epochs,
+    // The latest epoch is exempt from the limit per node. A neighbor with a full origin table refuses the ended epochs,
     // whose cursors would then keep the node's new messages waiting until they stall.
     return (this.epochs.get(name)?.length ?? 0) < LIMITS.heldEpochs || origin === this.parts.mode.findLatest(name);
   }
 
   /**
    * Returns the cursor that `origin` may take over, which belongs to the newest possible later epoch of the same node.
-   * A cursor with new rumors is spared, unless it is backing off, for example because the neighbor defers its epoch.
+   * A cursor without backfill is spared, unless it is backing off, for example because the neighbor defers its epoch.
    */
   findLaterCursor(origin: Origin): Cursor | undefined {
     const last = this.epochs

@@ -1,12 +1,13 @@
 // A stream sends many origins to one neighbor, and each origin has its own losses and its own grant. A `Cursor` is the
-// state of one origin. See "Terms" in docs/design/sender.md, and rumor-sequence.ts for an exchange.
+// state of one origin. See "Terms" in docs/design/sender.md, rumor-sequence.ts for an exchange, and log-order.ts for
+// "old" and "live" rumors and the "slice".
 //
 // Only the methods of `Cursor` assign its fields, and `RumorSequence` adds and removes its spans. The state has three
 // parts: the kind (`CursorKind`), the priority (`CursorPriority`) and the permission to send:
 //
 //   asking   The cursor has no grant, and asks for one if it has rumors to send. A push (see `SendCause`) or a report
 //            can make it granted.
-//   granted  The cursor may send until the grant expires. A report renews the grant or pauses the cursor.
+//   granted  The cursor may send until the grant expires. A report can renew the grant or pause the cursor.
 //   paused   The neighbor has refused the origin, or a rumor keeps failing or cannot be read. The cursor asks again
 //            after a backoff.
 //
@@ -23,7 +24,7 @@ import { CHECKPOINT_DELAY_MS } from './send-window.js';
 const MAX_UNGRANTED_IDS = 4;
 /** Number of times in a row that the neighbor's first missing rumor is lost or deferred before the cursor pauses. */
 const MAX_QUICK_RETRIES = 3;
-/** Length of a cursor's first pause, in milliseconds. Each further pause is twice as long. */
+/** Length of a cursor's first pause, in milliseconds. Further pauses double, up to the `ackTimeout` setting. */
 const MIN_PAUSE_MS = 25;
 
 /**
@@ -40,16 +41,17 @@ export type SendCause = 'push' | 'relay' | 'repair';
  * moves down this list.
  *
  * - `flight`: Nothing is queued. The cursor repairs rumors that were sent at once, and does not ask to be the supplier.
- * - `new`: Rumors were pushed, or were queued behind an unfinished flight.
- * - `backfill`: Rumors were queued by a relay or a repair, or a report has revealed that earlier rumors are missing.
+ * - `new`: Rumors were pushed, or were queued for any cause behind an unfinished flight.
+ * - `backfill`: A relay or a repair has started the cursor, or a report has revealed that earlier rumors are missing.
  */
 type CursorKind = 'flight' | 'new' | 'backfill';
 
 /**
  * When a cursor gets its turns.
  *
- * - `foreground`: First. The cursor has new rumors, or a short backfill that leads to a few new rumors.
- * - `background`: After the foreground. The cursor has a bulk transfer of new rumors, or backfill that is all sent.
+ * - `foreground`: First. The kind is `flight` or `new`, or the backfill has a few live rumors and no old rumors except
+ *   those that overtake.
+ * - `background`: After the foreground. The backfill has many live rumors, or is all sent.
  * - `logOrder`: Like `background`, but not before the slice (see log-order.ts) has reached the cursor's `position`.
  */
 type CursorPriority = 'foreground' | 'background' | 'logOrder';
@@ -67,7 +69,7 @@ export interface Span {
   wasMissing?: boolean;
 }
 
-/** The progress of sending one origin. Times are monotonic milliseconds. */
+/** Times are monotonic milliseconds. */
 export class Cursor {
   /** The neighbor's next ID according to its last report, or the ID at which the cursor has started since. */
   peerNextId: number;
@@ -83,7 +85,7 @@ export class Cursor {
   priority: CursorPriority = 'foreground';
   /** Log position of the first unsent rumor if the priority is `logOrder`, and otherwise `UNORDERED`. */
   position = UNORDERED;
-  /** The IDs of the backfill that may overtake other origins, because a new message of this origin follows them. */
+  /** The IDs of the old rumors that overtake other origins. */
   private overtaking: IdRange | undefined = undefined;
 
   private grantedUntil = Number.NEGATIVE_INFINITY;
@@ -125,7 +127,7 @@ export class Cursor {
     return this.lost[0]?.from ?? (this.next < end ? this.next : undefined);
   }
 
-  /** Queues the IDs below `to`. The caller believes that the neighbor has the IDs below `from`. */
+  /** Queues the IDs below `to`. `from` is the neighbor's presumed next ID, or the ID that a request has reached. */
   extend(from: number, to: number, cause: SendCause, now: number, ackTimeout: number): void {
     if (this.isDone) {
       // Suppose that a report has shown the next ID 101, and then a Status shows 1. Either the neighbor has lost its
@@ -134,7 +136,11 @@ export class Cursor {
       this.next = this.peerNextId = cause === 'repair' ? from : Math.max(from, this.peerNextId);
       this.kind = cause === 'push' ? 'new' : 'backfill';
       this.progressAt = now;
-    } else if (cause !== 'repair' && !this.hasUnsent) this.next = Math.max(this.next, from);
+    } else if (cause !== 'repair' && !this.hasUnsent) {
+      // Suppose that the cursor has sent IDs 1..9, the neighbor has since acknowledged 1..19, and ID 20 is relayed. The
+      // cursor skips 10..19. The `from` of a repair may come from a request, which proves nothing about earlier IDs.
+      this.next = Math.max(this.next, from);
+    }
     if (this.kind === 'flight') this.kind = 'new';
     this.end = Math.max(this.end, to);
     // The cursor grants itself a push, because asking the neighbor would delay a new message by a round trip.
@@ -195,11 +201,14 @@ export class Cursor {
       }
       firstLiveId = this.overtaking.to;
     }
-    // A long range of new rumors is a bulk transfer, for example backfill that this node is still receiving itself.
+    // Many live rumors are a bulk transfer, which would delay the new rumors of other origins.
     if (end - firstLiveId <= MAX_SHORT_RANGE_IDS) this.priority = 'foreground';
   }
 
-  /** Returns whether the cursor waits for the older rumors of other origins, and is not backing off. */
+  /**
+   * Returns whether the cursor waits for the older rumors of other origins, which counts as progress. A cursor that is
+   * backing off does not count, so that it stalls unless another node supplies its origin.
+   */
   waitsForSlice(order: LogOrder): boolean {
     return !this.isBackingOff && !order.isDue(this.position);
   }
@@ -274,12 +283,12 @@ export class Cursor {
     this.askAt = now + CHECKPOINT_DELAY_MS;
     this.next = Math.max(this.next, nextId);
     this.end = Math.min(this.end, sendableEnd);
+    // Lost IDs from `sendableEnd` on stay queued. The bound `origin.nextId` is a precaution with no known scenario.
     this.lost = this.lost
       .map(({ from, to }) => ({ from: Math.max(from, nextId), to: Math.min(to, this.origin.nextId) }))
       .filter(({ from, to }) => from < to);
   }
 
-  /** Records that a report has found the cursor done. */
   onDone(): void {
     this.hasSent = false;
   }

@@ -1,6 +1,6 @@
 // A neighbor may be missing rumors of thousands of origins, while the window has room for a few. `RumorQueue` decides
 // which origin a `PeersterSender` sends next. The rumors stay in the log, so the queue has only ranges of IDs. See
-// "Terms" in docs/design/sender.md, and read log-order.ts first, which defines the "slice".
+// "Terms" in docs/design/sender.md, and read log-order.ts first, which defines the "slice" and "old" rumors.
 //
 // A queued origin is in one of three states:
 //
@@ -62,10 +62,13 @@ export class RumorQueue {
   /**
    * Adds the IDs from `from` up to `to` to the rumors that are sent for an origin.
    *
-   *   The origin             push               relay                             repair
-   *   has a cursor           extends it         extends it                        extends it
-   *   has waiting backfill   waits behind it    waits behind it                   replaces the waiting range
-   *   has neither            opens a cursor     opens a free cursor, or waits     waits
+   *   The origin              push                relay                           repair
+   *   has a cursor            extends it          extends it                      extends it
+   *   waits with old rumors   extends the range   extends the range               waits
+   *   otherwise               opens a cursor      opens a free cursor, or waits   waits
+   *
+   * A range that waits replaces the origin's previous waiting range. If the neighbor is missing IDs below `from`, the
+   * first report reveals them (see `askAboutMissing` in rumor-sequence.ts).
    */
   add(origin: Origin, from: number, to: number, cause: SendCause): void {
     const old = this.findOldRange(origin);
@@ -78,16 +81,13 @@ export class RumorQueue {
     this.admitIfOvertaking(origin);
   }
 
-  /** Returns an origin's waiting range, unless the range begins with a new rumor. */
+  /** Returns an origin's waiting range if the range begins with an old rumor. */
   private findOldRange(origin: Origin): WaitingRange | undefined {
     const range = this.waiting.get(origin);
     return range?.position === UNORDERED ? undefined : range;
   }
 
-  /**
-   * Admits waiting backfill that is short and leads to a new message. A neighbor that has missed one old message of an
-   * origin would otherwise get the origin's new messages only after the slice has reached the old one.
-   */
+  /** Admits a waiting range that may overtake, so that its live rumors do not wait for the slice. */
   private admitIfOvertaking(origin: Origin): void {
     const range = this.findOldRange(origin);
     if (range === undefined || this.table.isFull) return;
@@ -96,10 +96,10 @@ export class RumorQueue {
 
   /**
    * Makes a range wait for a cursor, unless `maxWaiting` ranges are waiting. If no cursor is free, the range takes over
-   * the cursor of a later epoch, which the neighbor cannot accept first. That epoch then waits instead.
+   * the cursor of a later epoch, which then waits instead.
    */
   private addWaiting(origin: Origin, { from, to }: IdRange, maxWaiting: number): void {
-    // The range is empty if a finished epoch has lost its cursor. It could take the last free cursor and would be done
+    // The range is empty if a cursor that was done has been taken over. It could take the last free cursor and be done
     // without a report, so nothing would cause the next plan, and the other origins would keep waiting.
     if (from >= to) return;
     const later = this.table.hasFreeCursor(origin) ? undefined : this.table.findLaterCursor(origin);
@@ -163,7 +163,7 @@ export class RumorQueue {
     return cursor.kind === 'flight' || cursor.isDone ? 0 : cursor.end;
   }
 
-  // Turns.
+  // Turns. A cursor "has a turn" while it is in `foreground` or `background`, possibly for several calls to `sendTurn`.
 
   get readyCount(): number {
     return this.foreground.size + this.background.size;
@@ -236,18 +236,19 @@ export class RumorQueue {
     for (const cursor of unsent) {
       if (!cursor.isPaused(now)) positions.push(cursor.position);
       // Suppose that the neighbor refuses Ann's old rumors because another node supplies them. If this sender went on
-      // to Bob's recent rumors, the neighbor's log would end with old messages. The slice therefore stays within a lead
-      // over Ann while Ann makes progress, unless this sender is in the middle of an origin itself.
+      // to Bob's recent rumors, the neighbor's log would end with Ann's. The slice therefore stays within a lead
+      // over Ann while Ann makes progress. A sender that is in the middle of an origin does not stop for Ann, because
+      // the neighbor refuses other suppliers for that origin until it stalls.
       else if (!isSupplying && now - cursor.progressAt < 2 * this.sender.ackTimeout)
         positions.push(this.order.leadOver(cursor.position));
     }
-    // Suppose that later epochs have all cursors of a node, and an earlier epoch waits for one. If the slice waited for
-    // that epoch, the cursors would wait for the slice, and the stream would stop for good.
+    // Suppose that later epochs have all cursors that a node may have, and an earlier epoch waits for one. If the slice
+    // waited for that epoch, the cursors would wait for the slice, and the stream would stop for good.
     for (const [origin, { position }] of this.waiting) if (this.table.hasFreeCursor(origin)) positions.push(position);
     this.order.advance(positions);
   }
 
-  /** Opens cursors for the waiting ranges that have room: new rumors first, and then in the order of the log. */
+  /** Opens cursors for the waiting ranges that have room: live rumors first, and then in the order of the log. */
   private admitWaiting(windowBytes: number): void {
     const admission = new Admission(this.parts, this.order, windowBytes, this.cursors.values());
     const candidates = [...this.waiting].filter(([, { position }]) => this.order.isDueSoon(position));

@@ -3,16 +3,17 @@
 // and the neighbor's grants allow, and resends the IDs that a report lists as missing. See "Terms" in
 // docs/design/sender.md. In this exchange, the node has Ann's IDs 1..100, and the neighbor has sent an empty Status:
 //
-//   node      checkpoint  next_id 101            The cursor asks for a grant.
-//   neighbor  report      next_id 41             It grants Ann, and has received 1..40 from another node by now.
-//   node      rumors      41..51                 They fill the window, and form a span.
-//   node      checkpoint  next_id 101, 41..51    The listing records the span.
-//   neighbor  report      next_id 42, 42         The rest of the span leaves the window, and the grant is renewed.
+//   node      checkpoint  next_id 101             The cursor states its end, and asks for a grant.
+//   neighbor  report      next_id 41              It grants Ann, and has received 1..40 from another node by now.
+//   node      rumors      41..51                  They fill the window, and form a span.
+//   node      checkpoint  next_id 101, 41..51     The listing records the span.
+//   neighbor  report      next_id 42, missing 42  The rest of the span leaves the window, and the grant is renewed.
 //
 // The node resends ID 42 once a report proves that the checkpoint has not merely overtaken the rumor (`resolveSpan`).
 //
-// `RumorQueue` chooses the cursor that goes next, and cursor.ts describes the states of a cursor. Start with
-// `sendTurn`, `takeListing` and `onReport`.
+// Cursors send in "turns" of about `TURN_BYTES`. Urgent cursors are in the "foreground", and bulk transfers are in the
+// "background". Start with `sendTurn`, `takeListing` and `onReport`. Then read log-order.ts for the order of backfill,
+// cursor.ts for the states of a cursor, and rumor-queue.ts for the choice of the next cursor.
 //
 // Invariant: each unresolved span is either in `unlisted` or in the `RumorListing` of an unanswered checkpoint.
 
@@ -40,7 +41,7 @@ const MAX_SPAN_IDS = MAX_CHECKPOINT_IDS / 4;
 /** Number of entries at the end of the log that are assumed to be in memory. */
 const RECENT_LOG_ENTRIES = 4_096;
 /**
- * Size of one origin's new rumors after which the next origin goes first. Short rumor batches would fragment the
+ * Number of bytes after which a foreground cursor yields to the next one. Short rumor batches would fragment the
  * neighbor's log.
  */
 const MAX_RUMOR_BATCH_BYTES = 65_536;
@@ -56,7 +57,7 @@ export interface RumorListing {
   readonly spans: readonly Span[];
 }
 
-/** An explicit request for an origin's rumors from `id` on. The first `bytes` of them need no grant. */
+/** The rumors from `id` on that a history query or fetch has asked for. The first `bytes` of them need no grant. */
 interface RumorRequest {
   readonly origin: Origin;
   id: number;
@@ -72,17 +73,21 @@ interface RumorSender {
   readonly flights: ReadonlyMap<Origin, Flight>;
   /** Time without progress after which an origin is abandoned, in milliseconds. */
   readonly stallTimeout: number;
+  /** The `ackTimeout` setting, or the measured probe timeout if that is longer. */
   readonly ackTimeout: number;
   /** Sends a rumor that has no grant, unless it is still in transit. */
   sendUngranted(origin: Origin, rumor: Rumor): void;
   /** Returns the number of bytes that a rumor takes in the window. */
   charge(rumor: Rumor): number;
   onRetransmitted(): void;
-  /** Called with the neighbor's next ID. `last` is the last queued rumor if all queued rumors have just arrived. */
+  /**
+   * Called with the neighbor's next ID. If the rumors that this node has supplied have just all arrived, `last` is the
+   * last of them, for which the strategy may continue mongering. A rumor that is not in memory is not read for this.
+   */
   onReported(origin: Origin, nextId: number, last: Rumor | undefined): void;
 }
 
-/** Sends the queued rumors of one sender and repairs their losses. The sender decides when to call `sendTurn`. */
+/** The sender decides when to call `sendTurn`. */
 export class RumorSequence {
   readonly queue: RumorQueue;
   /** The cursors and requests whose next rumor is being read from disk. The sender clears the set before each flush. */
@@ -199,6 +204,8 @@ export class RumorSequence {
   /** Appends a sent rumor to the last unlisted span if possible, and otherwise starts a span. */
   private addToSpan(cursor: Cursor, id: number, bytes: number, sentAt: number): void {
     const last = this.unlisted.at(-1);
+    // A report charges a span's bytes evenly to its IDs, so sent rumors must not join a span without bytes: its missing
+    // IDs would count as congestion. Joining a span that `wasMissing` would postpone the proof of its loss.
     const isContinued = last?.cursor === cursor && last.to === id && last.bytes > 0 && !last.wasMissing;
     if (isContinued && id - last.from < MAX_SPAN_IDS && isUnresolved(last)) {
       last.to++;
@@ -222,7 +229,8 @@ export class RumorSequence {
     for (const sent of unlisted) {
       cursor.adopt(sent.rumor.id, this.parts.context.now);
       this.addToSpan(cursor, sent.rumor.id, sent.bytes, sent.sentAt);
-      // The bytes move from the flight to the span, so that a Status and a report do not both free them.
+      // The bytes move from the flight to the span, so that a Status and a report do not both free them. `usedBytes` is
+      // the sum of `bytesInFlight` and the sender's `flightBytes`, which the caller resets.
       this.window.congestion.bytesInFlight += sent.bytes;
       sent.bytes = 0;
     }
@@ -334,6 +342,7 @@ export class RumorSequence {
     const isStalled = !cursor.isDone && now - cursor.progressAt > sender.stallTimeout;
     if (nextId < sendable.from || isStalled) return this.removeCursor(origin);
 
+    // A grant should last until the next report. The lag is the latest round-trip time if that is long, or else 0.
     const grantedUntil = now + sender.ackTimeout + parts.peers.lagOf(sender.peer);
     cursor.updatePermission(entry, now, grantedUntil, parts.settings.ackTimeout);
     if (!isRefused && cursor.isGranted(now) && nextId < cursor.next) this.askAboutMissing(cursor);
