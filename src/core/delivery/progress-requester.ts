@@ -78,6 +78,7 @@ export class ProgressRequester implements Timer {
     const { now, timers } = this.parts.context;
     if (time >= this.dueAt) return;
     this.dueAt = time;
+    // The timer is a fallback. If `time` has come, `endIteration` normally sends the query first and disarms the timer.
     timers.arm(this, Math.max(time, now + 1));
   }
 
@@ -122,6 +123,7 @@ export class ProgressRequester implements Timer {
     // An acknowledgment from a neighbor with gaps is no evidence, so each repeated query would follow another copy of
     // the same messages. If those copies filled a queue on the path, every query would be dropped behind them.
     const isRepetitionToNeighborWithGaps = progress.isAwaited && neighbor.supports(Capability.gaps);
+    // `lag` is the round-trip time of a neighbor that is known to respond slowly, and otherwise 0.
     const maxTimeout = settings.ackTimeout / (isDraining ? DRAIN_QUERIES_PER_ACK_TIMEOUT : 1) + neighbor.lag;
     progress.onQuery(context.now, queryTimeoutOf(neighbor), maxTimeout);
     // Ignored queries make a neighbor unreachable. Otherwise, publishers could keep waiting for a neighbor that has
@@ -134,8 +136,8 @@ export class ProgressRequester implements Timer {
 
   /**
    * Sends the last rumor of a range, which the strategy may not have forwarded to this neighbor. The reply shows which
-   * earlier rumors are missing. A course node gets the rumor even if it has it, because it does not answer queries and
-   * the acknowledgment is how it confirms the range.
+   * earlier rumors are missing. A course node gets the rumor even if it has it, because its acknowledgment confirms
+   * the range.
    */
   private sendLastRumor({ origin: name, lastId }: MessageRange, neighbor: Neighbor): void {
     const origin = this.parts.rumors.find(name);
@@ -153,6 +155,8 @@ export class ProgressRequester implements Timer {
     const { context, peers, rumors, vector } = this.parts;
     const { peer } = neighbor;
     const own = vector.withEntries([want(context.origin, rumors.nextIdOf(context.origin))]);
+    // A poll is a Status that a Peerster node answers at once. The neighbor may yet be a course node, which reads the
+    // poll as an ordinary Status, so `challengeStatusFor` sends the full version vector instead of one entry.
     if (!peers.areCapabilitiesKnown(peer)) context.outbox.send(challengeStatusFor(this.parts, peer), peer);
     else if (answersQueries(neighbor)) context.outbox.send({ kind: 'poll', status: own }, peer);
   }

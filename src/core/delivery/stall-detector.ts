@@ -3,8 +3,9 @@
 // It only observes: it sends no packets, sets no timers and draws no random numbers.
 //
 // A peer has a "lead" on an origin if its next ID is higher than this node's. The peer "confirms" the lead with each
-// later packet that states its next ID. Most leads end within a round trip. A lead is a stall if this node's next ID
-// has not changed for `STALL_TIMEOUT_MS`, and the peer has confirmed the lead after that time or is unreachable.
+// later Status or tree packet that lists the origin. Most leads end within a round trip. A lead is a stall if this
+// node's next ID has not changed for `STALL_TIMEOUT_MS`, and the peer has confirmed the lead after that time or is
+// unreachable. The exception is an origin that may just be waiting behind a long transfer from the same peer.
 //
 // Read `recordNextId`, which starts a lead, `refresh`, which ends it, and `findCause`.
 
@@ -47,7 +48,10 @@ export interface Stall {
   /** Monotonic time since which the node has been behind without progress, in milliseconds. */
   readonly since: number;
   readonly cause: StallCause;
-  /** The member or address that may still supply the rumor, if that is why the node does not skip it. */
+  /**
+   * The member or address that may still supply the rumor, if that is why the node does not skip it. The cause is then
+   * `not-received`. `Broadcast.listStalls` adds this field.
+   */
   readonly awaited?: string;
 }
 
@@ -106,7 +110,7 @@ export class StallDetector {
 
   // Observing packets.
 
-  /** Records the next IDs in a peer's packet. An unvalidated peer is ignored because its address may be spoofed. */
+  /** Records the next IDs in a Status or tree packet. Ignores an unvalidated peer, whose address may be spoofed. */
   onReport(packet: StatusContent | TreeStatus, from: Peer): void {
     const { peers, context } = this.parts;
     if (peers.isUnvalidated(from)) return;
@@ -236,6 +240,7 @@ export class StallDetector {
 function hasEnded({ nextId, targetId, peerNextId }: Lead): boolean {
   // Reaching `targetId` is enough. If an origin publishes steadily, the peer may always be slightly ahead. A single
   // lead would then last forever, count as a long transfer, and hide the stalls of other origins.
+  // `nextId` also covers tombstones, so a lead ends if the peer has only rumors that this node has removed.
   return nextId >= targetId || nextId >= peerNextId;
 }
 

@@ -1,8 +1,8 @@
 // The checks that need no state, for the two kinds of input that a node cannot trust.
 //
 // A received packet has been decoded, but any host may have made up its fields. `validatePacket` runs before a
-// component sees the packet, and returns a reason to drop it. Its limits bound the memory and the work that one packet
-// can cause. The checks that differ between the modes follow in `Mode.validate`.
+// component sees the packet, and returns a reason to drop it. The checks that differ between the modes follow in
+// `Mode.validate`, and the components check whatever depends on their state.
 //
 // The content of a client's message is checked before the node sends it. Those functions, at the end of this file,
 // throw errors that the client receives.
@@ -80,6 +80,8 @@ export function validatePacket(packet: Packet): DropReason | undefined {
     case 'routeReply':
     case 'routeAck':
     case 'floodStatus':
+      // These packets are accepted as decoded. In particular, an invalid name does not invalidate a Status, so a
+      // component that keeps such a name must check it, as `OriginTable.wantsOrigin` does.
       return undefined;
     case 'handshake':
       return isValidHandshake(packet) ? undefined : 'malformed';
@@ -185,7 +187,6 @@ function validateEndpoints({ origin, destination }: UnicastPacket): DropReason |
 
 function validatePrivatePayload({ data, text }: PrivateMessage): DropReason | undefined {
   if (data === undefined) return undefined;
-  // A binary payload excludes text and must not be empty.
   return data.length === 0 || text !== '' ? 'malformed' : undefined;
 }
 
@@ -213,7 +214,7 @@ function isValidHistoryRange({ origin, firstId, nextId }: HistoryRange): boolean
   return isValidName(origin) && firstId >= 1 && firstId <= nextId && nextId <= LIMITS.maxRumorId + 1;
 }
 
-// Member links. member-link-packet.ts explains the stamps and their bounds.
+// Member links. member-link-packet.ts explains the types and fields, such as `stamp`, `echo` and `referrals`.
 
 function isValidHandshake(packet: Handshake): boolean {
   const { type, stamp, echo, name, epoch, address, referrals, recipientAddress } = packet;
@@ -246,6 +247,7 @@ function isValidCheckpointOrReport(packet: Checkpoint): boolean {
 function isValidCheckpoint({ packets = [] }: Checkpoint, ranges: readonly IdRange[]): boolean {
   // The receiver looks up each ID, so a single range of billions of IDs would block the node.
   const idCount = ranges.reduce((sum, { from, to }) => sum + to - from, 0);
+  // `packets` lists ranges of packet numbers. One range covers all packets in flight, whereas a report may need many.
   return ranges.length <= MAX_CHECKPOINT_RANGES && idCount <= MAX_CHECKPOINT_IDS && packets.length <= 1;
 }
 

@@ -6,7 +6,7 @@
 // ID. Otherwise, the node would fetch those rumors and deliver them a second time.
 //
 //   A name is  Its next ID is     It becomes
-//   unknown    1                  stored, by `getOrAddOrigin` or when this node publishes under the name
+//   unknown    1                  stored, by `getOrAddOrigin`, by `restoreOrigins`, or when this node uses the name
 //   stored     `Origin.nextId`    removed, by `remove`
 //   removed    in the tombstone   stored, by `getOrAddOrigin`; or unknown, if there are too many tombstones
 //
@@ -33,7 +33,8 @@ const MAX_LINEAR_SEARCH_ORIGINS = 4;
 
 /**
  * Number of tombstones per slot of the table. Suppose that two nodes have full tables and no origin in common. Each
- * needs a tombstone for every origin of the other, or they would keep fetching and evicting each other's origins.
+ * needs a tombstone for every origin of the other, or they would keep fetching and evicting each other's origins. One
+ * tombstone per slot is therefore the minimum.
  */
 const TOMBSTONES_PER_ORIGIN = 2;
 
@@ -101,7 +102,7 @@ export abstract class OriginTable {
     return undefined;
   }
 
-  /** Returns the origin under which the named node has published most recently. */
+  /** See `OriginPolicy.findLatest`. */
   findLatest(name: string): Origin | undefined {
     return this.policy.findLatest(name);
   }
@@ -132,6 +133,7 @@ export abstract class OriginTable {
     const tombstone = this.tombstones?.find(name);
     const origin = this.getOrAddWithoutQuota(name, from);
     if (tombstone === undefined) return origin;
+    // The new `Origin` has none of the earlier rumors, so its history starts at the tombstone's next ID too.
     origin.skipTo(tombstone.nextId);
     this.version++;
     this.tombstones?.delete(name);
@@ -172,8 +174,8 @@ export abstract class OriginTable {
     const capacity = isTrusted ? limits.origins : discoveredPoolSize(limits.origins);
     const used = isTrusted ? origins.length : countByDiscoveredPeers;
     const free = Math.min(capacity - used, limits.origins - origins.length);
-    // The quota refuses a peer that has recently introduced as many origins as there are free slots. That is impossible
-    // while more slots are free than used, so most nodes never allocate the quota.
+    // The quota refuses a peer that has recently introduced as many origins as there are free slots. While more slots
+    // are free than used, no peer has that many origins in the table, so most nodes never allocate the quota.
     if (used < free) return true;
     this.quota ??= new OriginQuota(this.context, this.peers, this, limits.origins);
     return this.quota.allows(from, free);
@@ -226,7 +228,7 @@ export abstract class OriginTable {
     this.discardBuffered(name);
     (this.freeSlots ??= []).push(slot);
     const publishedAt = this.policy.publishedAtOf?.(origin);
-    // The tombstone is kept until the log starts at `logEnd`. Otherwise, the log could receive a message twice.
+    // The tombstone is kept at least until the log starts at `logEnd`. Otherwise, the log could get a message twice.
     this.openTombstones().add(name, { nextId, publishedAt, logEnd: origin.hasMessages ? this.log.next : 0 });
     this.policy.onOriginRemoved?.(origin);
     // The origin was not counted if its introducer was trusted at the time, so the count could become negative.
@@ -286,8 +288,9 @@ export abstract class OriginTable {
 
   // Saving and restoring. The log restores most of an origin. The storage keeps the rest in a snapshot of the origin.
 
-  /** Returns the snapshots that the storage saves periodically, for the other origins that the log cannot restore. */
+  /** Returns the snapshots that the storage saves periodically, for the origins that the log cannot restore. */
   listOriginsBeyondLog(): readonly RestoredOrigin[] {
+    // This node's current origin needs none, because `RumorStore.accept` saves each of its rumors at once.
     return this.origins
       .filter((origin) => origin.name !== this.context.origin && isBeyondLog(origin))
       .map((origin) => this.snapshotOf(origin));
@@ -314,6 +317,9 @@ export abstract class OriginTable {
    * Rebuilds the table after a restart. Several sources may describe one origin, and the highest next ID applies. The
    * first source that names an origin determines its introducer.
    *
+   * The sources are not in ID order, so this function raises next IDs with `Origin.continueAt` and `Origin.restore`.
+   * Unlike `Origin.skipTo`, they do not mark the IDs in between as skipped, because another source may cover those IDs.
+   *
    * @param firstIds For each origin of which retention has deleted rumors, the ID after the last deleted rumor.
    */
   protected restoreOrigins(restored: RestoredState, firstIds: ReadonlyMap<string, number>): void {
@@ -326,6 +332,8 @@ export abstract class OriginTable {
     // The log may still contain entries of a removed origin, which must not bring that origin back.
     const isKept = (name: string): boolean => this.tombstones?.find(name) === undefined;
     for (const [name, firstId] of firstIds) {
+      // This is not `??`, because `firstSender` is undefined if this node published the messages. Such an origin must
+      // stay without an introducer, by which `OriginQuota` and `ProgressTracker` recognize this node's earlier epochs.
       const introducer = messages.has(name) ? messages.get(name)?.firstSender : nextHops.get(name);
       if (isKept(name)) this.getOrAddWithoutQuota(name, introducer).continueAt(firstId, undefined);
     }
