@@ -6,6 +6,7 @@ import {
   dataReply,
   dataRequest,
   LISTED_ORIGINS,
+  type Packet,
   privateMessage,
   RouteOutcome,
   routeAck,
@@ -180,6 +181,14 @@ describe('holding packets', () => {
     return takeAckId(node);
   }
 
+  /** Returns the packets that the node has sent, and lets `b` confirm them by answering the checkpoints among them. */
+  function takeAndConfirm(node: NodeHarness): readonly Packet[] {
+    const packets = node.takeSent().map(({ packet }) => (packet.kind === 'introduction' ? packet.content : packet));
+    for (const packet of packets)
+      if (packet.kind === 'checkpoint') node.receive(b, { ...packet, kind: 'checkpointReport' });
+    return packets;
+  }
+
   const takeAckId = (node: NodeHarness) => node.takePackets('private')[0]?.packet.route?.ackId as number;
   const takeFloodId = (node: NodeHarness) => node.takePackets('routeRequest')[0]?.packet.id as number;
   const takeSteps = (node: NodeHarness) => node.takeEvents('route-repair').map(({ step }) => step);
@@ -237,21 +246,33 @@ describe('holding packets', () => {
   test('queue reports stop delaying the repair of a message that many later messages have overtaken', () => {
     const node = relay();
     sendToBob(node);
-    // The next hop sends no reports, so most messages stay in the queue, and their IDs appear in no sent packet.
-    const lastAckId = () => [...node.node.services.router['holder']['heldByAckId'].keys()].at(-1) as number;
-    for (let count = 0; count < LIMITS.heldPackets / 4; count++) {
-      sendToBob(node);
-      node.receive(b, routeAck(lastAckId(), RouteOutcome.delivered));
-    }
-    sendToBob(node);
-    node.wait(900).receive(b, routeAck(lastAckId(), RouteOutcome.queued));
-    expect(takeSteps(node.wait(900))).toEqual(['no-ack']);
+    // Without confirmations, the window would fill, and the later messages would stay in the queue.
+    const sendLater = (): number => {
+      node.run(({ services }) => services.sendPrivate('later', 'Bob'));
+      return takeAndConfirm(node).find((packet) => packet.kind === 'private')?.route?.ackId as number;
+    };
+    for (let count = 0; count < LIMITS.heldPackets / 4; count++)
+      node.receive(b, routeAck(sendLater(), RouteOutcome.delivered));
+    const report = routeAck(sendLater(), RouteOutcome.queued);
+    expect(takeSteps(node.wait(900).receive(b, report).wait(900))).toEqual(['no-ack']);
   });
 
   test('an unacknowledged file block is not sent to the same next hop again', () => {
     const node = courseRelay().receive(c, dataReply('Cid', 'Bob', 5, HASH, new Uint8Array(1)));
+    // While the first copy is unconfirmed, no second copy would be sent in any case.
+    takeAndConfirm(node.wait(500));
     node.receive(b, routeReply(takeFloodId(node.wait(1_000))));
-    expect(node.node.services.router['holder'].destinations.size).toBe(0);
+    expect(takeSteps(node)).toEqual(['no-ack', 'found']);
+    expect(node.takePackets('dataReply')).toEqual([]);
+  });
+
+  test('a late acknowledgment of an earlier copy lengthens the timeout of the next message', () => {
+    const node = relay();
+    const ack = routeAck(sendToBob(node), RouteOutcome.delivered);
+    node.receive(c, routeReply(takeFloodId(node.wait(1_000)))).receive(b, ack);
+    sendToBob(node);
+    expect(takeSteps(node.wait(1_999))).toEqual([]);
+    expect(takeSteps(node.wait(1))).toEqual(['no-ack']);
   });
 
   test('the slower of two route replies does not replace the path of the faster reply', () => {
