@@ -1,8 +1,9 @@
 // Sends this node's best-effort messages (read route-repair.ts first). Such a message is sent once and has no holder,
 // so the node would never notice that a route is broken, and would lose every later message too.
 //
-// One message per timeout and destination therefore asks for an acknowledgment. If this route check fails, the node
-// starts a discovery for the benefit of later messages. A message without a next hop waits briefly (unrouted-queue.ts).
+// Unless the destination is a member, one message per timeout therefore asks it for an acknowledgment. If this route
+// check fails, the node starts a discovery for the benefit of later messages. A message without a next hop waits
+// briefly (unrouted-queue.ts).
 
 import type { Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
@@ -56,7 +57,7 @@ export class BestEffortSource {
     return dropReasonOf(router.send(message, to, ackId, routes.pathTo(destination)));
   }
 
-  /** Returns the validated neighbor that has announced a name. It can be reached before a route is known. */
+  /** Returns the validated neighbor that has announced `name`. It can be reached before a route is known. */
   private findNeighbor(name: string): Peer | undefined {
     const { peers } = this.node.parts;
     for (const peer of peers.validated) if (peers.find(peer)?.name === name) return peer;
@@ -64,7 +65,7 @@ export class BestEffortSource {
   }
 
   private needsCheck(destination: string): boolean {
-    // The member graph repairs the routes to members.
+    // Routes to members follow the overlay, which detects and replaces its broken links.
     if (this.node.routes.memberStateOf(destination) !== undefined) return false;
     if (this.checks.size >= LIMITS.returnRoutes) return false;
     return !this.checks.has(destination) && !this.discoveries.has(destination);

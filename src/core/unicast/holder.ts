@@ -4,18 +4,18 @@
 //
 // A slow route must not be taken for a broken route. The sender of each hop repairs that hop's losses, and may queue a
 // packet for a long time. The holder's timeout therefore measures silence, and restarts with each sign of progress: a
-// report from the first hop (`onTimeout`), or a RouteAck for a packet to the same destination (`restartTimeouts`).
+// report from the first hop (`onTimeout`), or a RouteAck `delivered` or `queued` (`restartTimeouts`).
 //
 // An attempt is one try to deliver a held packet. The states of a held packet, which change in `enter`:
 //
 //   State        Event                                      Next state
 //   new          its message is not on disk yet             saving
-//                it has a route, and no discovery runs      sent
+//                it has a usable route, and no discovery    sent
 //                otherwise                                  discovering
 //   saving       the message is on disk                     released (the message starts again as a new packet)
 //   sent         RouteAck `delivered`                       released
 //                RouteAck `busy`, or a full local queue     paused
-//                another negative RouteAck, or a timeout    discovering (or sent, if a newer path exists)
+//                another negative RouteAck, or a timeout    discovering (or sent, see `repair`)
 //   paused       the pause ends                             sent (or discovering, if the route is gone)
 //   discovering  the discovery ends                         sent
 //
@@ -47,7 +47,7 @@ const MAX_ATTEMPTS = 3;
 /** Maximum number of pauses of one packet. The nth pause lasts n times `ackTimeout`. */
 const MAX_PAUSES = 30;
 
-/** Fraction of the capacity that the clients' messages to one destination may use, so that it blocks no other. */
+/** Fraction of the capacity for the clients' messages to one destination, so that a slow one does not block others. */
 const DESTINATION_FRACTION = 0.25;
 
 /** Number of later packets after whose delivery a packet is presumed lost rather than queued at a relay. */
@@ -84,7 +84,6 @@ interface HeldPacket {
   overtaken: number;
 }
 
-/** Keeps the held packets of one node, and sends each of them until it is acknowledged or given up. */
 export class Holder {
   undeliveredCount = 0;
   /** The held packets. Those that have been sent are in the order of their last copies. */
@@ -101,7 +100,10 @@ export class Holder {
     private readonly discoveries: RouteDiscoveries,
   ) {}
 
-  /** Sends a client's private message as soon as `log` has persisted it. Check `hasRoomFor` first. */
+  /**
+   * Sends a client's private message, which the caller has appended to `log`, as soon as it is persisted. After a
+   * crash, the destination could otherwise have a message that this node's log lacks. Check `hasRoomFor` first.
+   */
   sendWhenSaved(message: PrivateMessage, log: DurableLog | undefined): void {
     if (log === undefined) return void this.send(message, undefined);
     // Hold the message in the meantime, so that `hasRoomFor` and a graceful stop count it.
@@ -128,7 +130,7 @@ export class Holder {
       setBounded(this.dataAckRequestedAt, destination, this.node.parts.context.now, LIMITS.returnRoutes);
     const held = shouldHold ? this.hold(packet, initiator, from) : undefined;
     if (held !== undefined) {
-      // During a discovery, even a packet with a route waits, so that it does not overtake the waiting packets.
+      // During a discovery, a held packet waits even if it has a route, so that it does not overtake earlier packets.
       if (isUsable && !this.discoveries.has(destination)) return this.attempt(held);
       this.enter(held, 'discovering');
       const discovery = this.discoveries.discover(destination, 'no-route', initiator);
@@ -289,6 +291,8 @@ export class Holder {
     const reportedAt = held.queued?.activeAt ?? Number.NEGATIVE_INFINITY;
     const deadline = reportedAt + attemptTimeout(held, this.node.ackTimeoutFor(held.packet.destination));
     if (deadline <= now) this.repair(held, 'no-ack');
+    // A copy that is still pending after a whole timeout would distort the round-trip time. Otherwise, the report may
+    // just be the one that confirmed the copy, which is no sign of a wait.
     else if (held.queued?.isPending) postpone(held, deadline);
     else held.deadline = deadline;
   }
@@ -325,6 +329,8 @@ export class Holder {
 
   private giveUp(held: HeldPacket): void {
     const { outbox } = this.node.parts.context;
+    // The event needs a peer, so a packet of this node names its last next hop. The reason is `no-route` whatever ended
+    // the attempts, and the size is 0 because no received datagram is being dropped.
     const from = held.from ?? held.nextHop;
     this.release(held);
     if (from !== undefined) outbox.emit({ kind: 'dropped', reason: 'no-route', from, bytes: 0 });
@@ -342,8 +348,8 @@ export class Holder {
     // With its route header, this packet might not fit in a datagram. It would never be acknowledged, so the node that
     // sent it could make this node replace a working route.
     if (bytes + MAX_OVERHEAD_BYTES > LIMITS.datagramBytes) return undefined;
-    // Other nodes can cause every packet except the clients' messages, so half of the capacity is reserved for those
-    // messages. `hasRoomFor` limits them.
+    // Other nodes could fill the capacity with packets to forward and with requests to answer, so half of it is
+    // reserved for the clients' messages. `hasRoomFor` limits those messages.
     const isHalfFull = this.held.size >= LIMITS.heldPackets / 2 || this.heldBytes + bytes > LIMITS.heldPacketBytes / 2;
     if (isHalfFull && initiator !== 'client') return undefined;
     const held: HeldPacket = {

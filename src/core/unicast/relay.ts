@@ -55,7 +55,7 @@ interface PendingPacket extends Hops {
 
 /** Forwards the unicast packets that this node does not hold. The methods that forward return the reason for a drop. */
 export class Relay {
-  /** The forwarded packets by acknowledgment ID. */
+  /** Keyed by acknowledgment ID. */
   private readonly relayed = new Map<number, RelayedPacket>();
   /** The pending packets, oldest first. All attempts of one private message have the same key. */
   private readonly pending = new Map<string, PendingPacket>();
@@ -79,6 +79,7 @@ export class Relay {
     // The network has duplicated the packet. A copy that has looped can come from the same neighbor too, if that
     // neighbor has restarted and forgotten the ID, but its hop limit is lower.
     if (earlier?.from === from && packet.hopLimit >= earlier.hopLimit) return 'duplicate';
+    // The first copy came from the direction of the holder. An acknowledgment to `from` could go into the loop.
     if (earlier !== undefined) return this.reject(ackId, RouteOutcome.loop, earlier.from);
     if (packet.hopLimit <= 0) return this.reject(ackId, RouteOutcome.hopLimit, from);
     if (nextHop === undefined || this.node.mayBeGone(nextHop)) return this.reject(ackId, RouteOutcome.noRoute, from);
@@ -140,18 +141,22 @@ export class Relay {
     return reason;
   }
 
-  /** Passes an acknowledgment on toward the holder, if it comes from the neighbor to which the packet was forwarded. */
-  onAck(ack: RouteAck, from: Peer): void {
+  /**
+   * Passes an acknowledgment on toward the holder, if it comes from the neighbor to which the packet was forwarded.
+   * Returns `loop` if the acknowledgment is a queue report that seems to circulate.
+   */
+  onAck(ack: RouteAck, from: Peer): DropReason | undefined {
     const { id, outcome } = ack;
     const relayed = this.relayed.get(id);
-    if (relayed?.to !== from) return;
+    if (relayed?.to !== from) return undefined;
     if (outcome !== RouteOutcome.queued) this.relayed.delete(id);
     // A queue report leaves the record in place and has no hop limit. If a looping packet has returned to a node that
     // forgot its ID in a restart, the recorded hops form a cycle, in which the report would circulate forever.
-    else if (++relayed.reportCount > MAX_FORWARDED_REPORTS) return;
+    else if (++relayed.reportCount > MAX_FORWARDED_REPORTS) return 'loop';
     // An acknowledgment that arrives as a numbered packet stays one, so that each hop retransmits it if it is lost.
     if (sequenceOf(ack) === 0) this.node.sendAck(id, outcome, relayed.from);
     else this.node.queues.enqueue(routeAck(id, outcome), relayed.from);
+    return undefined;
   }
 
   /** Reports the oldest pending packet of each flow. The holder applies the report to the packets behind it too. */

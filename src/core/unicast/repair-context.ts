@@ -30,6 +30,7 @@ export class RepairContext {
     readonly queues: PacketQueues,
   ) {
     const { context, peers, settings } = parts;
+    // The routers lower any higher hop limit to this cap, which must not shorten the reach of this node's own packets.
     const maxHops = Math.max(settings.hopLimit, LIMITS.hops);
     this.router = new Router(queues, peers, maxHops);
     this.unqueuedRouter = new Router({ enqueue: (packet, to) => sendUnqueued(context, packet, to) }, peers, maxHops);
@@ -61,7 +62,10 @@ export class RepairContext {
     return Math.max(this.hopTimeoutFor(this.routes.nextHop(destination)), 2 * (this.roundTrips.get(destination) ?? 0));
   }
 
-  /** Returns the time within which a working neighbor sends a report for the packets in flight, in milliseconds. */
+  /**
+   * Returns the time within which a working neighbor sends a report for the packets in flight, in milliseconds. A slow
+   * neighbor gets two more round trips: `lagOf` is its round-trip time, and 0 for other neighbors.
+   */
   hopTimeoutFor(nextHop: Peer | undefined): number {
     const { peers, settings } = this.parts;
     return settings.ackTimeout + (nextHop === undefined ? 0 : 2 * peers.lagOf(nextHop));

@@ -5,8 +5,7 @@
 // only nearby nodes. The later rounds use the full hop limit, and wait longer and longer. A node runs at most one
 // discovery per destination, which all packets and clients share. A reply to any round ends the discovery.
 //
-// Neighbors accept a limited rate of requests. If clients send to many new destinations at once, their rounds therefore
-// wait in a queue.
+// If clients send to many new destinations at once, their rounds wait in a queue (`ROUND_BURST`).
 //
 // Read `discover`, `scheduleRound`, `endRound` and `onReply` first.
 
@@ -29,7 +28,10 @@ const ROUND_TIMEOUTS = [NEARBY_TIMEOUTS, 1, 1.25, 2, 3, 4];
  */
 const MIN_ROUNDS = 3;
 
-/** The first round that avoids one-way links, over which no reply can return. That costs a round trip per hop. */
+/**
+ * The first round that avoids one-way links, over which no reply can return. That costs a round trip per hop, and is
+ * possible only in the default mode.
+ */
 const FIRST_TWO_WAY_ROUND = 2;
 
 /**
@@ -68,7 +70,6 @@ interface HeldPackets {
   onDiscoveryEnd(destination: string, result: DiscoveryResult): void;
 }
 
-/** The route discoveries that one node has started. */
 export class RouteDiscoveries {
   /** The discoveries in progress, by destination. */
   private readonly discoveries = new Map<string, Discovery>();
@@ -108,12 +109,14 @@ export class RouteDiscoveries {
     return discovery;
   }
 
-  /** Returns whether a discovery could find a neighbor that takes part. */
+  /** Returns whether a discovery is worth starting, because a neighbor may take part in it. */
   isAvailableTo(initiator: Initiator): boolean {
     // A client waits even if the node has no peers. A seed node has none right after its start, although other nodes
     // are about to contact it.
     if (initiator === 'client' && this.node.isDefaultMode) return true;
-    return this.node.flooding.isAvailable(initiator !== 'neighbor');
+    // For this node's own packets, departed peers and peers with unknown capabilities count too.
+    const isOwnPacket = initiator !== 'neighbor';
+    return this.node.flooding.isAvailable(isOwnPacket);
   }
 
   /** Starts or queues a round. Only the rounds of clients wait, so that a burst of them delays no other discovery. */
@@ -167,7 +170,7 @@ export class RouteDiscoveries {
   /** Handles a round that has received no reply in time. */
   private endRound(destination: string, discovery: Discovery): void {
     if (++discovery.round < MIN_ROUNDS) return this.scheduleRound(destination, discovery);
-    // In the default mode, the client's own timeout ends the discovery, which can thus outlast a short outage.
+    // In the default mode, the rounds continue until the clients stop waiting, so that they outlast a short outage.
     const isAwaited = discovery.waitingClients.size > 0 && !this.node.hasRoute(destination);
     if (isAwaited && this.node.isDefaultMode && !this.node.routes.hasFailedOrLeft(destination))
       return this.scheduleRound(destination, discovery);
@@ -193,7 +196,8 @@ export class RouteDiscoveries {
     const { routes, parts } = this.node;
     // If two rounds are answered, the first reply has ended the discovery. The slower reply must not replace its path.
     if (!this.discoveries.has(destination) && routes.hasPathSince(destination, requestedAt)) return;
-    // Without an estimate, the first packet on a long path would time out and cause another discovery.
+    // The high hop limit of the default mode allows very long paths. Without an estimate, the first packet on such a
+    // path would time out and cause another discovery.
     if (this.node.isDefaultMode) this.node.recordRoundTrip(destination, parts.context.now - requestedAt);
     routes.learnDiscovered(destination, nextHop, path);
     this.node.emit(destination, 'found', nextHop);
@@ -201,6 +205,7 @@ export class RouteDiscoveries {
   }
 
   private fail(destination: string): void {
+    // Drop an earlier path in favor of the member graph or a learned route, if any. Held packets then try that route.
     this.node.routes.fallBack(destination);
     this.node.emit(destination, 'not-found');
     this.end(destination, 'not-found');
