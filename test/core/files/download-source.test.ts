@@ -3,8 +3,8 @@
 import { describe, expect, test } from 'vitest';
 import { BlockRequest } from '../../../src/core/files/block-request.js';
 import { INITIAL_BLOCK_TIMEOUT_MS } from '../../../src/core/files/block-timeout.js';
+import { DownloadSource } from '../../../src/core/files/download-source.js';
 import type { FilePart } from '../../../src/core/files/hash-tree.js';
-import { DownloadSource } from '../../../src/core/files/source.js';
 import type { Context } from '../../../src/core/protocol/context.js';
 import { DEFAULT_SETTINGS } from '../../../src/core/protocol/settings.js';
 import { Timers } from '../../../src/core/protocol/timers.js';
