@@ -102,6 +102,12 @@ describe('the echo of a flood', () => {
     expect(node.wait(501).takeSent().at(-1)).toEqual({ packet: floodStatus(1, done), to: a });
   });
 
+  test('a node waits longer for a neighbor whose other packets still arrive', () => {
+    const node = relay().receive(b, floodStatus(1, done)).wait(1_000).receive(c, routeAck(1, 0)).wait(9_000);
+    expect(node.takeSent().filter(({ to }) => to === a)).toEqual([]);
+    expect(node.wait(2_000).takeSent().at(-1)).toEqual({ packet: floodStatus(1, done), to: a });
+  });
+
   test('a request that requires two-way links goes only to the neighbors that answer a query', () => {
     const node = new NodeHarness({ peers: [a, b, c] }).receive(a, { ...flooded(1), requiresTwoWayLinks: true });
     const requests = node.receive(b, floodStatus(1, missing)).wait(60_000).takePackets('searchRequest');
@@ -152,6 +158,16 @@ describe('the limits of floods', () => {
     const node = relay().receive(c, floodStatus(1, done));
     for (let second = 0; second < 121; second++) node.receive(b, floodStatus(1, pending)).wait(1_000);
     expect(node.takeSent().filter(({ to }) => to === a)).toEqual([{ packet: floodStatus(1, done), to: a }]);
+  });
+
+  test('an open flood ends when newer floods evict it', { tags: ['slow'] }, () => {
+    const node = relay().receive(c, floodStatus(1, done));
+    for (let id = 2; id <= LIMITS.routePaths; id++) {
+      node.receive(c, routeRequest(id, 'Bob', 0));
+      if (id % 100 === 0) node.receive(b, floodStatus(1, pending)).wait(1_000);
+    }
+    node.clear().receive(c, routeRequest(LIMITS.routePaths + 1, 'Bob', 0));
+    expect(node.takeSent()).toContainEqual({ packet: floodStatus(1, done), to: a });
   });
 
   test('an unvalidated peer cannot start a flooded search until it has answered a challenge', () => {

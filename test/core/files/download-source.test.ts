@@ -26,6 +26,14 @@ describe('DownloadSource', () => {
     expect(source.isUnresponsive).toBe(false);
   });
 
+  test('a metafile request does not count as lost when chunks overtake it', () => {
+    const source = new DownloadSource('Bob', DEFAULT_SETTINGS);
+    const request = new BlockRequest(new Uint8Array(32), '', 0);
+    request.targets.push({ part: undefined, index: 0 });
+    source.onSent(request, 0);
+    for (let count = 0; count < 5; count++) expect(source.onReply(sendChunkRequest(source, 99), at(100))).toEqual([]);
+  });
+
   test('an overtaken request counts as lost only after the usual round trip', () => {
     const source = new DownloadSource('Bob', DEFAULT_SETTINGS);
     const first = sendChunkRequest(source, 0);
