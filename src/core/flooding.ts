@@ -35,8 +35,8 @@
 //   done      None of the above.                   `done`      Open after a better copy; answered by a reply
 //
 // A request that arrives over a one-way link gives a node an upstream neighbor that it cannot answer. A request with
-// `requiresTwoWayLinks` is therefore sent only to neighbors that have answered a query, at the cost of a round trip per
-// hop.
+// `requiresTwoWayLinks` is therefore forwarded to a neighbor once it has answered a query, at the cost of a round trip
+// per hop.
 //
 // Read `onRequest`, `forward` and `respond` first. flooding/flood.ts defines the state, flooding/echo.ts waits for the
 // neighbors, and flooding/flood-outbox.ts limits the rate of requests and queries.
@@ -84,7 +84,8 @@ const LOW_HOP_LIMIT = 16;
 /** Sends, forwards and confirms the floods of one node, and stores the resulting paths. Created on first use. */
 export class Flooding {
   /**
-   * The floods by request ID, oldest first. A flood remains after its end, to detect copies and to provide its path.
+   * The floods by request ID, oldest first. An ended flood remains until it is evicted, to detect copies and to provide
+   * its path.
    */
   private readonly floods = new Map<number, Flood>();
   private readonly outbox: FloodOutbox;
@@ -162,6 +163,7 @@ export class Flooding {
     return undefined;
   }
 
+  /** Caps a received hop limit at `LIMITS.hops`. The `hopLimit` setting can raise this cap, but cannot lower it. */
   private capHops(hopLimit: number): number {
     return Math.min(hopLimit, Math.max(this.parts.settings.hopLimit, LIMITS.hops));
   }
@@ -195,12 +197,14 @@ export class Flooding {
   private forward(flood: Flood): void {
     const { context, peers } = this.parts;
     const startsWithQuery = this.isConfirmed && flood.request.requiresTwoWayLinks;
-    // The flood skips departed peers. If anti-entropy is off or rare, nothing else would detect that they have
-    // returned.
+    // Departed peers miss this flood. If anti-entropy is off or rare, this call schedules a Status ping to each of
+    // them, so that later floods reach those that have returned.
     peers.departures?.onMissed();
     const waits = new Map<Peer, Wait>();
     let peerCount = 0;
     for (const peer of peers.all) {
+      // The rate limit allows a burst of `routeFloodRate` packets. A flood leaves out any peers beyond that number,
+      // which bounds its work and its waits.
       if (flood.request.hopLimit === 0 || ++peerCount > LIMITS.routeFloodRate) break;
       if (!peers.hasCapability(peer, Capability.routes)) this.outbox.queryCapabilities(peer);
       else if (peer !== flood.upstream) {
@@ -217,7 +221,11 @@ export class Flooding {
     else this.echo.open(flood, waits);
   }
 
-  /** Sends the recent requests to a peer that `forward` has skipped, once its Status shows that it supports floods. */
+  /**
+   * Sends the recent requests to a peer that `forward` has skipped, once its Status shows that it supports floods.
+   * These copies are not confirmed. They are sent without a query, even with `requiresTwoWayLinks`, and open no wait,
+   * so a flood ends without this peer's result count.
+   */
   onStatus(from: Peer): void {
     const { context, peers, settings } = this.parts;
     const wasQueried = this.outbox.endCapabilityQuery(from);
@@ -293,8 +301,8 @@ export class Flooding {
   private onQuery(flood: Flood | undefined, { id, hopLimit }: FloodStatus, from: Peer): void {
     if (flood === undefined) return void this.parts.context.outbox.send(floodStatus(id, FloodState.missing), from);
     this.respond(flood, this.capHops(hopLimit), from);
-    // A node does not query its upstream neighbor. The sender has therefore received the request from another node and
-    // reports its results there, so this node need not wait for the sender.
+    // A node does not query its upstream neighbor. The sender therefore has the request but reports no results to this
+    // node, so this node need not wait for the sender.
     this.echo.endWait(flood, from);
   }
 
@@ -315,8 +323,9 @@ export class Flooding {
     const { outbox, name } = this.parts.context;
     const { request, upstream, downstream, waits, resultCount } = flood;
     const { id } = request;
-    // Suppose that the request travels from A over this node to C, and that A restarts and gets the request from C. A
-    // then queries this node with a lower hop limit than before. With `pending`, the three would wait for each other.
+    // Suppose that the request travels from A over this node to C, which is also a neighbor of A. A restarts, gets the
+    // request from C, and queries this node with a lower hop limit than before. With `pending`, the three would wait
+    // for each other.
     const isUpstream = to === upstream && hopLimit >= request.hopLimit;
     if (!isUpstream) outbox.send(floodStatus(id, FloodState.done), to);
     else if (isRequestFor(request, name) || downstream !== undefined) outbox.send(routeReply(id), to);

@@ -12,11 +12,11 @@ export interface BlockTarget {
   readonly index: number;
 }
 
-/** An outstanding request for one block, including its retry state. Times are monotonic milliseconds. */
+/** Times are monotonic milliseconds. */
 export class BlockRequest {
   /** The file positions that this block will fill. There can be several, because identical chunks share one block. */
   readonly targets: BlockTarget[] = [];
-  /** Name of the node to which the request was most recently sent. */
+  /** Name of the source of the last attempt. A copy is not an attempt. */
   lastSource: string | undefined;
   /** Time of the last attempt. */
   sentAt = 0;

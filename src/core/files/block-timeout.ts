@@ -4,7 +4,7 @@
 // The timeout follows the round-trip time of the whole route, with exponential backoff (RFC 6298). The reply to a retry
 // yields no round-trip sample, because it may answer an earlier attempt (Karn's algorithm). If a path is so slow that
 // each request is retried before its reply arrives, there are no samples at all. The timeout therefore also stays above
-// the longest time that the download has recently waited for a reply.
+// the longest time that the download has recently waited for a reply, up to `MAX_RESPONSE_DELAY_MS`.
 
 import { MAX_RESPONSE_DELAY_MS, RoundTripTime } from '../peers/round-trip-time.js';
 import type { BlockRequest } from './block-request.js';
@@ -16,12 +16,12 @@ export const MIN_BLOCK_TIMEOUT_MS = 30;
 /** Limit of the backoff, so that a download resumes soon after an outage. Slower sources get their `replyTime`. */
 export const MAX_BLOCK_TIMEOUT_MS = 5_000;
 /**
- * Multiple of the longest wait within which the reply to a retry counts as prompt. It is below the multiple in
- * `replyTime`, so that late replies can still reveal a path that has become slower.
+ * Multiple of the longest wait within which the reply to a retry counts as prompt. On a slow path, a request is retried
+ * after twice the longest wait (`replyTime`), so any reply arrives within that time of the last attempt. With a factor
+ * of 2, all such replies would count as prompt, and the timeout would not grow when the path becomes slower.
  */
 const PROMPT_FACTOR = 1.5;
 
-/** The timeout state of one source. */
 export class BlockTimeout {
   /** The round-trip time of the whole route, or undefined before the first sample. */
   rtt: RoundTripTime | undefined;

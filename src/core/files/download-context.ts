@@ -5,7 +5,6 @@ import type { Settings } from '../protocol/settings.js';
 import type { FileCatalog } from './catalog.js';
 import type { FileHost, PendingReads } from './file-host.js';
 
-/** The parameters of a download. */
 export interface DownloadSpec {
   readonly id: number;
   /** Name of the output file, without directories. */
@@ -14,7 +13,6 @@ export interface DownloadSpec {
   readonly hash: Uint8Array;
 }
 
-/** A node that has some or all chunks of a file. */
 export interface FileProvider {
   readonly node: string;
   /**

@@ -1,8 +1,10 @@
 // Congestion control for the requests of one download to one source. A download needs many requests in flight to be
 // fast, but their replies must not overflow the queues on the route.
 //
-// The window is the number of block requests that may be in flight. As in TCP (RFC 5681), it grows by one block per
-// reply until the first loss (slow start) and by one block per round trip afterward, and a loss shrinks it by a factor.
+// The window is the number of block requests that may be in flight. As in TCP (RFC 5681), it grows by one with each
+// block until the first loss (slow start) and by one per round trip afterward, up to the `downloadWindow` setting. A
+// loss shrinks it by a factor.
+//
 // A request counts as lost when it times out (block-timeout.ts) or when enough later requests have been answered first.
 // The methods that detect losses return the lost requests, which `RequestScheduler` then queues for a retry.
 //
@@ -26,7 +28,7 @@ const LOSS_WINDOW_FACTOR = 0.7;
 const REFILL_FRACTION = 0.25;
 /** Number of replies to later requests after which an unanswered chunk request counts as lost. */
 const REORDER_THRESHOLD = 4;
-/** Initial value of `DownloadSource.batchThreshold`. */
+/** Number of blocks without a loss after which batching starts, unless frequent losses have raised the threshold. */
 const INITIAL_BATCH_THRESHOLD = 64;
 /** Multiple of `batchThreshold` that must arrive between two losses for the losses to count as unrelated. */
 const BATCH_RESET_FACTOR = 4;
@@ -162,6 +164,7 @@ export class DownloadSource {
 
   /** Records that a block has overtaken the `earlier` requests. Removes and returns those that now count as lost. */
   private takeOvertaken(earlier: readonly BlockRequest[], now: number): readonly BlockRequest[] {
+    // `overtakenCount` counts blocks, and one reply can carry several.
     const threshold = REORDER_THRESHOLD * this.blocksPerReply;
     // On a path with jitter, many later replies can overtake a reply that is still on time. A lost request must
     // therefore also be older than the usual round trip.

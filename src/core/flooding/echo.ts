@@ -3,8 +3,8 @@
 // silent ones. See ../flooding.ts for an example and for the side that responds.
 //
 //   Event                           Effect on the wait for the neighbor
-//   a query is due                  The node sends the query, and schedules the next one with a backoff.
-//   the neighbor reports `missing`  The node sends the request again.
+//   a query is due                  The node sends it once the wait has a query slot, and backs off.
+//   the neighbor reports `missing`  The node sends the request again, if the neighbor owed a response.
 //   the neighbor reports `pending`  The next query follows after the longest interval.
 //   the neighbor reports `done`     The wait ends, and the neighbor's search results are added to the flood's count.
 //   the wait has expired            The wait ends (see `hasExpired`).
@@ -33,7 +33,8 @@ const QUERIES_PER_LAG = 4;
 
 /**
  * Time after which a flood stops waiting for a neighbor that does not respond. The long time applies if other packets
- * of the neighbor have arrived in the meantime, because the response may be queued behind them on a slow link.
+ * of the neighbor have arrived in the meantime, because the response may be queued behind them on a slow link. A
+ * slow neighbor gets two of its round trips in addition.
  */
 const SILENCE_TIMEOUTS = { short: 4, long: 11 };
 
@@ -43,7 +44,6 @@ const LIFETIME_TIMEOUTS = 120;
 /** Resolution of the timer. It bounds how often the node scans its open floods. */
 const TICK_TIMEOUTS = 0.025;
 
-/** Waits for the neighbors of a node's open floods. */
 export class Echo implements Timer {
   /** Total number of waits in the open floods. */
   waitCount = 0;
@@ -91,8 +91,8 @@ export class Echo implements Timer {
     wait.hasQuerySlot = false;
     wait.isPending = state === FloodState.pending;
     if (wait.isPending) this.scheduleQuery(from, wait, this.toMs(QUERY_TIMEOUTS.max));
-    // A `missing` is ignored unless the neighbor owed a response. Otherwise, a neighbor could send any number of these
-    // small packets and get a large request for each.
+    // A `missing` repeats the request only if the neighbor owed a response. Otherwise, a neighbor could send any number
+    // of these small packets and get a large request for each.
     else if (silentSince !== undefined) this.resendRequest(flood, from, wait, this.parts.context.now - silentSince);
   }
 

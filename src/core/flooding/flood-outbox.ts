@@ -60,6 +60,7 @@ export class FloodOutbox {
     this.capabilityQueries ??= new Map();
     const queriedAt = this.capabilityQueries.get(peer) ?? Number.NEGATIVE_INFINITY;
     if (context.now - queriedAt < settings.ackTimeout || !this.limiter.tryAcquire(NO_PEER, context.now)) return;
+    // The map has room for one full burst of the rate limiter.
     setBounded(this.capabilityQueries, peer, context.now, LIMITS.routeFloodRate);
     const status = this.parts.vector.toSingleStatus([], settings.maxStatusBytes);
     context.outbox.send({ kind: 'capabilityQuery', status }, peer);

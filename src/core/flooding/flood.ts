@@ -21,7 +21,10 @@ export interface RoutingComponents {
 export interface FloodListener {
   /** Called at most once, when a RouteReply arrives. */
   onFound?(nextHop: Peer): void;
-  /** Called when a confirmed flood has ended. `resultCount` is the number of search results that nodes have sent. */
+  /**
+   * Called when a confirmed flood has ended without a RouteReply. `resultCount` is the number of search results that
+   * nodes have reported as sent.
+   */
   onDone?(resultCount: number): void;
 }
 

@@ -1,14 +1,15 @@
 // The searches that this node starts (section Q of docs/reference/protocol.md). Asking every node is expensive, so a
 // search asks the nearby nodes first, and widens in rounds until it has enough full matches.
 //
-// A match is one file at one provider, which is a node that has some or all of the file's chunks. `countFullMatches`
-// defines a full match. A request either is flooded (../flooding.ts) or has a budget, which is the number of nodes that
-// it may reach, including this node (search-requests.ts).
+// A match is one file at one provider. `countFullMatches` defines a full match. A request either is flooded
+// (../flooding.ts) or has a budget, which is the number of nodes that it may reach, including this node
+// (search-requests.ts).
 //
 //   Kind of search           Rounds                                       End, if too few full matches arrive
 //   with the user's budget   One request with that budget.                `searchTimeout` after the request
 //   without, course mode     The budget doubles up to a maximum.          `searchTimeout` after the last request
-//   without, default mode    Three floods (see `sendFloodRound`).         When the last flood's results have arrived
+//   without, default mode    Three floods (see `sendFloodRound`).         When the last flood's results have arrived,
+//                                                                         or a timeout after that flood's end
 //
 // A node with extensions turned off uses the rounds of the course mode. A search is running until it ends as `found`,
 // `exhausted` or `canceled`. Unless it was canceled, it still collects late replies afterward.
@@ -40,7 +41,6 @@ const SEARCH_INTERVAL_MS = 1_000;
 /** Number of full matches after which a search ends. */
 export const FULL_MATCH_THRESHOLD = 2;
 
-/** Sends the rounds of this node's searches, and collects the replies. */
 export class SearchManager implements Timer {
   /** The searches, oldest first. Ended searches are retained to collect late replies. */
   private searches: readonly Search[] = [];
@@ -165,7 +165,7 @@ export class SearchManager implements Timer {
     this.rearm();
   }
 
-  /** Handles a search reply. Returns the drop reason if the reply was dropped. */
+  /** Assigns the results of a reply to searches. Returns the drop reason if the node has no searches. */
   receive({ origin, results, trees }: SearchReply): DropReason | undefined {
     if (this.searches.length === 0) return 'unsolicited';
     const changed = new Set<Search>();
@@ -217,10 +217,7 @@ export class SearchManager implements Timer {
     return candidates.filter(({ endReason }) => endReason !== 'canceled').slice(-1);
   }
 
-  /**
-   * Emits `search-finished` the first time that a search reaches `FULL_MATCH_THRESHOLD`, even if the search has already
-   * ended.
-   */
+  /** Emits `search-finished` the first time that a search reaches `FULL_MATCH_THRESHOLD`. */
   private finishIfEnoughFullMatches(search: Search): void {
     if (search.isFinished || search.fullMatchCount < FULL_MATCH_THRESHOLD) return;
     search.isFinished = true;
@@ -229,6 +226,11 @@ export class SearchManager implements Timer {
     if (search.isRunning) this.end(search, 'found');
   }
 
+  /**
+   * Replies do not identify their round, so the matches of all rounds are compared with the last round's count. The two
+   * normally agree, because providers repeat their results in each round, and a repeated result adds no match. An
+   * outdated match can end the search too early, and the missing result is then collected as a late reply.
+   */
   private endIfAllResultsArrived(search: Search): void {
     if (search.isRunning && search.matches.length >= search.expectedMatchCount) this.end(search, 'exhausted');
   }
