@@ -66,6 +66,11 @@ describe('ProgressTracker', () => {
     expect(harness.receive(a, courseVector()).node.backlogCount).toBe(4);
   });
 
+  test('reads the next ID 0 in a complete Status as a neighbor without rumors', () => {
+    const harness = open().publish(...texts(4));
+    expect(harness.receive(a, vector('Me', 5), vector('Me', 0)).node.backlogCount).toBe(4);
+  });
+
   test('does not apply a report to messages that are published later', () => {
     const harness = open().publish('first');
     harness.run((node) => node.progress.record(a, originOf('Me'), 100));
