@@ -26,6 +26,13 @@ describe('DownloadSource', () => {
     expect(source.isUnresponsive).toBe(false);
   });
 
+  test('a source that is given up during batching still gets one request at a time', () => {
+    const source = new DownloadSource('Bob', DEFAULT_SETTINGS);
+    while (source.blocksPerReply === 1) source.onReply(sendChunkRequest(source, 0), at(1));
+    source.giveUp();
+    expect(source.planRefill()).toBe(1);
+  });
+
   test('a metafile request does not count as lost when chunks overtake it', () => {
     const source = new DownloadSource('Bob', DEFAULT_SETTINGS);
     const request = new BlockRequest(new Uint8Array(32), '', 0);
