@@ -82,7 +82,7 @@ describe('the invariants of the state', () => {
     const queue = new RumorQueue(parts, DEFAULT_SETTINGS, () => {});
     queue.add(parts.rumors.find(origin) as Origin, 1, 3, 'repair');
     expect(() => queue.checkInvariants()).toThrow('a queued origin waits only for an active cursor');
-    queue.plan(10_000);
+    queue.planBackfill(10_000);
     expect(() => queue.checkInvariants()).not.toThrow();
   });
 });

@@ -46,7 +46,7 @@ function openQueue(counts: Record<string, number>) {
     append(name);
     const origin = find(name);
     queue.add(origin, 1, origin.nextId, cause);
-    queue.plan(INITIAL_WINDOW_BYTES);
+    queue.planBackfill(INITIAL_WINDOW_BYTES);
     return queue.cursors.get(origin)?.priority === 'foreground';
   };
   return { queue, addMessage };
@@ -67,13 +67,13 @@ describe('RumorQueue', () => {
 
   test('admits a new message from a Status while long origins occupy the window', () => {
     const { queue, addMessage } = openQueue(Object.fromEntries(Array.from('ABCDEFGH', (name) => [name, 100])));
-    queue.plan(INITIAL_WINDOW_BYTES);
+    queue.planBackfill(INITIAL_WINDOW_BYTES);
     expect(addMessage('Ann', 'repair')).toBe(true);
   });
 
   test('admits all long origins of the slice although they exceed the room', () => {
     const { queue } = openQueue(Object.fromEntries(Array.from('ABCDEFGH', (name) => [name, 100])));
-    queue.plan(INITIAL_WINDOW_BYTES);
+    queue.planBackfill(INITIAL_WINDOW_BYTES);
     expect(queue.cursors.size).toBe(8);
   });
 
@@ -92,19 +92,19 @@ describe('RumorQueue', () => {
     const [oldest, ...later] = origins;
     for (const origin of later) queue.add(origin, 1, origin.nextId, 'relay');
     queue.add(oldest, 1, oldest.nextId, 'repair');
-    queue.plan(INITIAL_WINDOW_BYTES);
+    queue.planBackfill(INITIAL_WINDOW_BYTES);
     expect(queue.cursors.has(oldest)).toBe(true);
   });
 
   test('admits a short origin while the neighbor refuses the origins that fill the room', () => {
     const { queue } = openQueue({ A: 100, B: 100, C: 100, D: 100, E: 1 });
-    queue.plan(INITIAL_WINDOW_BYTES);
+    queue.planBackfill(INITIAL_WINDOW_BYTES);
     expect(queue.cursors.size).toBe(4);
     for (const cursor of queue.cursors.values()) {
       cursor.pause(0, DEFAULT_SETTINGS.ackTimeout);
       queue.updateTurn(cursor);
     }
-    queue.plan(INITIAL_WINDOW_BYTES);
+    queue.planBackfill(INITIAL_WINDOW_BYTES);
     expect(queue.cursors.size).toBe(5);
   });
 
@@ -122,7 +122,7 @@ describe('RumorQueue', () => {
     for (const origin of origins) queue.add(origin, 1, origin.nextId, 'relay');
     const [old, recent] = queue.cursors.values();
     old?.pause(0, DEFAULT_SETTINGS.ackTimeout);
-    queue.plan(INITIAL_WINDOW_BYTES);
+    queue.planBackfill(INITIAL_WINDOW_BYTES);
     expect(recent?.waitsForSlice(queue.order)).toBe(true);
   });
 
@@ -148,9 +148,9 @@ describe('RumorQueue', () => {
     const last = origins.at(-1) as Origin;
     for (const origin of origins.slice(0, -1)) queue.add(origin, 1, 2, 'push');
     queue.add(last, 1, 2, 'repair');
-    queue.plan(INITIAL_WINDOW_BYTES);
+    queue.planBackfill(INITIAL_WINDOW_BYTES);
     for (const cursor of queue.cursors.values()) queue.updateTurn(Object.assign(cursor, { next: 2, peerNextId: 2 }));
-    queue.plan(INITIAL_WINDOW_BYTES);
+    queue.planBackfill(INITIAL_WINDOW_BYTES);
     expect([...queue.cursors.keys()]).toEqual([last]);
   });
 
@@ -171,14 +171,14 @@ describe('RumorQueue', () => {
     const { queue, origins } = openEpochs(() => 'Ann');
     queue.add(origins[0] as Origin, 1, 2, 'repair');
     for (const origin of origins.slice(-LIMITS.heldEpochs)) queue.add(origin, 1, 2, 'relay');
-    queue.plan(INITIAL_WINDOW_BYTES);
+    queue.planBackfill(INITIAL_WINDOW_BYTES);
     expect([...queue.cursors.values()].some((cursor) => !cursor.waitsForSlice(queue.order))).toBe(true);
   });
 
   test('sends only as many old epochs of a node at a time as the neighbor can defer, but also the latest epoch', () => {
     const { queue, origins } = openEpochs(() => 'Ann');
     for (const origin of origins) queue.add(origin, 1, 2, 'relay');
-    queue.plan(INITIAL_WINDOW_BYTES);
+    queue.planBackfill(INITIAL_WINDOW_BYTES);
     expect([...queue.cursors.keys()]).toEqual([...origins.slice(0, LIMITS.heldEpochs), origins.at(-1)]);
   });
 });

@@ -116,7 +116,7 @@ class CustomStrategy implements Dissemination {
   }
 }
 
-const NO_REPAIRS: StatusPolicy = { isServed: () => true, onAhead: () => true };
+const NO_REPAIRS: StatusPolicy = { onBehind: () => true, onAhead: () => true };
 
 /** Returns a factory that creates an instance of a custom strategy for each node. */
 export function customStrategyFactory(options: CustomStrategyOptions): DisseminationFactory {

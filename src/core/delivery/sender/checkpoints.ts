@@ -81,7 +81,7 @@ export class Checkpoints {
   /** Whether a checkpoint was requested for now, an origin needs a report, or the window cannot open without one. */
   get isDue(): boolean {
     const { window } = this;
-    if (this.parts.context.now >= window.checkpointAt || this.rumors.queue.listAsking().length > 0) return true;
+    if (this.parts.context.now >= window.checkpointAt || this.rumors.queue.listAskingCursors().length > 0) return true;
     // A full window should not wait for the usual delay of a checkpoint. If a report is already on its way, it will
     // open the window, and a further checkpoint would only make the window open in smaller pieces.
     const isFull = window.readyAt === Number.POSITIVE_INFINITY;

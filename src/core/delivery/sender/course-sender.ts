@@ -88,7 +88,7 @@ export class CourseSender extends Sender {
     const isRestricted = this.host.size > MAX_UNRESTRICTED_SENDERS || peers.isUnvalidated(this.peer);
     const capacity = isRestricted ? MAX_BEHIND_ORIGINS_RESTRICTED : MAX_BEHIND_ORIGINS;
     const enqueue = ({ origin, from }: MissingRange): void => {
-      if (filter?.isServed(origin, this.peer)) return;
+      if (filter?.onBehind(origin, this.peer)) return;
       if (this.queue.length >= capacity && !this.flights.get(origin)?.isQueued)
         this.evict(context.random.below(this.queue.length));
       this.nextIds[origin.slot] = from;
@@ -203,7 +203,7 @@ export class CourseSender extends Sender {
         this.isPaused = true;
         return;
       }
-      const isSent = this.monger(origin, rumor);
+      const isSent = this.sendAndEmit(origin, rumor);
       if (!isSent) return;
       if (this.isCatchingUp) this.host.catchUp.spend(now, 1);
     }
@@ -324,7 +324,7 @@ export class CourseSender extends Sender {
     for (const { origin, inFlight } of this.flights.values()) {
       const [first] = inFlight;
       if (first === undefined) continue;
-      if (first.sentAt < now) this.monger(origin, first.rumor);
+      if (first.sentAt < now) this.sendAndEmit(origin, first.rumor);
       return;
     }
     this.sendQueued();

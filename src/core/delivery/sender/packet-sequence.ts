@@ -189,7 +189,7 @@ export class PacketSequence {
   add(packet: BulkPacket, bytes: number): Entry | undefined {
     const { outbox, now } = this.parts.context;
     const kind = queueKindOf(packet);
-    if (kind === 'bestEffort') this.dropBestEffort();
+    if (kind === 'bestEffort') this.dropExpiredBestEffort();
     const queue = this.queues.get(kind) ?? { unsent: [], bytes: 0 };
     if (kind === 'bestEffort' && queue.unsent.length >= MAX_WAITING_BEST_EFFORT) return undefined;
     const earlier = packet.kind === 'dataReply' && this.findReply(packet, queue);
@@ -212,7 +212,7 @@ export class PacketSequence {
   }
 
   /** Drops the unsent best-effort messages that were queued before a time. By default, these have waited too long. */
-  dropBestEffort(queuedBefore = this.parts.context.now - MAX_BEST_EFFORT_WAIT_MS): void {
+  dropExpiredBestEffort(queuedBefore = this.parts.context.now - MAX_BEST_EFFORT_WAIT_MS): void {
     const unsent = this.queues.get('bestEffort')?.unsent;
     while (unsent?.[0] !== undefined && unsent[0].queuedAt < queuedBefore) {
       const entry = unsent.shift() as Entry;
@@ -286,7 +286,7 @@ export class PacketSequence {
 
   /** Drops all packets, because the sender is discarding its window. */
   close(): void {
-    this.dropBestEffort(Number.POSITIVE_INFINITY);
+    this.dropExpiredBestEffort(Number.POSITIVE_INFINITY);
     const unsent = [...this.queues.values()].flatMap((queue) => queue.unsent);
     for (const entry of new Set([...this.numbered, ...unsent])) this.end(entry);
   }

@@ -265,7 +265,7 @@ export class PeersterSender extends Sender implements Timer {
   sendUngranted(origin: Origin, rumor: Rumor): void {
     const sentAt = this.flights.get(origin)?.sentAt(rumor.id) ?? Number.NEGATIVE_INFINITY;
     this.nextIds[origin.slot] ??= rumor.id;
-    if (sentAt + this.probeTimeout <= this.parts.context.now) this.monger(origin, rumor);
+    if (sentAt + this.probeTimeout <= this.parts.context.now) this.sendAndEmit(origin, rumor);
     this.armTimer();
   }
 
@@ -282,7 +282,7 @@ export class PeersterSender extends Sender implements Timer {
     // A grant takes one more round trip, but lets the neighbor choose one of the nodes that could send the rumors.
     const needsGrant = isValidated && this.exceedsInitialWindow(behind);
     const mayAwaitIds = this.parts.mode.mayRecoverOwnRumors && isEmptyVector(status);
-    const ranges = behind.filter(({ origin }) => !filter?.isServed(origin, this.peer, mayAwaitIds));
+    const ranges = behind.filter(({ origin }) => !filter?.onBehind(origin, this.peer, mayAwaitIds));
     for (const range of isValidated ? ranges : ranges.slice(0, MAX_UNVALIDATED_MISSING_RANGES)) {
       this.nextIds[range.origin.slot] = range.from;
       if (needsGrant || this.mustAwaitReport(range)) this.queueRange(range);
@@ -338,7 +338,7 @@ export class PeersterSender extends Sender implements Timer {
       const isRetransmission = Number.isFinite(sentAt);
       const hasRoom = isRetransmission ? this.usedBytes <= MAX_BLINDLY_RESENT_BYTES : this.hasWindowSpace;
       const rumor = hasRoom ? origin.get(id) : undefined;
-      const isSent = rumor !== undefined && this.monger(origin, rumor);
+      const isSent = rumor !== undefined && this.sendAndEmit(origin, rumor);
       if (!isSent) return this.queueRange(range);
       this.armTimer();
     }
@@ -455,7 +455,7 @@ export class PeersterSender extends Sender implements Timer {
     if (traffic === undefined) return;
     const { window, checkpoints, rumors, query } = traffic;
     if (now >= this.findDeactivationTime(traffic)) return this.deactivate(traffic);
-    traffic.packets.dropBestEffort();
+    traffic.packets.dropExpiredBestEffort();
     let sendAt = this.fillWindow(traffic);
     if (query !== undefined && this.isAnswerable(query, rumors)) this.sendQuery(query);
     if (now >= checkpoints.probeTimeoutAt) checkpoints.onProbeTimeout();
@@ -479,7 +479,7 @@ export class PeersterSender extends Sender implements Timer {
     if (rumors.loading.size > 0) rumors.loading.clear();
     for (;;) {
       // Each turn can finish an origin, so the queue decides again which origins are ready.
-      rumors.queue.plan(window.congestion.window);
+      rumors.queue.planBackfill(window.congestion.window);
       if (!window.isOpen || window.usedBytes >= limit) break;
       const hasTakenTurn = this.trySendNext(traffic);
       if (!hasTakenTurn) break;

@@ -4,7 +4,7 @@
 //
 // A queued origin is in one of three states:
 //
-//   waiting  It has a range of IDs, but no cursor. `plan` admits it when the slice comes near.
+//   waiting  It has a range of IDs, but no cursor. `planBackfill` admits it when the slice comes near.
 //   open     It has a cursor, which is done or waits for a grant, a report or the slice.
 //   ready    Its cursor may send, and has a turn in `foreground` or `background`. The next rumor is thus found without
 //            a scan of all cursors.
@@ -12,7 +12,8 @@
 // The queue applies three policies, each from its own file: which origins may have a cursor (cursor-table.ts), how many
 // rumors the cursors should have (admission.ts), and which part of the backfill is due (log-order.ts).
 //
-// Start with `add`, `updateTurn` and `plan`. Code that changes a cursor's IDs or grant must then call `updateTurn`.
+// Start with `add`, `updateTurn` and `planBackfill`. Code that changes a cursor's IDs or grant must then call
+// `updateTurn`.
 
 import { nodeNameOf } from '../../protocol/epoch.js';
 import { invariant } from '../../protocol/invariant.js';
@@ -202,7 +203,7 @@ export class RumorQueue {
   }
 
   /** Returns the cursors that need a report now. */
-  listAsking(): Cursor[] {
+  listAskingCursors(): Cursor[] {
     const { now } = this.parts.context;
     if (now < this.reportDueAt) return [];
     const cursors = [...this.cursors.values()];
@@ -213,7 +214,7 @@ export class RumorQueue {
   // Planning.
 
   /** Moves the slice, admits waiting origins and refills `background`. Returns quickly if none of this is needed. */
-  plan(windowBytes: number): void {
+  planBackfill(windowBytes: number): void {
     // Origins are admitted before `background` has run out, so that their grants arrive in time.
     const mayAdmit = this.waiting.size > 0 && this.backfillBytesSincePlan >= windowBytes / 2;
     if (!this.isPlanStale || !(this.background.size === 0 || this.mustRewind || mayAdmit)) return;
@@ -272,7 +273,7 @@ export class RumorQueue {
       invariant(this.reportDueAt <= reportDueAt, 'a cursor asks for a report when one is due', values);
       if (isReady) readyCount++;
       const awaitsReport = cursor.spans.size > 0 || !cursor.isGranted(this.parts.context.now);
-      // A cursor keeps its turn if the slice moves back. Once the window opens, that turn leads to the next `plan`.
+      // A cursor keeps its turn if the slice moves back. Once the window opens, that turn leads to `planBackfill`.
       if (cursor.waitsForSlice(this.order) && !awaitsReport && !isReady) blockedCount++;
       else hasActiveCursor ||= !cursor.isDone;
     }

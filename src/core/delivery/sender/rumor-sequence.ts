@@ -251,7 +251,7 @@ export class RumorSequence {
         ranges.set(span.cursor, [...(ranges.get(span.cursor) ?? []), { from: span.from, to: span.to }]);
       } else rest.push(span);
     }
-    for (const cursor of this.queue.listAsking())
+    for (const cursor of this.queue.listAskingCursors())
       if (!ranges.has(cursor) && ranges.size < MAX_CHECKPOINT_ENTRIES) ranges.set(cursor, []);
     this.unlisted = rest;
     if (rest.length > 0) this.window.requestCheckpoint(this.parts.context.now);

@@ -135,12 +135,12 @@ export interface ProgressQuery {
 /** Selects the missing ranges that a sender repairs. */
 export interface MissingRangeFilter {
   /**
-   * Returns whether the strategy delivers the rumors of `origin` to the peer in another way. If so, the missing rumors
-   * are not sent in reply to the Status.
+   * Called if a Status shows that the peer is missing rumors of `origin`. Returns true to suppress the repair, for
+   * example because the strategy has queued a tree entry for the peer instead.
    *
    * @param mayAwaitIds Whether the Status is empty and the peer may be in ID recovery after a restart.
    */
-  isServed(origin: Origin, peer: Peer, mayAwaitIds?: boolean): boolean;
+  onBehind(origin: Origin, peer: Peer, mayAwaitIds?: boolean): boolean;
 }
 
 /** The rumors from a peer that this node has not acknowledged yet. */
@@ -301,7 +301,7 @@ export abstract class Sender {
       // A rumor that the peer already has is not worth queuing, but the peer may be missing the rest of the batch.
       if (!hasSpace) continue;
       // After a coin flip, the strategy emits its own event.
-      const isSent = isNew ? this.monger(origin, rumor) : this.send(origin, rumor);
+      const isSent = isNew ? this.sendAndEmit(origin, rumor) : this.send(origin, rumor);
       if (isSent) isAnySent = true;
       // The amplification limit has blocked the rumor. The peer's replies to Status pings raise that limit.
       else if (isNew) pingUnvalidatedPeer(this.parts, this.peer, rumor, origin);
@@ -334,7 +334,7 @@ export abstract class Sender {
   }
 
   /** Sends a rumor and emits a `mongering` event. Returns false if the amplification limit blocks the packet. */
-  protected monger(origin: Origin, rumor: Rumor): boolean {
+  protected sendAndEmit(origin: Origin, rumor: Rumor): boolean {
     const { outbox } = this.parts.context;
     if (!this.send(origin, rumor)) return false;
     if (outbox.wants('mongering')) outbox.emit({ kind: 'mongering', rumor, to: this.peer });
