@@ -3,8 +3,8 @@
 // checkpoints, and reacts when no report arrives. peerster-sender.ts has an example.
 //
 // A report repeats the number of its checkpoint, so it yields an exact round-trip time. A checkpoint is therefore never
-// retransmitted. After a probe timeout, the sender sends a new checkpoint, and doubles the timeout. A path is normally
-// in neither of these two states:
+// retransmitted. After a probe timeout, the sender sends a new checkpoint, and normally doubles the timeout, up to
+// `ackTimeout`. A working path is in neither of these two states:
 //
 //   State        Begins                                  Ends                            Effect
 //   interrupted  after `INTERRUPTION_PROBE_TIMEOUTS`     with any report                 Slow start begins again.
@@ -25,7 +25,6 @@ import type { PacketSequence } from './packet-sequence.js';
 import type { RumorListing, RumorSequence } from './rumor-sequence.js';
 import type { SendWindow } from './send-window.js';
 
-/** Number of probe timeouts in a row after which the path counts as interrupted. */
 const INTERRUPTION_PROBE_TIMEOUTS = 3;
 /**
  * Number of probe timeouts without a backoff while member records are in flight. A late record can make other members

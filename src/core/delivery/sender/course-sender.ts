@@ -6,7 +6,7 @@
 // (`repair`). If no Status arrives while origins are queued or the sender is busy, it sends the first rumor in flight
 // again to provoke one (`solicitAck`).
 //
-// The window has two exceptions:
+// In two cases, the window alone does not decide what is sent:
 //
 // - A rumor is *blocking* if the peer needs it next, or before it can accept a later rumor in flight. If rumors 2..9
 //   fill the window and the peer turns out to be missing rumor 1, no acknowledgment would free the window. A blocking
@@ -36,11 +36,10 @@ export class CourseSender extends Sender {
   /** The origins whose rumors the peer is missing. */
   private queue: Flight[] = [];
   private readonly rtt = new RttEstimator();
-  /** Whether the peer was absent and is far behind, so that its missing rumors are sent at `catchUpRate`. */
   private isCatchingUp = false;
   /** Number of retransmission timeouts since the peer's last Status. */
   private retransmitTimeoutCount = 0;
-  /** Whether sending has stopped for `catchUpRate` or for a disk read. A timer then continues it, not a Status. */
+  /** Whether sending has stopped for `catchUpRate` or for a disk read. */
   private isPaused = false;
   /** Number of times that sending has paused. */
   private pauseCount = 0;
@@ -123,17 +122,16 @@ export class CourseSender extends Sender {
     });
   }
 
-  /** Empties the send queue. The peer's next Status will reveal the missing ranges again. */
+  /** Empties the send queue. The peer's next Status fills it again. */
   private clearQueue(): void {
     this.filterQueue(() => false);
   }
 
-  /**
-   * Removes the origin at a position from the send queue. The peer's next Status will reveal its missing range again.
-   */
+  /** Removes the origin at a position from a full send queue. */
   private evict(position: number): void {
     const [flight] = this.queue.splice(position, 1) as [Flight];
     flight.isQueued = false;
+    // The queue's limit is meant to bound memory, so the origin's entry in `nextIds` goes too.
     if (flight.inFlight.length === 0) this.removeOrigin(flight.origin);
   }
 
@@ -172,6 +170,7 @@ export class CourseSender extends Sender {
   private sendMissingOf(flight: Flight, nextId: number): 'keep' | 'drop' {
     const { now } = this.parts.context;
     const { origin } = flight;
+    // During a catch-up, this node does not wait for other nodes, and `catchUpRate` bounds the duplicates.
     if (!this.isCatchingUp && this.isReceivingFromOthers(origin)) return 'keep';
     if (now < flight.suspendedUntil) return 'keep';
     if (this.needsSuspension(flight)) {
@@ -288,6 +287,7 @@ export class CourseSender extends Sender {
     const gained = nextId - this.nextIdOf(origin);
     const flight = this.flights.get(origin);
     if (gained > 0) this.rtt.onAcknowledged(origin, nextId, now, this.parts.settings.ackTimeout);
+    // The rumors in flight may be waiting behind a lost one. A sample would then measure the repair, so none is taken.
     else if (flight !== undefined && flight.inFlight.length > 0) this.rtt.onStuck();
     if (gained > 0 && flight !== undefined) flight.retries = flight.suspendedUntil = 0;
     return super.onAcknowledged(origin, nextId);
@@ -324,6 +324,7 @@ export class CourseSender extends Sender {
     for (const { origin, inFlight } of this.flights.values()) {
       const [first] = inFlight;
       if (first === undefined) continue;
+      // Another origin's rumor may have caused the timeout. A rumor that has just been sent needs no second copy.
       if (first.sentAt < now) this.sendAndEmit(origin, first.rumor);
       return;
     }
@@ -381,7 +382,7 @@ export class CourseSender extends Sender {
     const { settings, vector } = this.parts;
     const maxBytes = maxStatusBytesFor(this.parts, this.peer);
     // This node has rejected the rumors, for example because its origin table is full, so the peer keeps resending
-    // them. An entry with a next ID of 1 is no rejection, because it asks for the origin's first rumor.
+    // them. `Acknowledgments.nextIdFor` gives such a rumor a next ID other than 1, whereas 1 asks for the first rumor.
     if (origins.size === 0 && unknown.every(({ nextId }) => nextId !== 1)) return settings.ackTimeout;
     if (vector.fits(Math.min(MAX_CHEAP_STATUS_BYTES, maxBytes))) return undefined;
     // The peer mistakes a truncated version vector for a complete one, and keeps resending the omitted origins.
@@ -405,8 +406,10 @@ export class CourseSender extends Sender {
 }
 
 /**
- * Returns the rumor to send for an ID in a `sendableRange`, or undefined while the rumor is being read from disk. The
- * range includes an abandoned or unknown hole only if the peer cannot skip it, so an empty route rumor takes its place.
+ * Returns the rumor to send for an ID in a `sendableRange`, or undefined while the rumor is being read from disk.
+ *
+ * The range can include IDs of this node's own origin whose messages it will not get back (see `HoleKind`). A peer that
+ * cannot skip IDs would never accept the later rumors, so it gets an empty route rumor in place of each such message.
  */
 function readRumorOrPlaceholder(origin: Origin, id: number): Rumor | undefined {
   const hole = origin.holes?.find(id)?.kind;
@@ -419,10 +422,7 @@ const MIN_SCANNED_ORIGINS = 64;
 /** Number of times that sending pauses before the next origin in the queue gets a turn. */
 const PAUSES_PER_ORIGIN = 128;
 
-/**
- * Minimum number of retransmissions before sending is suspended for an origin. At least `ackTimeout` must also have
- * passed since the first retransmission.
- */
+/** Minimum number of retransmissions before sending is suspended for an origin. */
 const MIN_RETRIES_BEFORE_SUSPENSION = 3;
 /**
  * How long sending stays suspended for an origin, as a multiple of `ackTimeout`. The time is short because the network

@@ -79,7 +79,7 @@ const MAX_UNVALIDATED_MISSING_RANGES = 64;
  */
 const RECENT_CHANGE_WINDOW_MS = 1_000;
 
-/** The kinds of traffic that take turns in the window. */
+/** The kinds of traffic that take turns in the window. `bestEffort` is for private messages that are never resent. */
 const TURNS = ['rumors', 'private', 'routeAck', 'searchReply', 'dataRequest', 'dataReply', 'bestEffort'] as const;
 
 /** The state of an active sender. Most senders of a large network never need it. */
@@ -92,7 +92,7 @@ interface Traffic {
   readonly rumors: RumorSequence;
   /** The numbered packets. */
   readonly packets: PacketSequence;
-  /** A progress query that waits until the rumors that it asks about have been sent. */
+  /** A progress query that waits until it is answerable. */
   query: ProgressQuery | undefined;
   /** Index of the entry of `TURNS` that goes next. */
   turn: number;
@@ -128,7 +128,6 @@ export class PeersterSender extends Sender implements Timer {
 
   // Timeouts, in milliseconds.
 
-  /** Time after which a checkpoint counts as unanswered. */
   get probeTimeout(): number {
     const { minRetransmitTimeout, initialRetransmitTimeout } = this.parts.settings;
     return Math.max(minRetransmitTimeout, this.rtt?.probeTimeout ?? initialRetransmitTimeout);
@@ -313,8 +312,8 @@ export class PeersterSender extends Sender implements Timer {
     const cursor = queue?.cursors.get(origin);
     // A report has confirmed rumors that the Status shows as missing. The report may have overtaken the Status.
     if (cursor !== undefined && from < cursor.peerNextId) return true;
-    // The origin's flight has timed out while a checkpoint asks about it. The rumors may still be on a slow path, but
-    // without their flight, `sendRangeAtOnce` would take them for unsent.
+    // A checkpoint asks about rumors whose flight has ended, for example by a timeout. The rumors may still be on a
+    // slow path, but without their flight, `sendRangeAtOnce` would take them for unsent.
     if (cursor !== undefined && !cursor.isDone && !this.flights.has(origin)) return true;
     return this.isReceivingFromOthers(origin);
   }
@@ -367,11 +366,12 @@ export class PeersterSender extends Sender implements Timer {
     // the next checkpoint can be a second away.
     if (this.traffic?.checkpoints.isAwaitingReport) this.solicitAck(context.now);
     if (!mode.mayRecoverOwnRumors) return;
-    // B's last checkpoint extends the time for which this node buffers out-of-order rumors from B. If B's old rumor 2
-    // stayed in the buffer, this node would accept it after B's new rumor 1.
+    // `neighbor.stream` has the probe timeout from B's last checkpoint, which keeps out-of-order rumors from B in the
+    // buffer for longer. If B's old rumor 2 stayed there, this node would accept it after B's new rumor 1.
     if (this.neighbor.stream !== undefined) this.neighbor.stream = undefined;
-    // B is missing rumors that came through B, perhaps its own. This node may not resend them yet, because they seem to
-    // be in transit. A checkpoint makes B ask for its own rumors explicitly.
+    // B is missing rumors that came through B, perhaps its own. The reply to this Status omits the rumors that the
+    // strategy or the sender takes to be in transit. A checkpoint makes B request its own rumors
+    // (`SequenceRecovery.onCheckpoint`), and `sendFrom` serves that request without consulting the strategy.
     if (this.isValidated && behind.some(({ origin }) => origin.nextHop === this.peer)) this.solicitAck(context.now);
   }
 
@@ -412,29 +412,32 @@ export class PeersterSender extends Sender implements Timer {
   // Progress queries.
 
   /**
-   * Postpones a query until the rumors that it asks about have been sent, because the neighbor cannot confirm them
-   * earlier. If a query is already waiting, the new query replaces it and is sent at once, because the neighbor may
-   * keep refusing the rumors.
+   * Postpones a query until the neighbor can confirm some of its messages (`isAnswerable`). If a query is already
+   * waiting, the new query replaces it and is sent at once, because the neighbor may keep refusing the rumors.
    */
   query(query: ProgressQuery): void {
     if (this.traffic !== undefined && this.traffic.query === undefined) this.activate().query = query;
     else this.sendQuery(query);
   }
 
-  private sendQuery({ number, origins: behind, ranges }: ProgressQuery): void {
-    const names = new Set([...ranges.map(({ origin }) => origin), ...behind.map(({ name }) => name)]);
-    const origins = [...names].slice(0, MAX_CHECKPOINT_ENTRIES).map((origin) => ({
+  private sendQuery({ number, origins, ranges }: ProgressQuery): void {
+    const names = new Set([...ranges.map(({ origin }) => origin), ...origins.map(({ name }) => name)]);
+    // `saved` lists the messages to confirm. `nextId`, `discarded` and `replica` have a meaning only in the answer.
+    const questions = [...names].slice(0, MAX_CHECKPOINT_ENTRIES).map((origin) => ({
       origin,
       nextId: 0,
       saved: ranges.filter((range) => range.origin === origin),
       discarded: [],
     }));
     if (this.traffic !== undefined) this.traffic.query = undefined;
-    const progress = { origins, replica: '' };
+    const progress = { origins: questions, replica: '' };
     this.parts.context.outbox.send({ kind: 'checkpoint', number, entries: [], progress }, this.peer);
   }
 
-  /** Returns whether the first messages that a query asks about have left the queue. */
+  /**
+   * Returns whether the query's first range, which is the oldest, has left the queue. The neighbor can then confirm at
+   * least that range. Later queries ask again about the ranges that remain unconfirmed.
+   */
   private isAnswerable({ ranges: [first] }: ProgressQuery, { queue }: RumorSequence): boolean {
     const origin = first && this.parts.rumors.find(first.origin);
     const cursor = origin && queue.cursors.get(origin);
@@ -460,8 +463,9 @@ export class PeersterSender extends Sender implements Timer {
     if (query !== undefined && this.isAnswerable(query, rumors)) this.sendQuery(query);
     if (now >= checkpoints.probeTimeoutAt) checkpoints.onProbeTimeout();
     if (checkpoints.isDue) this.sendCheckpoint();
-    // The checkpoint can make a cursor ready. If it has moved a new rumor of Ann into the stream, Ann's lost backfill
-    // may now overtake other origins (log-order.ts). The window would otherwise stay unused until a timer or a report.
+    // Backfill goes out in the order of the log, so an origin can have to wait for others, unless its backfill delays a
+    // new rumor (log-order.ts). If the checkpoint has moved a new rumor of Ann into the stream, Ann's lost backfill may
+    // therefore be ready to go now. The window would otherwise stay unused until a timer or a report.
     if (rumors.queue.readyCount > 0 && !traffic.isBlocked && rumors.loading.size === 0)
       sendAt = this.fillWindow(traffic);
     const askAt = Math.min(window.checkpointAt, rumors.queue.reportDueAt, checkpoints.probeTimeoutAt);
@@ -506,7 +510,7 @@ export class PeersterSender extends Sender implements Timer {
 
   // Checkpoints and reports.
 
-  /** Moves the rumors that were sent at once into the stream's count, and asks about everything in flight. */
+  /** Moves the rumors that were sent at once into the stream's count, and sends a checkpoint. */
   sendCheckpoint(): void {
     const { rumors, checkpoints } = this.traffic as Traffic;
     if (this.flightBytes > 0)
@@ -522,7 +526,8 @@ export class PeersterSender extends Sender implements Timer {
     // Only a tree neighbor has an `ackDelay`. It acknowledges with tree entries, which it collects for longer while
     // there is no load.
     const batchDelay = ackDelay > 0 && !this.host.isLoaded ? TREE_UPDATE_INTERVAL_MS : 0;
-    // A checkpoint or a report restarts the wait. An old rumor would otherwise make each later rumor overdue at once.
+    // A checkpoint or a report restarts the wait. A rumor stays in its flight after a checkpoint has asked about it, so
+    // its `sentAt` would otherwise make each later rumor overdue at once.
     const askedAt = this.traffic?.checkpoints.unanswered.at(-1)?.sentAt ?? this.traffic?.activeAt ?? sentAt;
     return Math.max(askedAt, sentAt) + this.probeTimeout + Math.max(ackDelay, batchDelay);
   }
@@ -549,6 +554,7 @@ export class PeersterSender extends Sender implements Timer {
     if (traffic === undefined) return;
     const { now } = this.parts.context;
     const { checkpoints, packets, window } = traffic;
+    // The neighbor reports a packet of member records as soon as it arrives, without a checkpoint.
     if (isRecordReport(report)) packets.onRecordReport(report.packets ?? []);
     else {
       const checkpoint = checkpoints.findAnswered(report);

@@ -8,8 +8,8 @@
 // large the window is, where the other rumors wait, and how losses are repaired.
 //
 // A peer becomes *silent* if neither a Status nor a report arrives within `ackTimeout` of a rumor. The sender then
-// abandons all rumors in flight, and stops queuing the rumors that find the window full. The next Status or report ends
-// the silence.
+// abandons all rumors in flight, and stops queuing the rumors that find the window full. The next Status
+// (`Delivery.repair`) or report for a checkpoint (`PeersterSender.onReport`) ends the silence.
 //
 // State per origin is kept in arrays that are indexed by `Origin.slot`, a small number that the node assigns to each
 // origin that it stores.
@@ -59,12 +59,12 @@ interface InFlight {
   sentAt: number;
 }
 
-/** One origin's flight. A `CourseSender` also uses it as the origin's entry in the send queue. */
+/** One origin's unacknowledged rumors that were sent at once. */
 export class Flight {
   /** The rumors in flight, in ascending order of ID. */
   inFlight: InFlight[] = [];
 
-  // Only a `CourseSender` uses the following fields.
+  // The following fields are for a `CourseSender`, whose send queue consists of flights.
 
   /** Whether the origin is in the send queue. */
   isQueued = false;
@@ -159,7 +159,6 @@ export interface PendingAck {
 export abstract class Sender {
   /** Time of the last activity in either direction. */
   usedAt = 0;
-  /** Whether the peer has left a rumor without any response for `ackTimeout`, and has not responded since. */
   isSilent = false;
   /** The acknowledgment that this node owes the peer. ../acknowledgments.ts decides when to send it. */
   pendingAck: PendingAck | undefined;
@@ -201,7 +200,7 @@ export abstract class Sender {
 
   /** Whether a rumor may be sent at once. */
   protected abstract get hasWindowSpace(): boolean;
-  /** Queues an origin's rumors below `end`, because the window is full. `isNew` is false after a coin flip. */
+  /** Queues an origin's rumors below `end`, which have not fit in the window. `isNew` is false after a coin flip. */
   protected abstract queueRumors(origin: Origin, end: number, isNew: boolean): void;
   /** Sends or queues the rumors that a Status shows to be missing. Returns whether the peer still needs any. */
   abstract repair(comparison: VectorComparison, filter: MissingRangeFilter | undefined): boolean;
@@ -277,7 +276,7 @@ export abstract class Sender {
    * Sends the rumors of a batch that fit in the window, and queues the rest. Returns whether any rumor was sent.
    *
    * @param isNew False if mongering forwards the rumors again after a coin flip.
-   * @param _wasStreamed Whether this node has received the rumors in a stream. Only a `PeersterSender` uses it.
+   * @param _wasStreamed Whether this node has received the rumors in a stream.
    */
   trySend(batch: RumorBatch, origin: Origin, isNew = true, _wasStreamed = false): boolean {
     // Without a Status for this origin, assume that the peer has the earlier rumors. Its acknowledgment corrects that.
@@ -382,8 +381,10 @@ export abstract class Sender {
   }
 
   /**
-   * Returns whether a recent rumor came from the peer, or the peer has sent gossip since the rumor arrived. Under load,
-   * the result is false, and `hasSpaceAfterCoinFlip` limits the copies instead.
+   * Guesses whether the peer has a recent rumor. It does if the rumor came from it. It probably does if its last packet
+   * was a rumor, a Status or a tree packet that arrived after the rumor, because such an exchange tends to reveal and
+   * repair a missing rumor. A copy after a coin flip then counts as redundant. Under load, the result is false, and
+   * `hasSpaceAfterCoinFlip` limits the copies instead.
    */
   private probablyHas(rumor: Rumor): boolean {
     if (this.host.isLoaded) return false;
@@ -444,14 +445,14 @@ export abstract class Sender {
   }
 
   /**
-   * Handles the first Status of a new peer, or of a peer that was absent. Rumors that were sent while the peer was
-   * silent are considered lost, so that the reply to this Status can send them again.
+   * Handles the first Status of a new peer, or of a peer that had sent no packet for `Peers.absenceThreshold`. Rumors
+   * that were sent while the peer was silent are considered lost, so that the reply to this Status can send them again.
    */
   onReturned(_isFarBehind: boolean): void {
     if (this.isSilent) for (const flight of this.flights.values()) this.takeInFlight(flight);
   }
 
-  /** Records that a Status or a report has arrived from the peer. */
+  /** Records that a Status or a report has arrived. It leaves `isSilent` set, because `onReturned` may follow. */
   protected onHeard(now: number): void {
     this.heardAt = this.usedAt = now;
     this.unansweredSince = undefined;
