@@ -93,6 +93,16 @@ test('a search ends although every member keeps discarding rumors', () => {
   expect(dialed).toEqual([1, 2, 3]);
 });
 
+test('a search ends although the best member fails after each of its answers', () => {
+  const { overlay, survey, conclude } = startSearch();
+  Object.assign(overlay, { findLinkCandidate: (epoch: string) => (epoch === '1' ? undefined : { epoch }) });
+  const outcomes = Array.from({ length: 2 }, () => {
+    survey();
+    return conclude(20, [2]);
+  });
+  expect(outcomes).toEqual([false, true]);
+});
+
 test('a search asks the members once more if their answers are old', () => {
   const { context, survey, conclude } = startSearch();
   const outcomes = Array.from({ length: 2 }, () => {

@@ -67,7 +67,10 @@ export function covers({ firstId, nextId }: HistoryRange, id: number): boolean {
   return firstId <= id && id < nextId;
 }
 
-/** Returns whether an offer shows what the neighbor has from `id` on. The answer for another ID may omit a range. */
+/**
+ * Returns whether an offer shows what the neighbor has from `id` on. A node with holes offers one unbroken range per
+ * request, and repeats the requested ID in `wantedId`. Its offer for another ID may omit the range that contains `id`.
+ */
 export function describes({ wantedId, firstId, nextId }: HistoryRange, id: number): boolean {
   return wantedId === undefined || wantedId === id || (Math.min(wantedId, firstId) <= id && id < nextId);
 }

@@ -8,6 +8,10 @@
 //   scan     One page of `tombstones` (see tombstone-scanner.ts).
 //
 // A page can be much larger than its request, whose address may be spoofed, so an unvalidated peer gets no page.
+//
+// A neighbor that asks about many origins could cause a burst of replies. Offers, starts and tombstones therefore go
+// through the queue of the neighbor's sender (`queues`, which `sendHistory` uses too), where the congestion window
+// applies. The Status for a `list` leaves at once. So does the reply to a non-neighbor, which has no sender.
 
 import type { NodeComponents } from '../delivery/components.js';
 import type { Delivery } from '../delivery/delivery.js';
