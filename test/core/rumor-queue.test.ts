@@ -83,7 +83,7 @@ describe('RumorQueue', () => {
     for (const name of 'ABCDEFGH')
       harness.receive(a, ...Array.from({ length: 32 }, (_, at) => rumorFrom(name, at + 1, 'x'.repeat(500))));
     for (const origin of harness.node['parts'].rumors.origins) queue.add(origin, 1, origin.nextId, 'repair');
-    queue.plan(INITIAL_WINDOW_BYTES);
+    queue.planBackfill(INITIAL_WINDOW_BYTES);
     expect([...queue.cursors.values()].filter(({ priority }) => priority === 'foreground')).toHaveLength(8);
   });
 
