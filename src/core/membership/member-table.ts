@@ -14,6 +14,7 @@
 //
 //   entry      The latest record of one epoch, with what this node has derived from it (record-store.ts).
 //   reachable  A path in the graph leads from this node to the entry.
+//   since      The time at which the entry became reachable or unreachable, or at which its stale record was replaced.
 //   stale      The entry has been unreachable for `failureDelay`, so this node may have missed newer records. It stays
 //              stale until a newer record arrives, or until it has been reachable for `failureDelay`.
 //   live       Reachable and not stale.
@@ -37,7 +38,8 @@
 // Read `receiveRecord`, `runBatch` and `settle` first. link-state.ts documents the methods that the overlay calls, and
 // name-claim.ts handles another member that has this node's name.
 //
-// Invariant: `unsettled` contains every entry whose state may change without a further packet or link change.
+// Invariant: `unsettled` contains every entry whose state may change without a further packet or link change, apart
+// from its expiry.
 
 import { epochOf } from '../protocol/epoch.js';
 import { invariant } from '../protocol/invariant.js';
@@ -263,7 +265,8 @@ export class MemberTable implements LinkState, Timer {
     if (record.departure !== undefined) this.listener?.onDeparture(record.epoch);
     // `isLive` is the result of the previous search, so a record is forwarded even if it disconnects its member. A
     // forged record without links thus reaches the member, which refutes it before `failureDelay` has passed. The
-    // record of a dead member waits in `setLive`, so that it does not reach nodes that have forgotten the member.
+    // record of any other member waits until that member becomes live (`setLive`). A dead member's record thus does not
+    // reach nodes that have forgotten the member.
     if (entry.isLive || record.departure !== undefined) this.flood(entry);
     this.liveRecords = undefined;
     this.unsettled.add(entry);
@@ -297,11 +300,11 @@ export class MemberTable implements LinkState, Timer {
   onNeighborHash(peer: Peer, hash: number): void {
     const sender = this.recordSenders.get(peer);
     if (sender === undefined) return;
-    // If the neighbor's `Sender` has given up on its packets, no `onReport` follows that would send the other records.
+    // If the `Sender` for this neighbor has given up on its packets, no `onReport` follows that would send the rest.
     sender.resume();
     const { now, settings } = this.context;
-    // The hashes also differ while a record is on its way. A summary is therefore due only if two keepalives differ,
-    // and this node has no records left to deliver.
+    // The hashes also differ while a record is on its way. A summary is therefore due only if the difference lasts
+    // until a later keepalive, and this node has no records left to deliver.
     if (hash === this.hash || !sender.isIdle) sender.differsSince = undefined;
     else if (sender.differsSince === undefined) sender.differsSince = now;
     else if (now - sender.differsSince >= settings.keepaliveInterval / 2) {
@@ -331,6 +334,7 @@ export class MemberTable implements LinkState, Timer {
     const known = this.store.find(sender.neighbor.epoch);
     const unreachableSince = known === undefined || known.isLive ? this.context.now : known.since;
     // The neighbor was cut off before it became unreachable in the graph, because its links first had to time out.
+    // That can take longer than `linkTimeout` under load (links.ts), so V9 allows two detection times.
     const missedSince = unreachableSince - 2 * detectionTimeOf(this.context);
     for (const entry of this.store.unreachable) {
       const { departure, sequence } = entry.record;
@@ -412,8 +416,7 @@ export class MemberTable implements LinkState, Timer {
   private setLive(entry: MemberEntry, isLive: boolean): void {
     this.store.setLive(entry, isLive);
     this.liveRecords = undefined;
-    // `accept` does not forward the record of a member that is not live yet, such as a joiner. `flood` clears `source`.
-    const awaitsFlooding = entry.source !== undefined;
+    const awaitsFlooding = entry.source !== undefined; // `accept` sets `source`, and `flood` clears it.
     if (isLive && awaitsFlooding) this.flood(entry);
   }
 
@@ -429,7 +432,8 @@ export class MemberTable implements LinkState, Timer {
 
   private settleUnreachable(entry: MemberEntry, now: number): NextCheck {
     if (entry.isStale) return 'settled';
-    // `lostTime` and the margin are 0 unless this node has stalled (see `onTimer`).
+    // `lostTime` makes up for this node's own stalls since the member became unreachable (see `onTimer`). The margin is
+    // its longest recent stall. It allows for other nodes on the same overloaded machine, whose records are late too.
     const failsAt = entry.since + this.context.settings.failureDelay + entry.lostTime + Math.floor(this.health.margin);
     if (now < failsAt) return failsAt;
     entry.isStale = true;
@@ -539,7 +543,7 @@ export class MemberTable implements LinkState, Timer {
     if (this.nameClaim.isRefusalFinal(isFirsthand)) this.yieldName(address);
   }
 
-  /** Leaves because another member keeps this node's name. `address` belongs to that member or has reported it. */
+  /** Leaves because another member keeps this node's name. `address` is that member's, or the refusing node's. */
   private yieldName(address: string): void {
     if (this.isLeaving) return;
     this.leave('name-conflict');
@@ -552,7 +556,9 @@ export class MemberTable implements LinkState, Timer {
    */
   forceLeave({ name, epoch, address }: Pick<MemberRecord, 'name' | 'epoch' | 'address'>): void {
     const known = this.store.find(epoch);
+    // The user's request takes effect even if no entry can be evicted, and the table then exceeds its limit.
     if (known === undefined) this.makeRoom();
+    // If the record has been forgotten, its other fields get placeholder values.
     const last = known?.record ?? { name, epoch, address, uptime: 0, sequence: 0, tags: {}, choosesNeighbors: true };
     const sequence = (Math.floor(last.sequence / FORCED_SEQUENCE_STEP) + 1) * FORCED_SEQUENCE_STEP;
     const entry = this.accept({ ...last, sequence, neighbors: [], isDraining: undefined, departure: 'left' }, known);

@@ -7,9 +7,8 @@
 // - Members refuse the handshakes of a joiner. The joiner keeps dialing, and gives up if the refusals continue.
 // - Both epochs are in the cluster already, for example because two groups have merged. After one detection time, each
 //   publishes its uptime, which does not depend on wall clocks. The earlier starter then keeps publishing new records
-//   to prove that it is running, and the later starter leaves when it receives such a record.
-//
-// Reachability is not enough proof, because a crashed epoch stays reachable for longer if its neighbor crashes too.
+//   to prove that it is running, because a crashed epoch can stay reachable for longer than a detection time. The later
+//   starter leaves when it receives such a record.
 
 import type { MembershipContext } from './link-state.js';
 import type { MemberEntry } from './record-store.js';
@@ -65,8 +64,7 @@ export class NameClaim {
 
   /** Publishes the next record against a live rival, if the record is due. Returns when to call this method again. */
   defend(rival: MemberEntry, now: number): number | 'every-batch' {
-    // This node has lost, but leaves only when the rival's next record proves that the rival is running.
-    if (this.wouldLoseTo(rival)) return 'every-batch';
+    if (this.wouldLoseTo(rival)) return 'every-batch'; // `isLostTo` ends the conflict at the rival's next record.
     const interval = this.context.settings.keepaliveInterval / PROOFS_PER_KEEPALIVE;
     const dueAt = Math.max(rival.since + detectionTimeOf(this.context), this.defendedAt + interval);
     if (now < dueAt) return dueAt;

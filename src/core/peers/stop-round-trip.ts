@@ -1,7 +1,7 @@
 // Measures the round-trip time to peers while they stop gracefully (X30 in docs/reference/protocol.md).
 //
 // In a rolling restart, A stops and B stops right afterwards. Without disks, B must wait until A is back, or the log is
-// lost. That takes a few round trips, so B needs an estimate, and `Neighbor.rtt` often has no sample.
+// lost. Reconnecting takes A several round trips, so B needs an estimate, and `Neighbor.rtt` often has no sample.
 //
 // A stopping node sends each peer a challenge, and repeats it once more when the response arrives (drain.ts). The time
 // between the first and the last arrival of one challenge at B is therefore about one round trip.
@@ -11,7 +11,6 @@ import type { Peer } from '../protocol/peer.js';
 /** Longest interval between two stops of one series, such as a rolling restart, in milliseconds. */
 const MAX_STOP_INTERVAL_MS = 60_000;
 
-/** The round-trip time that the challenges of stopping peers have shown. */
 export class StopRoundTrip {
   /** The longest round-trip time in the latest series of stops, in milliseconds. */
   longest = 0;
