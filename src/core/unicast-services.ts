@@ -152,7 +152,7 @@ export class UnicastServices {
 
   /** Handles or forwards a packet. Returns the reason if the packet was dropped. */
   receive(packet: UnicastPacket | SearchRequest, from: Peer): DropReason | void {
-    // Learn the route back to the origin first. The reply to an origin that has published no rumor has no other route.
+    // Learn the route back to the origin first. If it has published no rumor, the reply may have no other route.
     this.node.routes.learnReturnRoute(packet.origin, from);
     if ((packet.kind === 'searchRequest' || packet.kind === 'dataRequest') && this.isReflected(packet, from)) {
       this.promptValidation(packet.origin, from);

@@ -5,7 +5,7 @@ import { GOSSIP_SCHEMA } from '../gen/gossip-schema.js';
 
 type MessageName = keyof typeof GOSSIP_SCHEMA;
 
-/** Highest field number of GossipPacket that the course uses. Fields 9 and 10 are for its other editions (W4). */
+/** Highest field number of GossipPacket in any edition of the course. Fields 9 and 10 are reserved (W4). */
 const MAX_PACKET_FIELD = 10;
 /** Highest field number of a nested message that is not an extension. Extensions start at 16 (X1). */
 const MAX_NESTED_FIELD = 15;

@@ -123,7 +123,7 @@ export class ConnectionLimit {
     this.unused.add(connection);
     this.idle.add(connection);
     connection.once('close', () => this.remove(connection));
-    // Evict a connection that has never been busy first, so that a flood of such connections does not displace clients
+    // Prefer to evict a connection that has never been busy, so that a flood of them does not displace clients
     // that are between two calls. If there are only a few, they may belong to clients that are just connecting, so
     // evict the least recently used idle connection instead.
     const [idlest] = this.unused.size > 1 + spare / 2 ? this.unused : this.idle;

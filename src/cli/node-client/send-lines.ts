@@ -50,8 +50,8 @@ export async function sendLines(
   flags: NodeClientFlags & { readonly minReplicas?: number; readonly topic?: string },
   io: Io,
 ): Promise<void> {
-  // Otherwise, `send --lines --json - | head -1` would exit with status 0 when the pipe closes, although only some of
-  // the lines were published.
+  // Without this call, `send --lines --json - | head -1` would exit with status 0 when the pipe closes, although only
+  // some of the lines were published.
   io.preserveExitStatus();
   let [published, lastLine] = [0, 0];
   const countAsPublished = (batch: Batch): void => {

@@ -90,8 +90,8 @@ export function offerHistory(parts: NodeComponents, missing: readonly MissingRan
 }
 
 /**
- * Returns the entry of a query or a fetch. The peer answers either with the range of IDs that it can send, and sends
- * the origin's rumors from `id` on if it has that ID (H2).
+ * Returns the entry of a query or a fetch. The peer answers with the range of IDs that it has, and sends the origin's
+ * rumors from `id` on. If its history starts after `id`, it sends rumors for a fetch, but not for a query (H2).
  */
 export function historyRequest(origin: string, id: number): HistoryRange {
   return { origin, firstId: id, nextId: id, publishedAt: undefined };

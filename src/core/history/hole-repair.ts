@@ -194,7 +194,7 @@ export class HoleRepair implements Timer {
       context.now - since >= factor * settings.historyTimeout;
     if (hasPassed(MAX_TIMEOUT_FACTOR)) return true;
     // A node that has just restarted may have no neighbor until another node contacts it. If it gave up at once,
-    // its readers would get a gap although a copy is seconds away.
+    // its readers would get a gap although a peer may still have a copy.
     if (neighbors.length === 0) return !mode.awaitsFirstNeighbor || hasPassed(SILENCE_TIMEOUT_FACTOR, this.aloneSince);
     const isAwaited = (peer: Peer): boolean =>
       !starts.has(peer) && (isUrgent || peers.hasCapability(peer, Capability.history));

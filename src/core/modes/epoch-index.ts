@@ -84,7 +84,7 @@ export class EpochIndex {
   update(origin: Origin, time: number | undefined, previous?: PreviousEpoch): void {
     const epochs = this.byName.get(nodeNameOf(origin.name)) as NodeEpochs;
     if (epochs.latest.name === this.parts.context.origin) return;
-    // Cap the time at the present. If an epoch published with a clock that was a day ahead, it would otherwise outrank
+    // Cap the time at the present. If an epoch published with a clock that was a day ahead, it could otherwise outrank
     // the node's later epochs for that day.
     const publishedAt = Math.min(time ?? 0, this.parts.wallTime);
     const isSuccessor = origin.name === this.parts.context.origin || previous?.epoch === epochOf(epochs.latest.name);

@@ -110,8 +110,8 @@ export class OriginQuota implements Timer {
   private evict(pool: readonly Origin[], poolSize: number, count: number): void {
     if (count <= 0) return;
     const silent = pool.filter(({ name, isSilent }) => isSilent && name !== this.context.origin);
-    // Origins without an introducing peer, such as this node's earlier epochs, go last, because this node may have
-    // their only copy.
+    // Among the silent origins, those without an introducing peer go last. They include this node's earlier epochs, of
+    // which it may have the only copy.
     silent.sort((a, b) => Number(a.introducedBy === undefined) - Number(b.introducedBy === undefined));
     const victims = silent.slice(0, count).map(({ name }) => name);
     const active = pool.slice(Math.floor(poolSize * PROTECTED_FRACTION)).filter(({ isSilent }) => !isSilent);

@@ -146,8 +146,7 @@ export class Origin {
 
   /** Handles an ID that has no message in the log. Opens a hole if no route rumor is recorded for the ID either. */
   private getRouteRumor(id: number, mode: ReadMode): RouteRumor | undefined {
-    // This node has lost its own message. Send an empty placeholder, because a peer accepts rumors in ID order and
-    // could otherwise never accept the later ones (see `sendsPlaceholders`).
+    // This node has lost its own message, so an empty placeholder takes its ID (see `sendsPlaceholders`).
     if (this.holes?.find(id)?.kind === 'lost') return routeRumor(this.name, id);
     const start = this.findRangeStart(id, mode);
     if (start === undefined) return undefined;

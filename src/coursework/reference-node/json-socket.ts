@@ -126,7 +126,7 @@ export class JsonSocketAdapter implements DatagramTransport {
           error instanceof PeersterError && error.code === 'INVALID_REQUEST'
             ? error.message
             : 'invalid address or payload';
-        // The testbed sends an empty datagram when it adds a link, which must not be logged as a malformed packet.
+        // The testbed introduces a new peer with an empty datagram, which must not be logged as a malformed packet.
         if (bytes.length > 0)
           this.limits.reached('malformed', `dropped a datagram from ${formatAddress({ host, port })}: ${reason}`);
         // Pass an empty datagram to the core so that the core counts the drop.

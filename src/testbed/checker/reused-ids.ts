@@ -155,8 +155,7 @@ export class ReusedIdDetector {
     for (const [origin, id, later, lastId] of this.select(this.laterMessages, scope)) {
       const groups = this.groupByMessage(origin, id, later);
       // Suppose that a restarted node reuses an ID for a new message, and a client waits for exactly that ID. If the
-      // running nodes have only the old message, their version vectors would satisfy the wait, so this is a conflict
-      // too.
+      // running nodes have only the old message, their version vectors would satisfy the wait. That is a conflict too.
       const isNewestLost = id === lastId && groups.at(-1)?.length === 0;
       const stored = groups.filter((group) => group.length > 0);
       if (stored.length < (isNewestLost ? 1 : 2)) continue;

@@ -113,7 +113,7 @@ export class SegmentList {
   isFull(bytes: number, snapshotBytes: number, endPosition: number, now: () => number): boolean {
     const { bytes: maxBytes = Number.POSITIVE_INFINITY, age } = this.retention;
     const limit = Math.max(
-      // A segment is normally several times as large as its snapshot. But a larger segment retains more origins, which
+      // A segment should be much larger than its snapshot. But a larger segment retains more origins, which
       // enlarge the next snapshot and thus the next segment. A cap based on the retention size stops that growth.
       Math.min(MIN_SEGMENT_TO_SNAPSHOT_RATIO * snapshotBytes, Math.max(maxBytes / 4, 2 * snapshotBytes)),
       Math.min(DEFAULT_SEGMENT_BYTES, maxBytes / MIN_RETAINED_SEGMENTS, this.completableBytes),
@@ -155,8 +155,8 @@ export class SegmentList {
     const { bytes = Number.POSITIVE_INFINITY, age = Number.POSITIVE_INFINITY } = this.retention;
     if (store.ages.ageOf(store.catalog.segments[0] as StoredSegment, now) > age) return 'age';
     if (store.bytes <= bytes) return undefined;
-    // Delete the oldest segment only if the saved records after it reach the size limit. If unsaved records counted, a
-    // crash after the deletion could leave less than the limit.
+    // The size limit deletes the oldest segment only if the saved records after it reach that limit. If unsaved records
+    // counted, a crash after the deletion could leave less than the limit.
     if (store.bytes - store.unsavedBytes - (this.segments[0] as SegmentInfo).bytes >= bytes) return 'size';
     // A deletion in progress may free enough space.
     return store.isOutOfSpace && this.removable.length === 0 ? 'full disk' : undefined;
