@@ -57,7 +57,7 @@ describe('receiving a bundle', () => {
     expect(ids).toEqual([1, 2, 3, 4]);
   });
 
-  test('the tree strategy passes a rumor batch to the link of a child once', () => {
+  test('the tree strategy passes a rumor batch to the sender for a child once', () => {
     const entry = { origin: 'Ann', nextId: 2, age: 0, hops: 0 };
     const harness = new NodeHarness({ peers: [a, b] })
       .receive(a, treeStatus([]), ...messages('Ann', 1))

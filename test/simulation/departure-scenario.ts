@@ -90,10 +90,10 @@ class DepartureScenario {
 
   /** Checks that a budget that covers the live nodes finds a file, which requires that no part of it is wasted. */
   private checkSearches(): void {
-    const [seeker, holder] = this.leaves as [MemoryNode, MemoryNode];
+    const [seeker, provider] = this.leaves as [MemoryNode, MemoryNode];
     for (let round = 0; round < 3; round++) {
       const name = `file at ${this.network.now};`;
-      holder.share(name, new TextEncoder().encode(name));
+      provider.share(name, new TextEncoder().encode(name));
       const search = seeker.command(({ services }) => services.searches.start([name], this.leaves.length + 4));
       this.network.run(1_000);
       if (search.fullMatchCount === 0) this.failures.push(`a search did not find ${name}`);

@@ -34,7 +34,7 @@ describe.each([
   ['in the course mode', COURSE_MODE],
   ['in a cluster with the longest name', clusterMode('c'.repeat(32))],
 ])('a line of three nodes %s', (_, mode) => {
-  /** Opens the network and records the size of the largest datagram that is not a probe. */
+  /** Opens the network and records the size of the largest datagram that is not a path probe. */
   function open(linkRule: LinkRule, options: Partial<SimulatorOptions> = {}) {
     const seen = { maxBytes: 0 };
     const network = new Simulator({

@@ -26,7 +26,7 @@ const PROTECTED_FRACTION = 1 / 4;
 
 /** Classifies the peers that introduce origins. */
 export interface Introducers {
-  /** Returns whether the peer is configured. If no peers are configured, all peers are trusted. */
+  /** Returns whether the peer is configured or has a member link. Without configured peers, all peers are trusted. */
   isTrusted(peer: Peer): boolean;
   has(peer: Peer): boolean;
   isUnvalidated(peer: Peer): boolean;

@@ -148,7 +148,7 @@ const MAX_OBSTACLES = 10;
  */
 export class DeliveryObstacleFinder {
   private readonly engine: Engine;
-  private readonly cache = new Map<string, { readonly holders: readonly number[]; readonly hops: HopDistances }>();
+  private readonly cache = new Map<string, { readonly replicas: readonly number[]; readonly hops: HopDistances }>();
 
   constructor(
     private readonly network: ObservedNetwork,
@@ -159,16 +159,16 @@ export class DeliveryObstacleFinder {
   }
 
   /** Returns the nodes that are up and have the first rumor of the missing range. */
-  holders(missing: MissingRumor): readonly number[] {
-    return this.locate(missing).holders;
+  replicas(missing: MissingRumor): readonly number[] {
+    return this.locate(missing).replicas;
   }
 
   find(missing: MissingRumor): readonly DeliveryObstacle[] {
     const state = this.engine.state(missing.node);
     if (state === 'down') return [{ kind: 'node-down' }];
     if (state === 'paused') return [{ kind: 'node-paused' }];
-    const { holders, hops } = this.locate(missing);
-    if (holders.length === 0) return [{ kind: 'no-replica' }];
+    const { replicas, hops } = this.locate(missing);
+    if (replicas.length === 0) return [{ kind: 'no-replica' }];
     const distance = hops.byNode[missing.node] as number;
     if (distance < 0)
       return hops.isComplete
@@ -186,17 +186,17 @@ export class DeliveryObstacleFinder {
   }
 
   private locate({ origin, first }: MissingRumor): {
-    readonly holders: readonly number[];
+    readonly replicas: readonly number[];
     readonly hops: HopDistances;
   } {
     const key = `${first} ${origin}`;
     const known = this.cache.get(key);
     if (known !== undefined) return known;
     const { engine } = this;
-    const holders = [...engine.names.keys()].filter(
+    const replicas = [...engine.names.keys()].filter(
       (node) => engine.state(node) === 'up' && hasRumor(this.network, node, origin, first),
     );
-    const found = { holders, hops: hopsFrom(engine, holders, (from, to) => !this.isLinkDown(from, to)) };
+    const found = { replicas, hops: hopsFrom(engine, replicas, (from, to) => !this.isLinkDown(from, to)) };
     this.cache.set(key, found);
     return found;
   }

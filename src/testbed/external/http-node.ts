@@ -73,7 +73,7 @@ export class HttpInstance extends SupervisedInstance {
     private readonly processed = init.traffic.trackSelfReported(
       init.node,
       environment.record,
-      (holder) => new ProcessedMessages(holder),
+      (context) => new ProcessedMessages(context),
     ),
   ) {
     super(init, { ...environment, inferredState: processed });

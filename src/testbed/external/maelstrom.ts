@@ -130,7 +130,7 @@ export class MaelstromInstance extends SupervisedInstance {
     private readonly broadcasts = init.traffic.trackSelfReported(
       init.node,
       environment.record,
-      (holder) => new BroadcastSet(holder),
+      (context) => new BroadcastSet(context),
     ),
     readonly socket = UdpSocket.open({ host: '127.0.0.1', port: 0, family: 4 }, () => {}),
   ) {

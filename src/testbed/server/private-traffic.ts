@@ -1,9 +1,9 @@
 // The condition of convergence for private messages: none is in flight, and no node can still retransmit one. A
 // restarted node has forgotten which messages it has received, so it would deliver a retransmission a second time.
 //
-// A link retransmits until the next hop confirms a message, and the message's holder retries until the destination does
-// (see route-repair.ts). A confirmation needs a working path in both directions, and is not awaited without one. Nodes
-// give up after a limited number of attempts, which bounds the wait on a path that only seems to work.
+// A sender retransmits until the next hop confirms a message, and the message's holder retries until the destination
+// does (see route-repair.ts). A confirmation needs a working path in both directions, and is not awaited without one.
+// Nodes give up after a limited number of attempts, which bounds the wait on a path that only seems to work.
 
 import type { UnconfirmedPrivateMessages } from '../../core/unicast-services.js';
 import { hopsFrom, linkLoss } from '../checker/missing-rumors.js';

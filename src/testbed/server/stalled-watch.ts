@@ -79,7 +79,7 @@ export async function findPendingRumor(
     // trailers, so that this internal call does not affect the client's response.
     const internalCall = { ...call, header: Metadata(), trailer: Metadata() };
     const replica = createServiceClient(api.NodeServiceDefinition, (path, requests) =>
-      nodeRoutes.to(obstacles.holders(missing)[0] as number).call(path, requests, internalCall),
+      nodeRoutes.to(obstacles.replicas(missing)[0] as number).call(path, requests, internalCall),
     ) as api.NodeServiceClient;
     const request = {
       filter: { ...filter, origin, kind: api.MessageKind.MESSAGE_KIND_RUMOR },

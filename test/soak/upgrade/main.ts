@@ -126,8 +126,8 @@ async function shareFile({ name, api }: UpgradeNode, directory: string): Promise
   await api.shareFile(requests());
 }
 
-async function search({ name, api }: UpgradeNode, holders: readonly UpgradeNode[]): Promise<void> {
-  const missing = new Set(holders.map((holder) => `${holder.name}.txt`));
+async function search({ name, api }: UpgradeNode, providers: readonly UpgradeNode[]): Promise<void> {
+  const missing = new Set(providers.map((provider) => `${provider.name}.txt`));
   for await (const { event } of api.searchFiles({ keywords: [...missing] }))
     if (event?.$case === 'found') missing.delete(event.value.fileName);
   assert.ok(missing.size === 0, `${name} did not find ${[...missing].join(' and ')}`);

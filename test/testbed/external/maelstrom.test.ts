@@ -144,16 +144,16 @@ const [N2, N3] = [2, 3];
  */
 function setOf(...texts: readonly (readonly [string, string])[]) {
   const accepted: string[] = [];
-  const holder: SelfReportContext = {
+  const context: SelfReportContext = {
     table: new MessageTable(),
     node: 1,
     name: 'n1',
     onAccepted: (each, { at, from }) =>
       accepted.push(`${each.id} of ${each.origin} "${textOf(each)}" at ${at} from ${from < 0 ? 'itself' : from}`),
   };
-  const set = new BroadcastSet(holder);
+  const set = new BroadcastSet(context);
   const numbers = texts.map(
-    ([name, text]) => (name === 'n1' ? set : new BroadcastSet({ ...holder, name })).publish(text, 10).number,
+    ([name, text]) => (name === 'n1' ? set : new BroadcastSet({ ...context, name })).publish(text, 10).number,
   );
   return { set, numbers, accepted };
 }

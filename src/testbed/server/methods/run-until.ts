@@ -370,14 +370,14 @@ function toMessages(
     rumorTransits,
   );
   return missing.map((entry) => {
-    const holders = obstacles.holders(entry);
+    const replicas = obstacles.replicas(entry);
     return {
       node: nameOf(entry.node),
       ...splitOrigin(entry.origin),
       firstId: entry.first,
       lastId: entry.last,
-      replicas: holders.slice(0, MAX_REPLICAS).map(nameOf),
-      replicaCount: holders.length,
+      replicas: replicas.slice(0, MAX_REPLICAS).map(nameOf),
+      replicaCount: replicas.length,
       obstacles: obstacles.find(entry).map((obstacle) => toObstacleMessage(obstacle, nameOf)),
     };
   });
