@@ -217,6 +217,40 @@ describe('a restarted node with extensions', () => {
     expect(node.takePackets('poll')).toMatchObject([{ packet: { status: { want: [want('Me', 1)] } }, to: a }]);
   });
 
+  test('stays unconfirmed if a late report shows more earlier rumors', () => {
+    const node = extendedNode().wait(200).publish('mine').receive(a, courseVector('Me', 2)).wait(6_000);
+    node.receive(b, courseVector('Me', 3), rumor('Me', 2, 'y'));
+    expect(node.wait(200).log).toEqual(['Me 1 mine', 'Me 2 y', 'Me 3 mine']);
+  });
+
+  test('republishes after a gap, and not into it, if idRecoveryTimeout is 0', () => {
+    const node = new CourseHarness({ peers: [a], settings: { extensions: 1 } }).publish('mine');
+    const range = { origin: 'Me', firstId: 5, nextId: 5, publishedAt: undefined, wantedId: 2 };
+    node.receive(a, offer(5, 5, { wantedId: 2 })).wait(10);
+    node.receive(a, historyPacket('start', [range], DEFAULT_CAPABILITIES)).wait(10_000);
+    expect(node.nextId('Me')).toBe(6);
+  });
+
+  test('keeps waiting for discarded earlier rumors after a late report', () => {
+    const node = extendedNode().receive(a, courseVector('Me', 3)).wait(3_000);
+    node.receive(a, rumor('Me', 1, 'x')).wait(3_000);
+    node.receive(a, rumor('Me', 2, 'y'), offer(5, 9, { wantedId: 3 }), courseVector('Me', 9));
+    expect(node.wait(300).node.isSettled).toBe(false);
+  });
+
+  test('stops waiting if a peer keeps discarding rumors of a running node with the same name', () => {
+    const node = extendedNode().receive(a, courseVector('Me', 2));
+    for (let id = 1; id <= 200; id++)
+      node.receive(a, offer(id + 1, id + 5, { wantedId: id }), rumor('Me', id, 'not mine')).wait(100);
+    expect(node.node.isSettled).toBe(true);
+  });
+
+  test('challenges an unknown peer whose first packet is a checkpoint', () => {
+    const node = new CourseHarness({ settings: { extensions: 1, amplificationLimit: 10 } });
+    node.receive(a, { kind: 'checkpoint', number: 1, entries: [] });
+    expect(node.takePackets('challenge')).toHaveLength(1);
+  });
+
   test('keeps waiting for discarded earlier rumors although another peer has none', () => {
     const node = extendedNode().receive(a, offer(5, 9, { wantedId: 1 }));
     expect(node.receive(b, courseVector()).node.isSettled).toBe(false);

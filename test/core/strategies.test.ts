@@ -353,6 +353,13 @@ describe('messages exchanged between custom strategies', () => {
     ]);
   });
 
+  test('a message for another strategy counts as a drop only if it has no greeting', () => {
+    const [from] = peers(1) as [Peer];
+    const node = new NodeHarness({ peers: [from] });
+    expect(dropsOf(node.receive(from, strategyMessage(1, BYTES, status([], LISTED_ORIGINS))))).toEqual([]);
+    expect(dropsOf(node.receive(from, strategyMessage(1, BYTES)))).toEqual(['wrong-mode']);
+  });
+
   test("a custom strategy's messages after the first are queued, up to a limit, until the peer announces its capabilities", () => {
     const { create, views, calls } = spy();
     const { network, nodes } = openRing([create, create], { startupStatusPeers: 0, antiEntropy: 0 });

@@ -3,9 +3,27 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { nodeNameOf } from '../../src/core/protocol/epoch.js';
-import { isRumor, type Packet, status, type TreeEntry, treeStatus } from '../../src/core/protocol/packet.js';
+import {
+  historyPacket,
+  isRumor,
+  type Packet,
+  status,
+  type TreeEntry,
+  treeStatus,
+} from '../../src/core/protocol/packet.js';
+import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
+import type { RumorStore } from '../../src/core/rumors/rumor-store.js';
 import { decode, encode } from '../../src/wire/codec.js';
-import { NodeHarness, originOf, peer, peers, rumorFrom, rumorsOf, vector } from './node-harness.js';
+import {
+  DEFAULT_CAPABILITIES,
+  NodeHarness,
+  originOf,
+  peer,
+  peers,
+  rumorFrom,
+  rumorsOf,
+  vector,
+} from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 
@@ -203,6 +221,48 @@ describe('the tree strategy', () => {
       .clear();
     expect(rumorsOf(node.receive(a, rumorFrom('Ann', 2, 'y')).receive(b, vector('Ann', 2)))).toEqual([]);
     expect(rumorsOf(node.wait(500).receive(b, vector('Ann', 2)))).toEqual(['Ann 2 to 2']);
+  });
+
+  test('a node sends a recent rumor to a new peer as soon as the peer has answered the challenge', () => {
+    const node = treeNode(a).receive(a, rumorFrom('Ann', 1, 'x'.repeat(1_000)));
+    for (const { packet } of node.receive(b, vector()).takePackets('challenge'))
+      node.receive(b, { kind: 'challengeResponse', response: packet.challenge, status: vector() });
+    expect(rumorsOf(node)).toEqual(['Ann 1 to 2']);
+  });
+
+  test('a node does not push a rumor to its undecided parent', () => {
+    const node = treeNode(a, b).receive(a, rumorFrom('Ann', 1, 'x'));
+    expect(rumorsOf(node.clear().receive(b, rumorFrom('Ann', 2, 'y')))).toEqual([]);
+  });
+
+  test('a node does not try out a faster neighbor while another neighbor streams the origin', () => {
+    const entries = [{ origin: originOf('Ann'), nextId: 100, ranges: [{ from: 1, to: 100 }], isRefused: false }];
+    const node = treeNode(a, b).receive(a, { kind: 'checkpoint', number: 1, entries }, rumorFrom('Ann', 1, 'x'));
+    node.receive(b, treeEntry('Ann', 2, false, 100));
+    expect(sentEntries(node.wait(300))).not.toContain('Ann 2 wanted from 2');
+  });
+
+  test('a node does not adopt a neighbor as its parent while both are missing the first rumor', () => {
+    const node = treeNode(a, b);
+    node.run((core) => (core.rumors as RumorStore).getOrAddOrigin(originOf('Ann'), a));
+    expect(sentEntries(node.receive(b, treeEntry('Ann', 1, true)).wait(300))).toEqual([]);
+  });
+
+  test('a node does not forward a rumor whose origin is removed in the same iteration', () => {
+    const node = treeNode(a, b);
+    node.run((core) => {
+      core.receive(rumorFrom('Ann', 1, 'x'), a);
+      core.rumors.remove([originOf('Ann')]);
+    });
+    expect(rumorsOf(node)).toEqual([]);
+  });
+
+  test('a duplicate does not prune a link while the node has no parent', () => {
+    const range = { origin: originOf('Ann'), firstId: 5, nextId: 5, publishedAt: VIRTUAL_EPOCH_MS };
+    const node = treeNode(a).receive(a, historyPacket('offer', [range], DEFAULT_CAPABILITIES));
+    node.wait(10).receive(a, historyPacket('start', [range], DEFAULT_CAPABILITIES));
+    expect(node.wait(1_000).nextId('Ann')).toBe(5);
+    expect(sentEntries(node.receive(a, rumorFrom('Ann', 4, 'x')).wait(300))).toEqual([]);
   });
 
   test('a node requests a lost rumor when a later rumor reveals the missing range', () => {
