@@ -18,9 +18,11 @@
 // The state consists of two flags. Each is set once, and either can be set first:
 //
 //   isSettled     The startup wait has ended, so the node may assign IDs. Set by a Status that shows no missing earlier
-//                 rumors (`onStatus`), or by the timer (`fire`).
+//                 rumors (`onStatus`), or by the timer (`fire`). Set from the start without peers or a timeout.
 //   isConfirmed   The node will not republish anymore, so a forged rumor in its name cannot duplicate its messages.
 //                 Set by a trusted peer's Status that rules out a conflict (`mayConfirm`), or by `republish`.
+//
+// An unconfirmed node stops tracking new IDs once the peers have had enough time to report (`isFinal`, `onIssued`).
 //
 // The timer first ends the startup wait, and later starts the republishing. Both are postponed while the node makes
 // progress toward the next ID that a trusted peer has reported, because a long history can take minutes to return.
@@ -75,7 +77,7 @@ export class SequenceRecovery implements IdRecovery, Timer {
 
   // The startup wait.
 
-  /** The node's start, or the end of the extra time that `onHistoryMissing` has granted. Limits count from here. */
+  /** The node's start, or the end of the extra time that `onHistoryMissing` has granted. See `fire`, `extendWait`. */
   private waitBaseAt: number;
   private hasAwaitedHistory = false;
   /** The trusted peer that last reported earlier rumors that this node is missing. */
@@ -146,7 +148,8 @@ export class SequenceRecovery implements IdRecovery, Timer {
     }
 
     if (this.isSettled || this.isBehindClaim) return;
-    // A Status that lists selected origins may omit this node even if the peer has its rumors.
+    // A `listed` Status may omit this node even if the peer has its rumors. A `range` Status does end the wait, even if
+    // its range excludes this node. It cannot confirm the IDs, so `republish` can still repair a conflict.
     if (status.scope.kind === 'listed') return;
     this.settle();
   }
@@ -169,22 +172,22 @@ export class SequenceRecovery implements IdRecovery, Timer {
   private recordReporter(reportedNextId: number, from: Peer): void {
     const { context, settings } = this.parts;
     if (reportedNextId <= this.nextId) return;
-    // The IDs from `trustedNextId` on were reported late, and may belong to another node with the same name.
+    // The report came too late to raise `trustedNextId`, so the timer would not ask this peer. An earlier timer would
+    // only end the wait early, for example during the extra time of `onHistoryMissing`.
     if (!this.wasUsed(this.nextId)) return;
     this.reporter = from;
     // The timer may be set to the long timeout, at which it would give up without ever having asked this peer.
     if (!this.isSettled) context.timers.armBy(this, context.now + settings.idRecoveryTimeout);
   }
 
-  /** Returns whether a trusted peer's Status is sufficient evidence that the newly assigned IDs were unused. */
+  /** Returns whether a trusted peer's Status shows that the newly assigned IDs were unused. A partial one cannot. */
   private mayConfirm(reportedNextId: number, scope: StatusScope, unconfirmedUntil: number): boolean {
-    // A partial Status may omit this node even if the peer has its rumors.
     if (scope.kind !== 'all') return false;
     // Another Status has shown earlier rumors that are still missing, and their arrival may reveal a conflict.
     if (this.wasUsed(this.nextId)) return false;
     // The peer has no rumors of this node, so there is no sign of a restart.
     if (reportedNextId === 1) return true;
-    // The peer has rumors under IDs that this node has yet to assign.
+    // The report came too late to raise `trustedNextId`, but the rumors that it announces may still reveal a conflict.
     if (reportedNextId > this.nextId) return false;
     // Suppose that A has the earlier rumor 1, and B has 1 and 2. After A's Status, this node assigns ID 2. It must stay
     // unconfirmed for a while, so that it republishes that message when B's rumor 2 arrives.
@@ -228,8 +231,9 @@ export class SequenceRecovery implements IdRecovery, Timer {
 
   /**
    * Called when a peer has discarded the next earlier rumor, and `History` starts to look for it elsewhere. That search
-   * takes longer than the startup wait. The wait is prolonged once, so that the node can skip the discarded rumors and
-   * receive the later ones before it assigns an ID.
+   * can take longer than the startup wait. The wait is prolonged so that the node can skip the discarded rumors and
+   * receive the later ones before it assigns an ID. That happens once, or a peer that keeps discarding the rumors of a
+   * running node with the same name would prolong the wait forever.
    */
   onHistoryMissing(): void {
     if (this.isSettled || this.hasAwaitedHistory) return;
@@ -255,6 +259,8 @@ export class SequenceRecovery implements IdRecovery, Timer {
   onSkipping(): void {
     if (!this.isSettled) return this.extendWait();
     if (this.unconfirmed === undefined) return;
+    // Once collecting has begun, `scheduleRepublishing` waits for the timer, and so for the gap. `republish` later
+    // collects the messages that must be read from the disk first.
     this.unconfirmed.collect(this.ownOrigin);
     this.unconfirmed.markAllConflicting();
     this.scheduleRepublishing(this.unconfirmed);
@@ -270,8 +276,8 @@ export class SequenceRecovery implements IdRecovery, Timer {
   /** Records an ID that this node has just assigned. */
   onIssued(id: number): void {
     if (this.isConfirmed) return;
-    // A late ID is final, unless it is known to be in use. That happens if a peer has reported IDs up to 20 and then
-    // stalls, so that the node gives up and assigns ID 1.
+    // After the time for reports, a new ID is not tracked unless it is known to be in use. That happens if a peer has
+    // reported IDs up to 20 and then stalls, so that the node gives up and assigns ID 1.
     if (this.isFinal && !this.wasUsed(id)) return;
     (this.unconfirmed ??= new UnconfirmedMessages(id)).lastId = id;
   }
@@ -335,8 +341,9 @@ export class SequenceRecovery implements IdRecovery, Timer {
   private scheduleRepublishing(unconfirmed: UnconfirmedMessages): void {
     const { now, timers } = this.parts.context;
     const { idRecoveryTimeout } = this.parts.settings;
-    // Even without a timeout, the timer is needed if the next ID is reportedly in use too, or if collecting has begun.
-    // The latter means that the node is about to skip its next ID, or is waiting for the disk.
+    // With a timeout of 0, the node republishes at once, unless its next ID is in use too. Suppose that it has used
+    // ID 1, and `onSkipping` precedes a gap of IDs 2..4. The copy would get ID 2 now, but gets ID 5 from the timer,
+    // which fires after the current packet. Collecting has also begun if `republish` is waiting for the disk.
     if (idRecoveryTimeout === 0 && !this.isBehindClaim && !unconfirmed.hasBegunCollecting) return this.republish();
     this.republishBy ??= now + this.longTimeout;
     timers.arm(this, Math.min(now + idRecoveryTimeout, this.republishBy));
