@@ -17,16 +17,16 @@ function valuesOf(constants: object): number[] {
 
 describe('the enums of gossip.proto', () => {
   test.each([
-    ['Capability', { ...Capability, strategyMask: 0x7f_ff00 }],
-    ['Departure', [...DEPARTURES.keys()]],
-    ['FloodState', FloodState],
-    ['HandshakeFlag', HandshakeFlag],
-    ['HandshakeType', HandshakeType],
-    ['HistoryKind', [...HISTORY_KINDS.keys()]],
-    ['KeepaliveType', KeepaliveType],
-    ['RouteOutcome', RouteOutcome],
-  ] as const)('the enum %s lists the values that nodes use', (name, constants) => {
-    expect(valuesOf(generated[name])).toEqual(valuesOf(constants));
+    ['Capability', generated.Capability, { ...Capability, strategyMask: 0x7f_ff00 }],
+    ['Departure', generated.Departure, [...DEPARTURES.keys()]],
+    ['FloodState', generated.FloodState, FloodState],
+    ['HandshakeFlag', generated.HandshakeFlag, HandshakeFlag],
+    ['HandshakeType', generated.HandshakeType, HandshakeType],
+    ['HistoryKind', generated.HistoryKind, [...HISTORY_KINDS.keys()]],
+    ['KeepaliveType', generated.KeepaliveType, KeepaliveType],
+    ['RouteOutcome', generated.RouteOutcome, RouteOutcome],
+  ] as const)('the enum %s lists the values that nodes use', (_name, declared, constants) => {
+    expect(valuesOf(declared)).toEqual(valuesOf(constants));
   });
 
   test('decode preserves an unknown enum value up to 2^32 - 1', () => {
