@@ -222,7 +222,8 @@ export class DownloadSource {
   /** Marks the source as unresponsive, and removes and returns its in-flight requests. */
   giveUp(): readonly BlockRequest[] {
     this.consecutiveTimeouts = UNRESPONSIVE_AFTER_TIMEOUTS;
-    // No batch fits into a window of one block, so with batching the source would get no more requests.
+    // Turn batching off. An unresponsive source has a window of one block, in which `planRefill` could not fit a batch,
+    // so the source would get no more requests.
     this.blocksSinceLoss = 0;
     this.awaitedSince = undefined;
     return this.inflight.splice(0);

@@ -94,6 +94,7 @@ export function validatePacket(packet: Packet): DropReason | undefined {
     case 'fingerprints':
       return packet.fingerprints.ranges.every(hasValidBounds) ? undefined : 'bad-name';
     case 'members':
+      // A summary of the member table has a fixed number of ranges, and is empty in a packet that has only records.
       // The member records are not checked here. Most arrive several times, so the member table checks only new ones.
       return packet.summary.length === 0 || packet.summary.length === SUMMARY_RANGES ? undefined : 'malformed';
     case 'simple':
@@ -287,7 +288,7 @@ export function validatePayload({ payload }: Content): void {
     );
 }
 
-/** Validates a text payload. Throws INVALID_TEXT if it is empty or malformed, or TEXT_TOO_LONG if it is too long. */
+/** Validates a text payload. Throws INVALID_TEXT if it is empty or malformed, or TEXT_TOO_LONG. */
 export function validateMessageText(text: string): void {
   if (text === '')
     throw new PeersterError('INVALID_TEXT', 'message text must not be empty (empty text is reserved for route rumors)');

@@ -266,7 +266,8 @@ export class CourseSender extends Sender {
     this.rtt.onSent(origin, rumor.id, now, isFirst, this.parts.settings.ackTimeout);
     if (isFirst) return sentBefore;
     // Count a retry only if the peer has responded since the previous copy and is still missing exactly this rumor.
-    // Otherwise an outage, or the loss of an earlier rumor, would count toward a suspension.
+    // Otherwise an outage, or the loss of an earlier rumor, would look like a peer that rejects this rumor, and the
+    // sender would suspend the origin.
     const flight = this.flights.get(origin) as Flight;
     if (this.heardAt >= sentBefore && rumor.id === this.nextIdOf(origin)) {
       if (flight.retries === 0) flight.retriedSince = now;

@@ -80,7 +80,7 @@ export class Cursor {
   /** Whether the cursor has sent a rumor since a report last found it done. */
   hasSent = false;
   /** Number of bytes sent since the cursor last yielded to the others. */
-  rumorBatchBytes = 0;
+  bytesSinceYield = 0;
 
   priority: CursorPriority = 'foreground';
   /** Log position of the first unsent rumor if the priority is `logOrder`, and otherwise `UNORDERED`. */
@@ -171,11 +171,11 @@ export class Cursor {
   onSent(bytes: number): void {
     this.advance();
     this.hasSent = true;
-    this.rumorBatchBytes += bytes;
+    this.bytesSinceYield += bytes;
   }
 
-  endRumorBatch(): void {
-    this.rumorBatchBytes = 0;
+  resetBytesSinceYield(): void {
+    this.bytesSinceYield = 0;
   }
 
   // The priority.
@@ -283,7 +283,7 @@ export class Cursor {
     this.askAt = now + CHECKPOINT_DELAY_MS;
     this.next = Math.max(this.next, nextId);
     this.end = Math.min(this.end, sendableEnd);
-    // Lost IDs from `sendableEnd` on stay queued. The bound `origin.nextId` is a precaution with no known scenario.
+    // Lost IDs from `sendableEnd` on stay queued, as far as this node has accepted them.
     this.lost = this.lost
       .map(({ from, to }) => ({ from: Math.max(from, nextId), to: Math.min(to, this.origin.nextId) }))
       .filter(({ from, to }) => from < to);

@@ -1,6 +1,12 @@
 // A neighbor may be missing rumors of thousands of origins, while the window has room for a few. `RumorQueue` decides
 // which origin a `PeersterSender` sends next. The rumors stay in the log, so the queue has only ranges of IDs. See
-// "Terms" in docs/design/sender.md, and read log-order.ts first, which defines the "slice" and "old" rumors.
+// "Terms" in docs/design/sender.md.
+//
+// New rumors go in the foreground, ahead of most backfill, which goes in the background (`CursorPriority` in
+// cursor.ts). Within each group, the cursors take turns. Old rumors are also sent in the order of the log, so that a
+// neighbor with a small log ends up with the newest ones. The queue therefore has a "slice", a range of log positions
+// that begins at the oldest unsent rumor (log-order.ts). An old rumor is "due", and may be sent, once the slice has
+// reached it.
 //
 // A queued origin is in one of three states:
 //
@@ -34,7 +40,7 @@ export class RumorQueue {
   readonly cursors: ReadonlyMap<Origin, Cursor>;
   /** The ready cursors with the priority `foreground`, in the order of their turns. */
   readonly foreground = new Set<Cursor>();
-  /** The other ready cursors, in the order of their turns. */
+  /** The ready cursors with the priority `background` or `logOrder`, in the order of their turns. */
   readonly background = new Set<Cursor>();
   readonly order: LogOrder;
   /** Lower bound of the cursors' `reportDueAt`. */
@@ -44,7 +50,7 @@ export class RumorQueue {
   /** Whether the backfill, the waiting ranges or the free cursors may have changed since the last plan. */
   private isPlanStale = false;
   private backfillBytesSincePlan = 0;
-  /** Whether a ready cursor has rumors that the slice has passed. */
+  /** Whether a ready cursor has rumors before the slice, which must then move back to them. */
   private mustRewind = false;
 
   constructor(
@@ -68,6 +74,10 @@ export class RumorQueue {
    *   waits with old rumors   extends the range   extends the range               waits
    *   otherwise               opens a cursor      opens a free cursor, or waits   waits
    *
+   * A push is a new rumor that could not be sent at once, and must not wait behind backfill for a free cursor. A relay
+   * is a new rumor that this node has itself received in a stream, so the neighbor may get it elsewhere. A repair fills
+   * a missing range.
+   *
    * A range that waits replaces the origin's previous waiting range. If the neighbor is missing IDs below `from`, the
    * first report reveals them (see `askAboutMissing` in rumor-sequence.ts).
    */
@@ -88,7 +98,11 @@ export class RumorQueue {
     return range?.position === UNORDERED ? undefined : range;
   }
 
-  /** Admits a waiting range that may overtake, so that its live rumors do not wait for the slice. */
+  /**
+   * Admits a waiting range that may "overtake" the old rumors of other origins. Suppose that Ann has three old rumors
+   * late in the log, and publishes a fourth. The neighbor cannot deliver it before the three, so without overtaking,
+   * the new message would wait until most of the log has been sent.
+   */
   private admitIfOvertaking(origin: Origin): void {
     const range = this.findOldRange(origin);
     if (range === undefined || this.table.isFull) return;
@@ -100,8 +114,9 @@ export class RumorQueue {
    * the cursor of a later epoch, which then waits instead.
    */
   private addWaiting(origin: Origin, { from, to }: IdRange, maxWaiting: number): void {
-    // The range is empty if a cursor that was done has been taken over. It could take the last free cursor and be done
-    // without a report, so nothing would cause the next plan, and the other origins would keep waiting.
+    // The recursive call below passes an empty range if the later cursor was done. That range could take the last free
+    // cursor and be done without a report. Nothing would then cause the next plan, and other origins would keep
+    // waiting.
     if (from >= to) return;
     const later = this.table.hasFreeCursor(origin) ? undefined : this.table.findLaterCursor(origin);
     if (later === undefined && this.waiting.size >= maxWaiting) return;
@@ -137,6 +152,7 @@ export class RumorQueue {
     // The neighbor's next ID may be 10 while this node's is 2. If the cursor ended at 10 and the neighbor then lost its
     // data, this node would claim to be the supplier of IDs 2..9, which it does not have.
     const { from, to } = waiting ?? { from: nextId, to: Math.min(nextId, origin.nextId) };
+    // An empty cursor has the kind `flight` until `extend` queues rumors on it.
     const cursor = new Cursor(origin, waiting === undefined ? 'flight' : 'backfill', from, to, this.parts.context.now);
     this.table.add(cursor);
     this.updateTurn(cursor);
@@ -161,10 +177,11 @@ export class RumorQueue {
   endOf(origin: Origin): number {
     const cursor = this.cursors.get(origin);
     if (cursor === undefined) return this.waiting.get(origin)?.to ?? 0;
+    // A cursor of the kind `flight` has no queued rumors. It only repairs rumors that were sent outside the stream.
     return cursor.kind === 'flight' || cursor.isDone ? 0 : cursor.end;
   }
 
-  // Turns. A cursor "has a turn" while it is in `foreground` or `background`, possibly for several calls to `sendTurn`.
+  // Turns. `RumorSequence.sendTurn` sends the rumors of the cursor that is first in line.
 
   get readyCount(): number {
     return this.foreground.size + this.background.size;
@@ -184,7 +201,7 @@ export class RumorQueue {
 
   /** Takes away a cursor's turn. After the next `updateTurn`, the other cursors go first. */
   endTurn(cursor: Cursor): void {
-    cursor.endRumorBatch();
+    cursor.resetBytesSinceYield();
     this.foreground.delete(cursor);
     this.background.delete(cursor);
   }
@@ -237,14 +254,14 @@ export class RumorQueue {
     for (const cursor of unsent) {
       if (!cursor.isPaused(now)) positions.push(cursor.position);
       // Suppose that the neighbor refuses Ann's old rumors because another node supplies them. If this sender went on
-      // to Bob's recent rumors, the neighbor's log would end with Ann's. The slice therefore stays within a lead
-      // over Ann while Ann makes progress. A sender that is in the middle of an origin does not stop for Ann, because
-      // the neighbor refuses other suppliers for that origin until it stalls.
+      // to Bob's recent rumors, Ann's would arrive last, and could evict Bob's from a small log. While Ann makes
+      // progress, the slice therefore moves only a limited distance past her position (`leadOver`). A sender that has
+      // begun to supply an origin does not wait, because no other node could take over until this sender had stalled.
       else if (!isSupplying && now - cursor.progressAt < 2 * this.sender.ackTimeout)
         positions.push(this.order.leadOver(cursor.position));
     }
-    // Suppose that later epochs have all cursors that a node may have, and an earlier epoch waits for one. If the slice
-    // waited for that epoch, the cursors would wait for the slice, and the stream would stop for good.
+    // Suppose that later epochs have all cursors that one publisher may have, and an earlier epoch waits for one. If
+    // the slice waited for that epoch, the cursors would wait for the slice, and the stream would stop for good.
     for (const [origin, { position }] of this.waiting) if (this.table.hasFreeCursor(origin)) positions.push(position);
     this.order.advance(positions);
   }

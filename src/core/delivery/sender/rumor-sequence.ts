@@ -164,7 +164,7 @@ export class RumorSequence {
       else this.transmit(cursor, rumor);
     }
     // A background cursor yields after each turn, but keeps its place while it waits for the disk.
-    const mustYield = cursor.priority === 'foreground' ? cursor.rumorBatchBytes >= MAX_RUMOR_BATCH_BYTES : !isLoading;
+    const mustYield = cursor.priority === 'foreground' ? cursor.bytesSinceYield >= MAX_RUMOR_BATCH_BYTES : !isLoading;
     if (mustYield) queue.endTurn(cursor);
     queue.updateTurn(cursor);
     return isLoading ? 'loading' : 'served';

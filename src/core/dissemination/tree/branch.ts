@@ -53,7 +53,7 @@ export class Branch {
     return this.count > WARM_UP_RUMORS;
   }
 
-  isChosen(peer: Peer): boolean {
+  isParentOrOnTrial(peer: Peer): boolean {
     return peer === this.parent || this.isOnTrial(peer) || this.extraParents.includes(peer);
   }
 
@@ -136,7 +136,7 @@ export class Branch {
    */
   addExtra(peer: Peer, limit: number): boolean {
     if (this.extraParents.length > limit) this.extraParents = this.extraParents.slice(0, limit);
-    if (this.extraParents.length === limit || this.isChosen(peer)) return false;
+    if (this.extraParents.length === limit || this.isParentOrOnTrial(peer)) return false;
     this.extraParents = [...this.extraParents, peer];
     return true;
   }
