@@ -67,8 +67,6 @@ import {
 } from './protocol/packet.js';
 import { NO_PEER } from './protocol/peer.js';
 
-export type { RoutingComponents };
-
 /** Hop limit of a first flood, which finds nearby nodes without loading the whole network (RFC 3561, section 6.4). */
 export const NEARBY_HOPS = 2;
 

@@ -137,11 +137,11 @@ export class UnicastServices {
     const { context, settings } = this.parts;
     if (this.fileHost === undefined)
       throw new PeersterError('UNSUPPORTED', 'file sharing is not available: this node has no file storage');
-    const finder = {
+    const locator = {
       providers: (metahash: string) => this.matchIndex.providers(metahash),
       searchByMetahash: (metahash: string) => void (this.node.simple || this.ownSearches.searchByMetahash(metahash)),
     };
-    this.fileSharing = new FileSharing(context, settings, this.fileHost(context.name), this.router, finder);
+    this.fileSharing = new FileSharing(context, settings, this.fileHost(context.name), this.router, locator);
     return this.fileSharing;
   }
 

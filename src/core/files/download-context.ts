@@ -42,7 +42,7 @@ export interface DownloadContext {
   readonly host: FileHost;
   readonly reads: PendingReads;
   readonly router: FileRouter;
-  readonly finder: FileLocator;
+  readonly locator: FileLocator;
   readonly catalog: FileCatalog;
   /** The active downloads, keyed by metahash. */
   readonly running: Pick<Map<string, unknown>, 'delete'>;

@@ -1,7 +1,8 @@
 // The state and helpers that the roles of route repair share. Read route-repair.ts first.
 
 import { setBounded } from '../collections.js';
-import type { Flooding, RoutingComponents } from '../flooding.js';
+import type { RoutingComponents } from '../flooding/flood.js';
+import type { Flooding } from '../flooding.js';
 import { MAX_ROUND_TRIP_MS } from '../peers/round-trip-time.js';
 import { type PacketQueues, type Peer, sendUnqueued } from '../protocol/context.js';
 import type { RouteRepairStep } from '../protocol/events.js';

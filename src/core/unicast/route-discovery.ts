@@ -143,7 +143,7 @@ export class RouteDiscoveries {
     this.queuedRounds.delete(destination);
     this.awaitReply(discovery, ROUND_TIMEOUTS[Math.min(round, ROUND_TIMEOUTS.length - 1)] as number);
     const hopLimit = round === 0 ? Math.min(NEARBY_HOPS, parts.settings.hopLimit) : parts.settings.hopLimit;
-    const requiresTwoWayLinks = flooding.isConfirmed && round >= FIRST_TWO_WAY_ROUND;
+    const requiresTwoWayLinks = this.node.isDefaultMode && round >= FIRST_TWO_WAY_ROUND;
     flooding.start(
       { ...routeRequest(id, destination, hopLimit), ...(requiresTwoWayLinks && { requiresTwoWayLinks }) },
       { onFound: (nextHop) => this.onReply(destination, nextHop, id, now) },

@@ -80,7 +80,7 @@ export interface Route {
 }
 
 /** The components of a node that its routing table reads. */
-interface RoutingComponents {
+interface RoutingTableComponents {
   readonly context: Context;
   readonly settings: Settings;
   readonly rumors: RoutingEntries;
@@ -94,7 +94,7 @@ export class RoutingTable {
   private discovered: Map<string, DiscoveredRoute> | undefined;
 
   constructor(
-    private readonly parts: RoutingComponents,
+    private readonly parts: RoutingTableComponents,
     private readonly node: { readonly membership: MemberGraph | undefined },
   ) {}
 
