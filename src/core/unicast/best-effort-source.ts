@@ -49,7 +49,7 @@ export class BestEffortSource {
     const { routes, router } = this.node;
     const { destination } = message;
     const nextHop = routes.nextHop(destination);
-    const isUsable = nextHop !== undefined && !this.node.mayBeGone(nextHop);
+    const isUsable = this.node.isUsable(nextHop);
     if (!isUsable && !routes.hasFailedOrLeft(destination)) this.discoveries.discover(destination, 'no-route', 'node');
     const isChecked = isUsable && this.node.supportsRepair(nextHop) && this.needsCheck(destination);
     const ackId = isChecked ? this.beginCheck(destination) : 0;

@@ -82,7 +82,7 @@ export class Relay {
     // The first copy came from the direction of the holder. An acknowledgment to `from` could go into the loop.
     if (earlier !== undefined) return this.reject(ackId, RouteOutcome.loop, earlier.from);
     if (packet.hopLimit <= 0) return this.reject(ackId, RouteOutcome.hopLimit, from);
-    if (nextHop === undefined || this.node.mayBeGone(nextHop)) return this.reject(ackId, RouteOutcome.noRoute, from);
+    if (!this.node.isUsable(nextHop)) return this.reject(ackId, RouteOutcome.noRoute, from);
     if (this.node.supportsRepair(nextHop)) return this.enqueue(packet, ackId, path, { from, to: nextHop });
     // The next hop will not acknowledge the packet, so this node does. If that acknowledgment is lost, the holder sends
     // the message again, and a course node would deliver it twice.

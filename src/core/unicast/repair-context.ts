@@ -51,11 +51,12 @@ export class RepairContext {
   }
 
   /**
-   * Returns whether a next hop has sent nothing since this node started. A route that the node has restored from its
-   * data directory may lead to a neighbor that has stopped or moved in the meantime.
+   * Returns whether there is a next hop that can be relied on. With extensions, it must have sent a packet since this
+   * node started, because a route from the data directory may lead to a neighbor that has since stopped or moved.
    */
-  mayBeGone(nextHop: Peer): boolean {
-    return this.parts.settings.extensions && this.parts.peers.lastHeard(nextHop) === undefined;
+  isUsable(nextHop: Peer | undefined): nextHop is Peer {
+    const { peers, settings } = this.parts;
+    return nextHop !== undefined && (!settings.extensions || peers.lastHeard(nextHop) !== undefined);
   }
 
   /** Returns the time to wait for an acknowledgment from a destination, in milliseconds. */
