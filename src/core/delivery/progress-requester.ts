@@ -123,7 +123,6 @@ export class ProgressRequester implements Timer {
     // An acknowledgment from a neighbor with gaps is no evidence, so each repeated query would follow another copy of
     // the same messages. If those copies filled a queue on the path, every query would be dropped behind them.
     const isRepetitionToNeighborWithGaps = progress.isAwaited && neighbor.supports(Capability.gaps);
-    // `lag` is the round-trip time of a neighbor that is known to respond slowly, and otherwise 0.
     const maxTimeout = settings.ackTimeout / (isDraining ? DRAIN_QUERIES_PER_ACK_TIMEOUT : 1) + neighbor.lag;
     progress.onQuery(context.now, queryTimeoutOf(neighbor), maxTimeout);
     // Ignored queries make a neighbor unreachable. Otherwise, publishers could keep waiting for a neighbor that has

@@ -73,7 +73,7 @@ interface RumorSender {
   readonly flights: ReadonlyMap<Origin, Flight>;
   /** Time without progress after which an origin is abandoned, in milliseconds. */
   readonly stallTimeout: number;
-  /** The `ackTimeout` setting, or the measured probe timeout if that is longer. */
+  /** See `PeersterSender.ackTimeout`. */
   readonly ackTimeout: number;
   /** Sends a rumor that has no grant, unless it is still in transit. */
   sendUngranted(origin: Origin, rumor: Rumor): void;
