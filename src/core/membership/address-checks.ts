@@ -59,7 +59,7 @@ export class AddressChecks {
     return this.dialer.find(peer) !== undefined;
   }
 
-  /** Starts a check of `address`, whose packets are sent to `peer`. The next `poll` sends the first packet. */
+  /** Starts a check of `address`, whose packets are sent to `peer`. `runDueWork` sends the first packet. */
   start(peer: Peer, address: string, plan: Partial<DialPlan>, listener?: AddressCheckListener): void {
     const contact = contactAt(address);
     const flags = HandshakeFlag.addressCheck | (plan.flags ?? 0);
@@ -107,7 +107,7 @@ export class AddressChecks {
   }
 
   /** Starts the checks and sends the packets that are due. Returns the time at which a running check needs a call. */
-  poll(): number {
+  runDueWork(): number {
     const { now } = this.context;
     this.dialer.expire();
     for (const contact of this.listeners.keys()) if (now >= contact.retryAt) this.finish(contact, undefined);
@@ -115,7 +115,7 @@ export class AddressChecks {
       this.scanAt = now + SCAN_INTERVAL_MS;
       for (const link of this.links.all) this.checkNeighbor(link);
     }
-    return this.dialer.poll();
+    return this.dialer.runDueWork();
   }
 
   private finish(contact: Contact, reply: Handshake | undefined): void {

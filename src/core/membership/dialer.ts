@@ -88,7 +88,7 @@ export class Dialer {
     return count;
   }
 
-  /** Starts a handshake, or changes the purpose of the handshake with the peer. The next `poll` sends the packet. */
+  /** Starts a handshake, or changes the purpose of the handshake with the peer. `runDueWork` sends the packet. */
   start(peer: Peer, plan: DialPlan): void {
     const { now } = this.context;
     const previous = this.dials.get(peer);
@@ -163,7 +163,7 @@ export class Dialer {
   }
 
   /** Sends the packets that are due. Returns the time of the next call. */
-  poll(): number {
+  runDueWork(): number {
     let next = Number.POSITIVE_INFINITY;
     for (const dial of this.dials.values()) {
       if (this.context.now >= dial.sendAt) this.send(dial);

@@ -227,7 +227,7 @@ export class MemberLinks {
   }
 
   /** Sends the keepalives and pings that are due, and ends expired links. Returns the time of the next call. */
-  poll(): number {
+  runDueWork(): number {
     const { now, settings } = this.context;
     const isKeepaliveDue = now >= this.keepaliveAt;
     if (isKeepaliveDue) {
