@@ -456,9 +456,11 @@ const search: NodeHandler<'searchFiles', ExternalNode> = async function* (
         if (line.kind === 'search-finished') return yield end(api.SearchEndReason.SEARCH_END_REASON_FOUND);
         if (line.kind !== 'found') continue;
         const chunkCount = node.record.chunkCount(line.metahash);
-        // Skip duplicates, because a node may print a match again in each round of the search. An unknown chunk count
-        // becomes Infinity, so that the file does not count as a full match.
-        if (!results.add({ ...line, chunkCount: chunkCount || Infinity })) continue;
+        // An unknown chunk count becomes Infinity, so that the file does not count as a full match.
+        const match = { ...line, chunkCount: chunkCount || Infinity };
+        // A node may print a match again in each round of the search.
+        if (results.has(match)) continue;
+        results.add(match);
         idleDeadline = performance.now() + SEARCH_IDLE_TIMEOUT_MS;
         yield { event: { $case: 'found', value: toSearchMatch({ ...line, chunkCount }) } };
       }
