@@ -1,4 +1,4 @@
-// The exchanges between neighbors that need no state of their own. A node immediately answers an address challenge by
+// The exchanges between neighbors that keep no state. A node immediately answers an address challenge by
 // echoing its value, a poll with the requested version vector entries, and a capability query with a Status (X11 and
 // X25 in docs/reference/protocol.md).
 

@@ -171,7 +171,7 @@ export function continuesBatch(previous: Rumor, next: Rumor): boolean {
   return one === other || ATTRIBUTE_NAMES.every((name) => one[name] === other[name]);
 }
 
-/** Returns whether a rumor is a message that needs no check of its own. The ID and request ID vary within a batch. */
+/** Checks the fields that vary within a batch, and returns whether the rumor is a message that may be part of one. */
 function mayBeInBatch(rumor: Rumor): rumor is MessageRumor {
   if (rumor.kind !== 'rumor' || !isValidId(rumor.id)) return false;
   const { cluster } = rumor;

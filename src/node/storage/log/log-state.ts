@@ -47,7 +47,7 @@ export class LogState {
     return this.ends.get(origin)?.nextId ?? 1;
   }
 
-  /** Updates the state for a message. Returns the position of the message, or undefined for a route rumor. */
+  /** Advances the state past one record. Returns the record's position, or undefined for a route rumor. */
   add({ kind, origin, id }: EntrySummary): number | undefined {
     // Private and simple messages have the ID 0.
     if (id > 0) this.setNextId(origin, id + 1);
