@@ -169,7 +169,7 @@ function indexPage(services) {
     `Peerster has three gRPC APIs. The [Node API](api/node.md) controls a single node, the [Network API](api/network.md) creates and controls
 test networks, and the [Attachment API](api/attachment.md) lets a test network use nodes that are already running.
 The Node and Network APIs are also available over [HTTP and JSON](#http-and-json).`,
-    'Starting with the first release, the `peerster.v1` package is backward compatible. Fields and methods may be added, but will not be renamed, changed or removed. The meaning of the parts that are marked as experimental may change. The `peerster.v1alpha` package is experimental and may change.',
+    'Starting with the first release, the `peerster.v1` package is backward compatible. Fields and methods may be added, but will not be renamed, changed or removed. The `peerster.v1alpha` package and the parts that are marked as experimental are less settled. If a release changes them, the changelog gives the upgrade step.',
     ...services.flatMap(indexSection),
     readFileSync('scripts/docs/api-over-http.md', 'utf8').trimEnd(),
   ];
