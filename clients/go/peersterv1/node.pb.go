@@ -1789,7 +1789,15 @@ type MessageFilter struct {
 	Conversation string `protobuf:"bytes,3,opt,name=conversation,proto3" json:"conversation,omitempty"`
 	// Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
 	// topic. Not supported in the course mode. Cannot be combined with a filter for private or simple messages.
-	Topic         string `protobuf:"bytes,4,opt,name=topic,proto3" json:"topic,omitempty"`
+	Topic string `protobuf:"bytes,4,opt,name=topic,proto3" json:"topic,omitempty"`
+	// Optional. Matches only messages whose text contains this string, which can have up to 8,192 bytes. The comparison
+	// ignores letter case in every script, and how an accented letter is encoded: "CAFÉ" finds "café", but "cafe" does
+	// not. The string has no wildcards, and its spaces count. Binary messages never match. Gaps match, because the
+	// skipped rumors may have contained the string.
+	//
+	// The node has no index of texts, so it reads every message that meets the other criteria. Each ListMessages call
+	// reads a limited part of the log, and returns an empty page with a `next_page_token` if that part has no match.
+	TextContains  string `protobuf:"bytes,5,opt,name=text_contains,json=textContains,proto3" json:"text_contains,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1848,6 +1856,13 @@ func (x *MessageFilter) GetConversation() string {
 func (x *MessageFilter) GetTopic() string {
 	if x != nil {
 		return x.Topic
+	}
+	return ""
+}
+
+func (x *MessageFilter) GetTextContains() string {
+	if x != nil {
+		return x.TextContains
 	}
 	return ""
 }
@@ -7151,12 +7166,13 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x03Gap\x12\x19\n" +
 	"\bfirst_id\x18\x01 \x01(\rR\afirstId\x12\x17\n" +
 	"\alast_id\x18\x02 \x01(\rR\x06lastId\x12.\n" +
-	"\x06reason\x18\x03 \x01(\x0e2\x16.peerster.v1.GapReasonR\x06reason\"\x8f\x01\n" +
+	"\x06reason\x18\x03 \x01(\x0e2\x16.peerster.v1.GapReasonR\x06reason\"\xb4\x01\n" +
 	"\rMessageFilter\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\"\n" +
 	"\fconversation\x18\x03 \x01(\tR\fconversation\x12\x14\n" +
-	"\x05topic\x18\x04 \x01(\tR\x05topic\"\x8f\x02\n" +
+	"\x05topic\x18\x04 \x01(\tR\x05topic\x12#\n" +
+	"\rtext_contains\x18\x05 \x01(\tR\ftextContains\"\x8f\x02\n" +
 	"\x04Peer\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x1e\n" +
 	"\n" +

@@ -122,6 +122,15 @@ def test_network_watch_filters_by_conversation(create_network: StartNetwork) -> 
         assert next(watch).text == "private"
 
 
+def test_readers_find_messages_by_text(create_network: StartNetwork) -> None:
+    network = create_network(nodes=2)
+    with network.watch(text_contains="LUNCH") as everywhere, network["n2"].watch(text_contains="LUNCH") as at_n2:
+        for payload in ("dinner", b"lunch", "Lunch at noon?"):
+            network["n1"].send(payload)
+        assert next(everywhere).text == next(at_n2).text == "Lunch at noon?"
+    assert [message.text for message in network["n2"].messages(text_contains="lunch")] == ["Lunch at noon?"]
+
+
 class FlappingService(node_pb2_grpc.NodeServiceServicer):
     """Fails every stream directly after its first response."""
 

@@ -4,11 +4,14 @@ import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { NO_ATTRIBUTES } from '../../core/protocol/content.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
+import { LIMITS } from '../../core/protocol/limits.js';
+import { utf8Length } from '../../core/protocol/utf8.js';
 import { plainTextRequiredError, validateAttribute } from '../../core/protocol/validation.js';
 import type { LogEntryKind, SkippedRange } from '../../core/rumors/log-entry.js';
 import { type Gap, GapReason, type MessageFilter, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
 import { type EntryFilter, NO_POSITION, type VisibleEntry } from '../../node/log-reader.js';
 import { splitOrigin } from '../../text/origin.js';
+import { foldText } from '../../text/text-search.js';
 import { enumToString, stringToEnum } from './enums.js';
 
 const KINDS: Readonly<Record<LogEntryKind, MessageKind>> = {
@@ -52,14 +55,15 @@ export function toGap({ firstId, lastId, reason }: SkippedRange): Gap {
 }
 
 /**
- * Converts the filter of a request. Throws INVALID_REQUEST if the kind or the topic is invalid or if the criteria
- * contradict each other, and INVALID_STATE for a topic in the course mode.
+ * Converts the filter of a request. Throws INVALID_REQUEST if a criterion is invalid or if the criteria contradict
+ * each other, and INVALID_STATE for a topic in the course mode.
  */
 export function toEntryFilter(filter: MessageFilter | undefined, supportsTopics: boolean): EntryFilter {
   const {
     origin = '',
     conversation = '',
     topic = '',
+    textContains = '',
     kind: number = MessageKind.MESSAGE_KIND_UNSPECIFIED,
   } = filter ?? {};
   const kind = toKind(number);
@@ -73,8 +77,13 @@ export function toEntryFilter(filter: MessageFilter | undefined, supportsTopics:
     if (conversation !== '' || kind === 'private' || kind === 'simple')
       throw invalidRequest('only rumors have topics; remove the topic or the filter for private or simple messages');
   }
+  if (utf8Length(textContains) > LIMITS.messageBytes)
+    throw invalidRequest(
+      `filter.text_contains has ${utf8Length(textContains)} bytes, but a message has at most ${LIMITS.messageBytes}; search for a part of the text`,
+    );
   return {
     topic: topic || undefined,
+    foldedText: foldText(textContains) || undefined,
     kind: conversation === '' ? kind : 'private',
     origin: origin || undefined,
     conversation: conversation || undefined,

@@ -665,6 +665,7 @@ class Network:
         kind: MessageKind | str | None = None,
         conversation: NodeRef = "",
         topic: str = "",
+        text_contains: str = "",
         timeout: Seconds | None = None,
         advance_time: bool | None = None,
     ) -> Watch:
@@ -680,6 +681,7 @@ class Network:
             kind=kind,
             conversation=conversation,
             topic=topic,
+            text_contains=text_contains,
             timeout=timeout,
             advance_time=advance_time,
         )

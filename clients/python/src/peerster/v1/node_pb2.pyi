@@ -1025,6 +1025,7 @@ class MessageFilter(google.protobuf.message.Message):
     KIND_FIELD_NUMBER: builtins.int
     CONVERSATION_FIELD_NUMBER: builtins.int
     TOPIC_FIELD_NUMBER: builtins.int
+    TEXT_CONTAINS_FIELD_NUMBER: builtins.int
     origin: builtins.str
     """Optional. Matches only messages that were published by the node with this name."""
     kind: global___MessageKind.ValueType
@@ -1039,6 +1040,15 @@ class MessageFilter(google.protobuf.message.Message):
     """Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
     topic. Not supported in the course mode. Cannot be combined with a filter for private or simple messages.
     """
+    text_contains: builtins.str
+    """Optional. Matches only messages whose text contains this string, which can have up to 8,192 bytes. The comparison
+    ignores letter case in every script, and how an accented letter is encoded: "CAFÉ" finds "café", but "cafe" does
+    not. The string has no wildcards, and its spaces count. Binary messages never match. Gaps match, because the
+    skipped rumors may have contained the string.
+
+    The node has no index of texts, so it reads every message that meets the other criteria. Each ListMessages call
+    reads a limited part of the log, and returns an empty page with a `next_page_token` if that part has no match.
+    """
     def __init__(
         self,
         *,
@@ -1046,8 +1056,9 @@ class MessageFilter(google.protobuf.message.Message):
         kind: global___MessageKind.ValueType = ...,
         conversation: builtins.str = ...,
         topic: builtins.str = ...,
+        text_contains: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["conversation", b"conversation", "kind", b"kind", "origin", b"origin", "topic", b"topic"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["conversation", b"conversation", "kind", b"kind", "origin", b"origin", "text_contains", b"text_contains", "topic", b"topic"]) -> None: ...
 
 global___MessageFilter = MessageFilter
 
