@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Network } from '../../clients/typescript/src/network.js';
 import type { NetworkOptions } from '../../clients/typescript/src/network-options.js';
 import { createClusterKeyFile } from '../../src/node/cluster-key-file.js';
-import { readProcFile } from '../../src/node/proc-file.js';
+import { readProcFile } from '../../src/system/proc-file.js';
 import { parseThreadTimes } from '../../src/testbed/checker/machine/cpu-monitor.js';
 import { readChildren } from '../../src/testbed/supervisor/usage-watch.js';
 import { type Measurement, type Metrics, metricRow, ratioRow } from '../harness/measurement.js';

@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 import { parse, stringify } from 'yaml';
+import { parseNetworkFile } from '../../src/testbed/network-file/network-file.js';
 import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
-import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { handleRequests } from '../harness/handle-requests.js';
 import type { Metrics } from '../harness/measurement.js';
 

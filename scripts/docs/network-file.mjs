@@ -7,13 +7,13 @@ import { buildSync } from 'esbuild';
 function network() {
   const outfile = resolve('.cache/network-file.cjs');
   buildSync({
-    entryPoints: ['src/testbed/scenario/yaml/parts/network.ts'],
+    entryPoints: ['src/testbed/network-file/parts/network.ts'],
     bundle: true,
     format: 'cjs',
     platform: 'node',
     outfile,
   });
-  /** @type {typeof import('../../src/testbed/scenario/yaml/parts/network.js')} */
+  /** @type {typeof import('../../src/testbed/network-file/parts/network.js')} */
   const parts = createRequire(import.meta.url)(outfile);
   return parts.network;
 }

@@ -2,7 +2,7 @@
 
 import { escapeMarkup } from '../../src/testbed/report/format.js';
 import type { ScreenSize } from '../../src/testbed/report/terminal/board.js';
-import { displayWidth } from '../../src/testbed/report/terminal/width.js';
+import { displayWidth } from '../../src/text/width.js';
 
 /** A piece of text and its ANSI SGR parameters, for example `1;36`. Plain text has no parameters. */
 interface Span {

@@ -1,6 +1,6 @@
 // Helpers for call contexts: reading the deadline of a call, and creating a context for an HTTP request.
 import { type CallContext, Metadata } from 'nice-grpc-common';
-import { SYSTEM_CLOCK } from '../node/udp/system-clock.js';
+import { SYSTEM_CLOCK } from '../system/system-clock.js';
 
 /** Metadata key for the deadline of a call, in milliseconds since the Unix epoch. */
 export const DEADLINE_METADATA_KEY = 'peerster-deadline';

@@ -5,7 +5,7 @@ import {
 } from '../gen/grpc/health/v1/health.js';
 import type { NodeControl } from '../node/control/node-control.js';
 import { findReadinessProblem } from '../node/control/readiness.js';
-import { whenAborted } from '../node/when-aborted.js';
+import { whenAborted } from '../system/when-aborted.js';
 import type { ServiceHandlers } from './rpc-method.js';
 import { truncateStatusMessage } from './status.js';
 

@@ -7,10 +7,16 @@
 // asynchronous candidates, and passes candidates to the shell unescaped.
 import { Argument, Option, Command as Parser } from 'commander';
 import type { ServerConnection } from '../../clients/typescript/src/connect.js';
-import { splitShellWords } from '../testbed/scenario/external/commands.js';
-import { commanderCommand, findOption, parseUiAddress, readCredentials, readEnvVar } from './commander-command.js';
+import { splitShellWords } from '../testbed/scenario/programs/commands.js';
 import { COMMANDS } from './help.js';
 import type { Command, Io } from './io.js';
+import {
+  commanderCommand,
+  findOption,
+  parseUiAddress,
+  readCredentials,
+  readEnvVar,
+} from './parser/commander-command.js';
 
 const EXAMPLES = `
 Examples:
@@ -160,7 +166,7 @@ const VALUE_LOADERS: Readonly<Record<string, () => Promise<readonly string[]>>> 
   topology: async () => Object.keys((await import('../testbed/scenario/topology/registry.js')).TOPOLOGY_GENERATORS),
   strategy: async () => Object.keys((await import('../core/dissemination/built-in-strategies.js')).BUILT_IN_STRATEGIES),
   strategies: async () => ['tree,mongering'],
-  method: async () => (await import('./call.js')).listMethods().map(({ name }) => name),
+  method: async () => (await import('./debug/call.js')).listMethods().map(({ name }) => name),
 };
 
 async function listValues(value: Option | Argument, context: CursorContext, io: Io): Promise<readonly string[]> {

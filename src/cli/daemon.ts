@@ -2,8 +2,8 @@
 // as a service" in docs/guides/monitoring.md. The signal handlers are in io.ts.
 
 import { LimitMonitor } from '../node/limit-monitor.js';
-import { LineWriter } from '../node/logging/line-writer.js';
 import type { LogFields } from '../node/logging/log-options.js';
+import { LineWriter } from '../system/line-writer.js';
 import type { Io } from './io.js';
 
 /**

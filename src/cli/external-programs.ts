@@ -3,9 +3,9 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { relative, resolve, sep } from 'node:path';
-import { applyRecipe } from '../testbed/external/build/build-program.js';
-import { quoteShellWord, splitShellWords } from '../testbed/scenario/external/commands.js';
-import type { ExternalProgram, ProgramAssignment } from '../testbed/scenario/external/external-program.js';
+import { applyRecipe } from '../testbed/builds/build-program.js';
+import { quoteShellWord, splitShellWords } from '../testbed/scenario/programs/commands.js';
+import type { ExternalProgram, ProgramAssignment } from '../testbed/scenario/programs/external-program.js';
 import { runIsolated, sandboxUnavailableReason } from '../testbed/supervisor/isolated-run.js';
 import { ExitError, type Io, UsageError } from './io.js';
 

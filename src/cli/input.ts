@@ -1,6 +1,6 @@
 // Reads standard input and the files that are named on the command line.
 
-import { describeReadError, readBoundedFile, readBoundedStream } from '../node/read-bounded.js';
+import { describeReadError, readBoundedFile, readBoundedStream } from '../system/read-bounded.js';
 import type { InputLimitName } from '../text/input-limits.js';
 import { createStreamDecoder, decodeText } from '../text/utf8.js';
 import { type Io, UsageError } from './io.js';

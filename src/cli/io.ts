@@ -9,7 +9,7 @@ import { createRequire } from 'node:module';
 import type * as tty from 'node:tty';
 import type { Command as Parser } from 'commander';
 import { PeersterError } from '../core/protocol/errors.js';
-import { setBlocking } from '../node/logging/line-writer.js';
+import { setBlocking } from '../system/line-writer.js';
 
 /** The environment variables, standard streams and stop signal of a command. Tests substitute a fake. */
 export interface Io {

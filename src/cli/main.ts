@@ -6,7 +6,7 @@ import { runCommand } from './run-command.js';
 /** Loaders by command name. Commands are loaded on demand because test harnesses start hundreds of processes. */
 export const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, () => Promise<Command>>> = {
   node: async () => (await import('./node/command.js')).nodeCommand,
-  client: async () => (await import('./client.js')).clientCommand,
+  client: async () => (await import('./coursework/client.js')).clientCommand,
   status: async () => (await import('./node-client/status.js')).statusCommand,
   send: async () => (await import('./node-client/messages.js')).sendCommand,
   messages: async () => (await import('./node-client/messages.js')).messagesCommand,
@@ -23,14 +23,14 @@ export const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, 
   unshare: async () => (await import('./node-client/files.js')).unshareCommand,
   download: async () => (await import('./node-client/files.js')).downloadCommand,
   log: async () => (await import('./node/log.js')).logCommand,
-  call: async () => (await import('./call.js')).callCommand,
+  call: async () => (await import('./debug/call.js')).callCommand,
   tls: async () => (await import('./node/tls.js')).tlsCommand,
   network: async () => (await import('./network/command.js')).networkCommand,
-  conform: async () => (await import('./conform.js')).conformCommand,
-  grade: async () => (await import('./grade.js')).gradeCommand,
-  course: async () => (await import('./course.js')).courseCommand,
+  conform: async () => (await import('./coursework/conform.js')).conformCommand,
+  grade: async () => (await import('./coursework/grade.js')).gradeCommand,
+  course: async () => (await import('./coursework/course.js')).courseCommand,
   'cluster-key': async () => (await import('./node/cluster-key.js')).clusterKeyCommand,
-  decode: async () => (await import('./decode.js')).decodeCommand,
+  decode: async () => (await import('./debug/decode.js')).decodeCommand,
   completion: async () =>
     (await import('./completion.js')).completionCommand((name) => (isLoadable(name) ? LOADERS[name]() : undefined)),
 };
@@ -54,7 +54,7 @@ export async function main(argv: readonly string[], io: Io): Promise<number> {
 /** Runs `peerster help COMMAND [SUBCOMMAND]`. */
 async function printFullHelp([name = '', ...rest]: readonly string[], io: Io): Promise<number> {
   if (!isLoadable(name)) return main([name], io); // Handles `--help`, or reports the unknown command.
-  const load = async () => (await import('./commander-command.js')).fullHelpCommand(await LOADERS[name]());
+  const load = async () => (await import('./parser/commander-command.js')).fullHelpCommand(await LOADERS[name]());
   return runCommand('help', load, rest, io);
 }
 

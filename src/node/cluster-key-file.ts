@@ -6,11 +6,11 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { invalidSetting, PeersterError } from '../core/protocol/errors.js';
+import { createFile } from '../system/partial-files.js';
+import { readTextFile } from '../system/read-bounded.js';
 import { CLUSTER_KEY_BYTES, MAX_CLUSTER_KEYS } from '../wire/encryption/cipher-suite.js';
 import type { DiagnosticReporter } from './logging/logger.js';
-import { readTextFile } from './read-bounded.js';
 import { fileVersion } from './storage/blobs/stored-file.js';
-import { createFile } from './storage/partial-files.js';
 
 /** Matches the base64 encoding of 32 bytes. */
 const KEY_PATTERN = /^[A-Za-z0-9+/]{43}=$/;

@@ -14,7 +14,7 @@ import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
 import { type LoggedMessage } from '../../src/core/rumors/log-entry.js';
 import type { FileControl, NodeControl } from '../../src/node/control/node-control.js';
-import { SYSTEM_CLOCK } from '../../src/node/udp/system-clock.js';
+import { SYSTEM_CLOCK } from '../../src/system/system-clock.js';
 import { PacketCounters } from '../../src/wire/packet-counters.js';
 import { unnumbered } from '../support/messages.js';
 

@@ -7,7 +7,7 @@ import { Node } from '../../clients/typescript/src/node.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import { type DurableLog, MessageLog } from '../../src/core/rumors/log.js';
 import { MessageKind } from '../../src/gen/peerster/v1/node.js';
-import { WorkQueue } from '../../src/node/work-queue.js';
+import { WorkQueue } from '../../src/system/work-queue.js';
 import { toArray } from '../support/messages.js';
 import { FakeControl } from './fake-control.js';
 import { callError, collect, startTestServer, stepReader } from './test-server.js';

@@ -17,6 +17,7 @@ const LAYERS: Layers = [
   ['src/version.ts', 'src/gen/gossip-schema.ts'],
   ['src/core/'],
   ['src/wire/', 'src/text/'],
+  ['src/system/'],
   ['src/node/'],
   ['src/gen/'],
   ['clients/typescript/'],
@@ -28,9 +29,10 @@ const LAYERS: Layers = [
 
 const TESTBED_LAYERS: Layers = [
   ['scenario/'],
-  ['strategies/', 'supervisor/'],
+  ['network-file/', 'strategies/', 'supervisor/'],
   ['engines/'],
-  ['external/', 'recording/'],
+  ['builds/'],
+  ['launchers/', 'recording/'],
   ['checker/'],
   ['report/'],
   ['runner/'],
@@ -49,8 +51,8 @@ const CORE_LAYERS: Layers = [
   ['node.ts'],
 ];
 
-/** The only packages that the core and the codec may import. These packages do no I/O and run in browsers. */
-const PURE_PACKAGES = ['@noble/hashes/'];
+/** The only packages that the core, the codec and the text utilities may import. These packages do no I/O and run in browsers. */
+const PURE_PACKAGES = ['@noble/hashes/', 'string-width'];
 
 const sources = [...sourcesIn('src'), ...sourcesIn('clients/typescript')];
 const imports = sources.flatMap(importsOf);
@@ -231,14 +233,18 @@ describe('package imports', () => {
     expect(found.filter(({ to }) => !PURE_PACKAGES.some((name) => to.startsWith(name))).map(format)).toEqual([]);
   });
 
-  test('scenarios import no sockets, processes or servers', () => {
-    const found = packageImports.filter(({ from }) => from.startsWith('src/testbed/scenario/'));
+  test('scenarios import no package and no Node.js module', () => {
+    expect(packageImports.filter(({ from }) => from.startsWith('src/testbed/scenario/')).map(format)).toEqual([]);
+  });
+
+  test('the readers of network files import no sockets, processes or servers', () => {
+    const found = packageImports.filter(({ from }) => from.startsWith('src/testbed/network-file/'));
     const forbidden = ['node:dgram', 'node:child_process', 'nice-grpc'];
     expect(found.filter(({ to }) => forbidden.includes(to)).map(format)).toEqual([]);
   });
 
   test('starting a node or sending a message does not load string-width', () => {
-    const entries = ['main.ts', 'node/command.ts', 'client.ts', 'node-client/messages.ts'];
+    const entries = ['main.ts', 'node/command.ts', 'coursework/client.ts', 'node-client/messages.ts'];
     expect(entries.filter((entry) => loadedWith(`src/cli/${entry}`).includes('string-width'))).toEqual([]);
     expect(loadedWith('src/cli/output/table.ts')).toContain('string-width');
   });

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { parseJsonRequest } from '../../src/api/gateway/json.js';
-import { findMethod } from '../../src/cli/call.js';
+import { findMethod } from '../../src/cli/debug/call.js';
 
 const read = (method: string, json: string) => parseJsonRequest(findMethod(method).input, json);
 

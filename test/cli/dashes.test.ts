@@ -2,9 +2,9 @@
 
 import { Command as Parser } from 'commander';
 import { expect, test } from 'vitest';
-import { addressOption, commanderCommand, hostParser } from '../../src/cli/commander-command.js';
 import { main } from '../../src/cli/main.js';
 import { clusterOptions } from '../../src/cli/network/options.js';
+import { addressOption, commanderCommand, hostParser } from '../../src/cli/parser/commander-command.js';
 import { FakeIo, run } from './fake-io.js';
 
 /** Runs a command that has one subcommand, and returns the options and arguments that the subcommand received. */

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { decodeCommand } from '../../src/cli/decode.js';
+import { decodeCommand } from '../../src/cli/debug/decode.js';
 import { UsageError } from '../../src/cli/io.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { FakeIo, inputChunks } from './fake-io.js';

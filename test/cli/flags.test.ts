@@ -8,10 +8,10 @@ import {
   BAD_HASH_MESSAGE,
   clientCommand,
   parseClientRequest,
-} from '../../src/cli/client.js';
-import { integerParser } from '../../src/cli/commander-command.js';
+} from '../../src/cli/coursework/client.js';
 import { UsageError } from '../../src/cli/io.js';
 import { createNodeParser } from '../../src/cli/node/flags.js';
+import { integerParser } from '../../src/cli/parser/commander-command.js';
 import { FakeIo, run } from './fake-io.js';
 import { parseFlags, parseNodeFlags } from './support/parse-flags.js';
 

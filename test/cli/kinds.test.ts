@@ -14,6 +14,15 @@ import {
   Outcome,
 } from '../../src/gen/peerster/v1alpha/network.js';
 import { readFaultKind, readLinkSelection, toFaultMessage } from '../../src/testbed/engines/fault-messages.js';
+import { parseNetworkFile } from '../../src/testbed/network-file/network-file.js';
+import {
+  parseFault,
+  writeAssertion,
+  writeFault,
+  writeSelector,
+  writeTimelineEntry,
+} from '../../src/testbed/network-file/parts/timeline.js';
+import { formatNetworkFile } from '../../src/testbed/network-file/write/network-file.js';
 import { ASSERTION_KINDS, type Assertion, isAboutMembership } from '../../src/testbed/scenario/assertion.js';
 import {
   FAULT_NAMES,
@@ -31,15 +40,6 @@ import {
 import type { FieldDefinitions, ValueTypeByUnit } from '../../src/testbed/scenario/kinds.js';
 import type { Scenario } from '../../src/testbed/scenario/scenario.js';
 import { ACTION_KINDS, type TimelineAction } from '../../src/testbed/scenario/timeline/timeline-entry.js';
-import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
-import {
-  parseFault,
-  writeAssertion,
-  writeFault,
-  writeSelector,
-  writeTimelineEntry,
-} from '../../src/testbed/scenario/yaml/parts/timeline.js';
-import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network-file.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { openTestServer, type TestServer } from '../testbed/server/test-server.js';
 import { FakeIo, run } from './fake-io.js';

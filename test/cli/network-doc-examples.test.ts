@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
+import { parseNetworkFile } from '../../src/testbed/network-file/network-file.js';
 import { codeBlocksIn } from '../support/code-blocks.js';
 import { runCommand } from '../support/run-command.js';
 import { makeTestDirectory } from '../support/test-directory.js';

@@ -14,6 +14,9 @@ import { formatJsonMessage } from '../../src/cli/output/format-values.js';
 import { Duration } from '../../src/gen/google/protobuf/duration.js';
 import { NodeMessage } from '../../src/gen/peerster/v1/node.js';
 import { NodeMessageSchema } from '../../src/gen/web/peerster/v1/node_pb.js';
+import { parseNetworkFileWithOverrides } from '../../src/testbed/network-file/overrides.js';
+import { parseSetting } from '../../src/testbed/network-file/schema/setting-value.js';
+import { formatNetworkFile } from '../../src/testbed/network-file/write/network-file.js';
 import { provenanceOf } from '../../src/testbed/report/provenance.js';
 import { runsCsv } from '../../src/testbed/report/sweep/csv.js';
 import {
@@ -22,9 +25,6 @@ import {
   ShardRecorder,
   SweepDirectory,
 } from '../../src/testbed/runner/sweep/sweep-directory.js';
-import { parseNetworkFileWithOverrides } from '../../src/testbed/scenario/yaml/overrides.js';
-import { parseSetting } from '../../src/testbed/scenario/yaml/shape/setting-value.js';
-import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network-file.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { read } from '../testbed/scenario/yaml/files.js';
 import { startTestServer } from '../testbed/server/test-server.js';

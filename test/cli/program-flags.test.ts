@@ -2,7 +2,7 @@
 
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { parseProfile, parseRequirements } from '../../src/cli/conform.js';
+import { parseProfile, parseRequirements } from '../../src/cli/coursework/conform.js';
 import { parseCommandWords } from '../../src/cli/external-programs.js';
 import { UsageError } from '../../src/cli/io.js';
 import {
@@ -12,8 +12,8 @@ import {
   resolveProgramAssignments,
 } from '../../src/cli/network/options.js';
 import { selectRequirements } from '../../src/coursework/conformance/checks/all.js';
-import { parseClientCommand, parseNodeCommand } from '../../src/testbed/scenario/external/commands.js';
-import type { ExternalProgram } from '../../src/testbed/scenario/external/external-program.js';
+import { parseClientCommand, parseNodeCommand } from '../../src/testbed/scenario/programs/commands.js';
+import type { ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { run } from './fake-io.js';
 

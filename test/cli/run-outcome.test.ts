@@ -5,11 +5,11 @@ import type { InputFile, ResolvedRunFlags } from '../../src/cli/network/read-net
 import { adviceForInvalidOutcome, checkOutcome, createReplayLink } from '../../src/cli/network/run/run-file.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { Replay } from '../../src/gen/peerster/v1alpha/network.js';
+import { parseNetworkFile } from '../../src/testbed/network-file/network-file.js';
 import type { StrategyRuns } from '../../src/testbed/report/comparison.js';
 import type { ScenarioRun } from '../../src/testbed/report/results.js';
 import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
 import type { Scenario } from '../../src/testbed/scenario/scenario.js';
-import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { decodeReplay } from '../../src/web/network/replay.js';
 import { FakeIo } from './fake-io.js';
 

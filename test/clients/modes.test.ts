@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from 'vitest';
 import type { NetworkOptions } from '../../clients/typescript/src/index.js';
+import { parseNetworkFile } from '../../src/testbed/network-file/network-file.js';
 import { modeOf } from '../../src/testbed/scenario/scenario.js';
 import { collectScenarioNotes } from '../../src/testbed/scenario/strategy.js';
-import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { openNetwork } from '../support/open-network.js';
 
 describe('the default mode', () => {

@@ -24,7 +24,7 @@ import {
   strategyMessage,
 } from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
-import { datagramKind } from '../../src/testbed/scenario/external/courses/peerster.js';
+import { datagramKind } from '../../src/testbed/scenario/programs/courses/peerster.js';
 import { encodedSize } from '../../src/wire/codec.js';
 import { withoutEnvelope } from '../../src/wire/envelope.js';
 import { MemoryNetwork, type MemoryNode, type MemoryPeer } from '../support/memory-network.js';

@@ -8,7 +8,7 @@ import {
   REQUIREMENTS,
   UNCHECKED_REQUIREMENTS,
 } from '../../src/coursework/conformance/checks/all.js';
-import { REQUIREMENT_SOURCES } from '../../src/testbed/scenario/external/courses/peerster.js';
+import { REQUIREMENT_SOURCES } from '../../src/testbed/scenario/programs/courses/peerster.js';
 import { GO_MUTANTS } from '../fixtures/mutants.js';
 
 const protocol = readFileSync(new URL('../../docs/reference/protocol.md', import.meta.url), 'utf8');

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { parseJsonRequest } from '../../src/api/gateway/json.js';
-import { findMethod } from '../../src/cli/call.js';
+import { findMethod } from '../../src/cli/debug/call.js';
 
 const PAGE = readFileSync(fileURLToPath(new URL('../../docs/guides/control-networks.md', import.meta.url)), 'utf8');
 const CALLS = [...PAGE.matchAll(/peerster call (?:--\S+ \S+ )*(\w+)(?:[ \n]+'([^']*)')?/g)].map(

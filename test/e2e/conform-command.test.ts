@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { PortAllocator } from '../../src/testbed/external/build/external-programs.js';
+import { PortAllocator } from '../../src/testbed/builds/external-programs.js';
 import { PROGRAM } from '../support/build.js';
 import { running } from '../support/process-tree.js';
 import { isAvailable, requires } from '../support/requires.js';

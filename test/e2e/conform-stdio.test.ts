@@ -2,13 +2,13 @@
 // pass, and each mutant must violate the expected requirement.
 
 import { beforeAll, describe, expect, test } from 'vitest';
-import { parseRequirements } from '../../src/cli/conform.js';
+import { parseRequirements } from '../../src/cli/coursework/conform.js';
 import { createHarnessOptions } from '../../src/coursework/conformance/harness/harness.js';
 import { getRetestSelection } from '../../src/coursework/conformance/report.js';
 import type { Requirement } from '../../src/coursework/conformance/requirement.js';
 import { type ConformanceResult, runConformance } from '../../src/coursework/conformance/run-conformance.js';
 import { gradeClass } from '../../src/coursework/grader/grade-class.js';
-import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/external/external-program.js';
+import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/programs/external-program.js';
 import { conformance, grading, submission } from '../coursework/grader/submissions.js';
 import { GO_MUTANTS, ONLY_ON_SOCKETS } from '../fixtures/mutants.js';
 import { requires } from '../support/requires.js';

@@ -10,7 +10,7 @@ import {
   type ConformanceResult,
   runConformance,
 } from '../../src/coursework/conformance/run-conformance.js';
-import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/external/external-program.js';
+import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/programs/external-program.js';
 import { GO_MUTANTS, ONLY_ON_SOCKETS } from '../fixtures/mutants.js';
 import { PROGRAM } from '../support/build.js';
 import { shellProgram } from '../support/external-program.js';

@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
+import { parseNetworkFile } from '../../src/testbed/network-file/network-file.js';
 import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
-import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
 import { makeTestDirectory } from '../support/test-directory.js';

@@ -14,14 +14,14 @@ import {
   NewNode,
   NodeMemory,
 } from '../../src/gen/peerster/v1alpha/network.js';
+import { PortAllocator } from '../../src/testbed/builds/external-programs.js';
 import type { EngineOptions } from '../../src/testbed/engines/options.js';
 import { ProcessEngine } from '../../src/testbed/engines/processes/process-engine.js';
-import { PortAllocator } from '../../src/testbed/external/build/external-programs.js';
-import { createLauncher } from '../../src/testbed/external/external-node-launcher.js';
+import { createLauncher } from '../../src/testbed/launchers/external-node-launcher.js';
+import { parseNetworkFile } from '../../src/testbed/network-file/network-file.js';
 import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
 import type { ScenarioRunner } from '../../src/testbed/runner/scenario-runner.js';
-import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/external/external-program.js';
-import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
+import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
 import { uploadRequests } from '../api/sharing.js';
 import { callError } from '../api/test-server.js';
 import { captureAsyncError } from '../support/capture-error.js';

@@ -6,7 +6,7 @@ import { readdirSync } from 'node:fs';
 import { chmod } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { applyRecipe, runBuild, writeFiles } from '../../src/testbed/external/build/build-program.js';
+import { applyRecipe, runBuild, writeFiles } from '../../src/testbed/builds/build-program.js';
 import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js';
 import { PROGRAM } from '../support/build.js';
 import { shellProgram } from '../support/external-program.js';

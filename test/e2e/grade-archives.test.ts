@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { findSubmissions } from '../../src/coursework/grader/find-submissions.js';
-import { ensureDirectory } from '../../src/node/storage/ensure-directory.js';
+import { ensureDirectory } from '../../src/system/ensure-directory.js';
 import { chooseDefaultSeed } from '../../src/testbed/runner/default-seed.js';
 import { PROGRAM } from '../support/build.js';
 import { requires } from '../support/requires.js';

@@ -9,7 +9,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { writeFiles } from '../../src/testbed/external/build/build-program.js';
+import { writeFiles } from '../../src/testbed/builds/build-program.js';
 import { PROGRAM } from '../support/build.js';
 import { requires } from '../support/requires.js';
 import { readCsv } from '../support/submissions.js';

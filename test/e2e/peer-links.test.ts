@@ -4,7 +4,7 @@ import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../clients/typescript/src/connect.js';
 import { EventKind } from '../../src/gen/peerster/v1/node.js';
 import { AttachedNode, NetworkEngine } from '../../src/gen/peerster/v1alpha/network.js';
-import { DEFAULT_PROGRAM_POLICY } from '../../src/testbed/external/api/program-messages.js';
+import { DEFAULT_PROGRAM_POLICY } from '../../src/testbed/launchers/api/program-messages.js';
 import { ENGINE_KINDS, type EngineKind } from '../../src/testbed/scenario/scenario-node.js';
 import { connectToRegistry } from '../../src/testbed/server/in-process-connection.js';
 import { NetworkRegistry } from '../../src/testbed/server/network-registry.js';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { EngineOptions } from '../../src/testbed/engines/options.js';
 import { ProcessEngine } from '../../src/testbed/engines/processes/process-engine.js';
-import { createLauncher } from '../../src/testbed/external/external-node-launcher.js';
+import { createLauncher } from '../../src/testbed/launchers/external-node-launcher.js';
 import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js';
 import { PROGRAM } from '../support/build.js';
 import { descendantsOf, running } from '../support/process-tree.js';

@@ -3,10 +3,10 @@
 
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { parseNetworkFile } from '../../src/testbed/network-file/network-file.js';
 import type { ScenarioRun } from '../../src/testbed/report/results.js';
 import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
-import { ENGINE_BY_INTERFACE } from '../../src/testbed/scenario/external/external-program.js';
-import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
+import { ENGINE_BY_INTERFACE } from '../../src/testbed/scenario/programs/external-program.js';
 import { ROOT } from '../architecture/sources.js';
 import { requires } from '../support/requires.js';
 

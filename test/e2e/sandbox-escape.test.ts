@@ -7,7 +7,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { readProcFile } from '../../src/node/proc-file.js';
+import { readProcFile } from '../../src/system/proc-file.js';
 import { isolatedCommand } from '../../src/testbed/supervisor/isolated-run.js';
 import type { SupervisorMessage } from '../../src/testbed/supervisor/protocol.js';
 import {

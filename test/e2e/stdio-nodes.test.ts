@@ -4,7 +4,9 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../src/core/protocol/errors.js';
-import type { ProgramEvent, ProgramStarter } from '../../src/testbed/engines/external/stdio-protocol.js';
+import type { ProgramEvent, ProgramStarter } from '../../src/testbed/engines/foreign-nodes/stdio-protocol.js';
+import { parseNetworkFile } from '../../src/testbed/network-file/network-file.js';
+import { formatNetworkFile } from '../../src/testbed/network-file/write/network-file.js';
 import type { ScenarioRun } from '../../src/testbed/report/results.js';
 import { openNetwork, withProgramPool } from '../../src/testbed/runner/open-network.js';
 import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
@@ -14,10 +16,8 @@ import {
   type CounterexampleStep,
 } from '../../src/testbed/runner/shrink/counterexample.js';
 import { type ShrinkResult, shrink } from '../../src/testbed/runner/shrink/shrink.js';
-import { DEFAULT_PROGRAM_LIMITS } from '../../src/testbed/scenario/external/external-program.js';
+import { DEFAULT_PROGRAM_LIMITS } from '../../src/testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../src/testbed/scenario/scenario.js';
-import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
-import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network-file.js';
 import { ROOT } from '../architecture/sources.js';
 import { GO_MUTANTS } from '../fixtures/mutants.js';
 import { codeBlocksIn } from '../support/code-blocks.js';

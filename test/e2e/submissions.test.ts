@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { ExternalPrograms } from '../../src/testbed/external/build/external-programs.js';
+import { ExternalPrograms } from '../../src/testbed/builds/external-programs.js';
 import { ROOT } from '../architecture/sources.js';
 import { shellProgram } from '../support/external-program.js';
 import { isAvailable, requires } from '../support/requires.js';

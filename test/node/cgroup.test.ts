@@ -5,8 +5,8 @@ import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { getDefaultJobCount } from '../../src/coursework/grader/grading-queue.js';
-import { availableCpus } from '../../src/node/cgroup.js';
-import { availableMemory, totalMemory } from '../../src/node/process-memory.js';
+import { availableCpus } from '../../src/system/cgroup.js';
+import { availableMemory, totalMemory } from '../../src/system/process-memory.js';
 import { readSystemLimits } from '../../src/testbed/engines/sockets/capacity.js';
 
 const GIB = 2 ** 30;

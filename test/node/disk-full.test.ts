@@ -1,6 +1,6 @@
 import { constants } from 'node:os';
 import { expect, test } from 'vitest';
-import { describeDiskError, isDiskFullError, isTemporaryError } from '../../src/node/disk-full.js';
+import { describeDiskError, isDiskFullError, isTemporaryError } from '../../src/system/disk-full.js';
 
 // Node.js uses the first code for asynchronous calls, and the second for synchronous calls.
 test.each(['UNKNOWN', 'Unknown system error -122'])('an exhausted quota with the code "%s" is a full disk', (code) => {

@@ -1,4 +1,4 @@
-import { DEFAULT_PROGRAM, type ExternalProgram } from '../../src/testbed/scenario/external/external-program.js';
+import { DEFAULT_PROGRAM, type ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
 import { PROGRAM } from './build.js';
 
 const NODE_FLAGS = '-UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}';

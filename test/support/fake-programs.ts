@@ -1,4 +1,4 @@
-import type { ProgramProcess, ProgramStarter } from '../../src/testbed/engines/external/stdio-protocol.js';
+import type { ProgramProcess, ProgramStarter } from '../../src/testbed/engines/foreign-nodes/stdio-protocol.js';
 
 /** Returns a `ProgramStarter` that handles the events of every stdio node with a function instead of a process. */
 export function fakePrograms(answer: ProgramProcess['respond'], end = (): void => {}): ProgramStarter {

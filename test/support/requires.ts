@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { checkTool, describeMissingTool, type Tool } from '../../scripts/lib/tools.mjs';
-import { listInterfaces } from '../../src/node/udp/addresses/interfaces.js';
+import { listInterfaces } from '../../src/system/interfaces.js';
 import { sandboxUnavailableReason } from '../../src/testbed/supervisor/isolated-run.js';
 import { findInstalledGrpcurl } from '../e2e/tools.js';
 

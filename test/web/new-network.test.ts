@@ -1,7 +1,7 @@
 // Tests how the "New network" form combines uploaded files and locates errors in a network file.
 
 import { describe, expect, test } from 'vitest';
-import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
+import { parseNetworkFile } from '../../src/testbed/network-file/network-file.js';
 import {
   addFiles,
   DEFAULT_DRAFT,

@@ -11,7 +11,7 @@ import { privateMessage, rumor, status } from '../../src/core/protocol/packet.js
 import { Random } from '../../src/core/protocol/random.js';
 import { Timers } from '../../src/core/protocol/timers.js';
 import { NODE_CIPHER_SUITE } from '../../src/node/cipher-suite.js';
-import { datagramKind } from '../../src/testbed/scenario/external/courses/peerster.js';
+import { datagramKind } from '../../src/testbed/scenario/programs/courses/peerster.js';
 import { encryptedKindOf } from '../../src/wire/cluster-header.js';
 import { decode, encode, type WirePacket } from '../../src/wire/codec.js';
 import { EncryptionLayer } from '../../src/wire/encryption/encryption-layer.js';

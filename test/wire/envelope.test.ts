@@ -6,7 +6,7 @@ import { Capability, rumor } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { createClusterWarner } from '../../src/node/logging/cluster-warnings.js';
-import { datagramKind } from '../../src/testbed/scenario/external/courses/peerster.js';
+import { datagramKind } from '../../src/testbed/scenario/programs/courses/peerster.js';
 import { decodeClusterName, MAX_CLUSTER_NAME_BYTES } from '../../src/wire/cluster-name.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { datagramOverheadBytes, Endpoint } from '../../src/wire/endpoint.js';

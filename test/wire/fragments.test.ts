@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { FRAGMENT_DATA_BYTES, IP_UDP_HEADER_BYTES, LIMITS, SAFE_PACKET_BYTES } from '../../src/core/protocol/limits.js';
 import { COURSE_MODE, clusterMode, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import { ALL_ORIGINS, rumor, STANDARD_CAPABILITIES, status, want } from '../../src/core/protocol/packet.js';
-import { TrafficDecoder } from '../../src/testbed/engines/external/traffic-inference.js';
+import { TrafficDecoder } from '../../src/testbed/engines/foreign-nodes/traffic-inference.js';
 import { MAX_CLUSTER_NAME_BYTES } from '../../src/wire/cluster-name.js';
 import { decode, encode, encodedSize, type WirePacket } from '../../src/wire/codec.js';
 import { sizeWithEnvelope } from '../../src/wire/envelope.js';

@@ -21,7 +21,7 @@ import {
   type WorkerObservations,
   writeWorkerFile,
 } from '../../../src/coursework/grader/grading-queue.js';
-import { DEFAULT_PROGRAM } from '../../../src/testbed/scenario/external/external-program.js';
+import { DEFAULT_PROGRAM } from '../../../src/testbed/scenario/programs/external-program.js';
 import { run } from '../../lib/run.mjs';
 
 /** A program that is ready to run. */

@@ -3,9 +3,9 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
 import { invalidSetting } from '../../core/protocol/errors.js';
-import { readTextFile } from '../../node/read-bounded.js';
 import { fileVersion } from '../../node/storage/blobs/stored-file.js';
-import { createFile } from '../../node/storage/partial-files.js';
+import { createFile } from '../../system/partial-files.js';
+import { readTextFile } from '../../system/read-bounded.js';
 import { ACCESS_SCOPES, type AccessScope, isScope } from './scope.js';
 
 /** Minimum interval between checks of the token file for changes, in milliseconds. */

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
-import { isLoopback, isUnspecified } from '../../node/udp/addresses/address.js';
+import { isLoopback, isUnspecified } from '../../system/address.js';
 import { type AccessControl, isEncrypted } from '../access/access-control.js';
 import { isPublic } from '../access/method-scopes.js';
 import type { RpcMethod } from '../rpc-method.js';

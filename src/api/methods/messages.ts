@@ -22,7 +22,7 @@ import { awaitChange, awaitVersionVector, type WaitOptions } from '../../node/co
 import { hasDrained } from '../../node/control/drain-report.js';
 import { resolveOrigin } from '../../node/control/version-vector.js';
 import { type EntryFilter, isTruncated, LogReader, readPage } from '../../node/log-reader.js';
-import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
+import { MAX_TIMER_DELAY_MS } from '../../system/system-clock.js';
 import { quoteInput } from '../../text/format.js';
 import { checkInputLimit } from '../../text/input-limits.js';
 import { validateEpoch } from '../../text/origin.js';

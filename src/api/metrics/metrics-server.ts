@@ -7,7 +7,7 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
 import type { MetricRegistry } from '../../node/metrics/metric-registry.js';
-import { parseAddress } from '../../node/udp/addresses/address.js';
+import { parseAddress } from '../../system/address.js';
 import { describeBindError, openPort } from '../server/bind.js';
 import { ConnectionLimit } from '../server/connection-limit.js';
 import type { HttpHandler } from '../server/http-handler.js';

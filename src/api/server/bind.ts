@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import type { AddressInfo, Server } from 'node:net';
 import { formatAddress } from '../../core/protocol/address.js';
 import { invalidSetting, PeersterError } from '../../core/protocol/errors.js';
-import { isLoopback } from '../../node/udp/addresses/address.js';
+import { isLoopback } from '../../system/address.js';
 import type { AccessOptions } from './port-access.js';
 
 export interface BindOptions extends AccessOptions {

@@ -27,7 +27,7 @@ import { limitError, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
-import { processMemory } from '../../node/process-memory.js';
+import { processMemory } from '../../system/process-memory.js';
 import { getRequiredScope, isPublic } from '../access/method-scopes.js';
 import {
   ACCOUNT_METADATA_KEY,

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
+import { MAX_TIMER_DELAY_MS } from '../../system/system-clock.js';
 
 /** Name of the Connect protocol header that carries the client's timeout, in milliseconds. */
 export const TIMEOUT_HEADER = 'connect-timeout-ms';

@@ -5,7 +5,7 @@
 
 import { fromDuration } from '../../../clients/typescript/src/durations.js';
 import * as api from '../../gen/peerster/v1/node.js';
-import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
+import { MAX_TIMER_DELAY_MS } from '../../system/system-clock.js';
 import type { RequestBytes, RpcMethod } from '../rpc-method.js';
 
 /** Idle time before a heartbeat, in milliseconds. The shortest common idle timeout of proxies is 30 seconds. */

@@ -3,9 +3,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { readTextFile } from '../../node/read-bounded.js';
 import { fileVersion } from '../../node/storage/blobs/stored-file.js';
-import { createFile, replaceFile } from '../../node/storage/partial-files.js';
+import { createFile, replaceFile } from '../../system/partial-files.js';
+import { readTextFile } from '../../system/read-bounded.js';
 
 /** File names in a certificate directory. A client needs only `ca.pem`, `client.pem` and `client-key.pem`. */
 export type CertificateFile =

@@ -20,7 +20,7 @@ import {
 } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join } from 'node:path';
-import { ensureDirectory } from '../../node/storage/ensure-directory.js';
+import { ensureDirectory } from '../../system/ensure-directory.js';
 
 /** Maximum number of files in the cache directory. A file takes 2 to 3 MB. */
 const MAX_FILES = 48;

@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import { SourceMap, type SourceMapPayload } from 'node:module';
 import { basename } from 'node:path';
 import type { Worker } from 'node:worker_threads';
-import type { InlineWorker } from '../../node/inline-worker.js';
+import type { InlineWorker } from '../../system/inline-worker.js';
 
 /** Section of an index source map (ECMA-426), as written by scripts/build/source-map.mjs. */
 interface Section {

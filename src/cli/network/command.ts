@@ -8,15 +8,15 @@ import { LIMITS } from '../../core/protocol/limits.js';
 import { PLATFORMS, type Platform } from '../../testbed/deploy/rendered-network.js';
 import { ENGINE_KINDS } from '../../testbed/scenario/scenario-node.js';
 import { INPUT_LIMITS } from '../../text/input-limits.js';
+import { type Command, checkNotEmpty, type Io, UsageError } from '../io.js';
 import {
   commanderCommand,
   hostParser,
   integerParser,
   parseTimeLimit,
   selectOutputFormat,
-} from '../commander-command.js';
-import { type Command, checkNotEmpty, type Io, UsageError } from '../io.js';
-import { ShortHelpParser } from '../short-help.js';
+} from '../parser/commander-command.js';
+import { ShortHelpParser } from '../parser/short-help.js';
 import { networkClientParsers } from './client/parsers.js';
 import {
   addProgramOptions,

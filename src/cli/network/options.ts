@@ -10,20 +10,20 @@ import {
   quoteShellWord,
   splitShellWords,
   withDefaultCourseCommands,
-} from '../../testbed/scenario/external/commands.js';
+} from '../../testbed/scenario/programs/commands.js';
 import {
   DEFAULT_PROGRAM,
   type ExternalProgram,
   PROGRAM_INTERFACES,
   type ProgramAssignment,
   type ProgramInterface,
-} from '../../testbed/scenario/external/external-program.js';
-import { findProgramProblems } from '../../testbed/scenario/external/program-check.js';
+} from '../../testbed/scenario/programs/external-program.js';
+import { findProgramProblems } from '../../testbed/scenario/programs/program-check.js';
 import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { describeTopologies } from '../../testbed/scenario/topology/registry.js';
-import { collectValues, integerParser, parseDelayRange, parseFraction } from '../commander-command.js';
 import { BUILD_HELP, isPath, resolveProgramFiles } from '../external-programs.js';
 import { UsageError, withUsageErrors } from '../io.js';
+import { collectValues, integerParser, parseDelayRange, parseFraction } from '../parser/commander-command.js';
 
 /**
  * Help heading for the options that belong to no specific group. Commander lists `--help` under whichever heading was

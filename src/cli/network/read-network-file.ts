@@ -11,7 +11,17 @@ import { isStrategyName } from '../../core/dissemination/built-in-strategies.js'
 import { PeersterError } from '../../core/protocol/errors.js';
 import { SETTING_NAMES, type Settings, type SettingValue, settings } from '../../core/protocol/settings.js';
 import { checkStrategyName } from '../../node/option-checks.js';
-import { describeReadError, readBoundedFile, readTextFile } from '../../node/read-bounded.js';
+import { describeReadError, readBoundedFile, readTextFile } from '../../system/read-bounded.js';
+import {
+  type FileOverride,
+  findOverrideKeyPath,
+  formatOverride,
+  parseAssignment,
+  parseNetworkFileWithOverrides,
+} from '../../testbed/network-file/overrides.js';
+import { parseNodeList } from '../../testbed/network-file/parts/network.js';
+import { parseSetting } from '../../testbed/network-file/schema/setting-value.js';
+import { YamlFileError } from '../../testbed/network-file/yaml-file.js';
 import type { StrategyRuns } from '../../testbed/report/comparison.js';
 import type { Reproduction } from '../../testbed/report/html/page.js';
 import { checkNodesFitInHeap } from '../../testbed/runner/check-heap.js';
@@ -22,8 +32,8 @@ import {
   nodeCountProblem,
   type ScenarioReplacements,
 } from '../../testbed/scenario/checks/scenario.js';
-import { formatOptions, formatShellWord } from '../../testbed/scenario/external/commands.js';
-import { defaultEngineFor } from '../../testbed/scenario/external/external-program.js';
+import { formatOptions, formatShellWord } from '../../testbed/scenario/programs/commands.js';
+import { defaultEngineFor } from '../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
 import {
@@ -38,16 +48,6 @@ import {
   mapStrategyPath,
   parseStrategyReference,
 } from '../../testbed/scenario/strategy-reference.js';
-import {
-  type FileOverride,
-  findOverrideKeyPath,
-  formatOverride,
-  parseAssignment,
-  parseNetworkFileWithOverrides,
-} from '../../testbed/scenario/yaml/overrides.js';
-import { parseNodeList } from '../../testbed/scenario/yaml/parts/network.js';
-import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
-import { YamlFileError } from '../../testbed/scenario/yaml/yaml-file.js';
 import { findStrategy } from '../../testbed/strategies/find-strategy.js';
 import { decodeText } from '../../text/utf8.js';
 import { resolveAutoBuild } from '../external-programs.js';

@@ -7,9 +7,9 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { ensureCertificates } from '../../api/tls/certificate-authority.js';
 import { CertificateDirectory } from '../../api/tls/certificate-directory.js';
-import { sha256Hex } from '../../node/storage/blobs/sha256.js';
-import { ensureDirectory } from '../../node/storage/ensure-directory.js';
-import { replaceFile } from '../../node/storage/partial-files.js';
+import { ensureDirectory } from '../../system/ensure-directory.js';
+import { replaceFile } from '../../system/partial-files.js';
+import { sha256Hex } from '../../system/sha256.js';
 import { type PodAccess, renderKubernetes } from '../../testbed/deploy/kubernetes.js';
 import {
   NODE_IMAGE,
@@ -18,8 +18,8 @@ import {
   renderCompose,
   renderPodman,
 } from '../../testbed/deploy/rendered-network.js';
-import { formatShellWord } from '../../testbed/scenario/external/commands.js';
 import { isSelfOrganizing } from '../../testbed/scenario/membership.js';
+import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { type Io, UsageError, withUsageErrors } from '../io.js';
 import {

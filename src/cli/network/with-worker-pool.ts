@@ -1,5 +1,5 @@
 // Connects a worker pool to the signals and standard streams of a command.
-import { availableCpus } from '../../node/cgroup.js';
+import { availableCpus } from '../../system/cgroup.js';
 import { WorkerPool } from '../../testbed/runner/workers/worker-pool.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';

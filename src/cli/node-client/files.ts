@@ -16,15 +16,15 @@ import {
   SearchEndReason,
   SearchMatch,
 } from '../../gen/peerster/v1/node.js';
-import { hasAccess } from '../../node/storage/ensure-directory.js';
-import { makePartialFilePath, moveIntoPlace, removeAbandonedFiles } from '../../node/storage/partial-files.js';
+import { hasAccess } from '../../system/ensure-directory.js';
+import { makePartialFilePath, moveIntoPlace, removeAbandonedFiles } from '../../system/partial-files.js';
 import { escapeName } from '../../text/escape-name.js';
 import { formatBytes } from '../../text/format.js';
 import { checkInputLimit } from '../../text/input-limits.js';
-import { collectValues, commanderCommand, integerParser } from '../commander-command.js';
 import { openStandardInput } from '../input.js';
 import { flushOutput, type Io, UsageError } from '../io.js';
 import { formatJsonMessage, formatProgressBar, ProgressLine, printList } from '../output/format-values.js';
+import { collectValues, commanderCommand, integerParser } from '../parser/commander-command.js';
 import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
 
 const LIST_EXAMPLES = ['peerster files', 'peerster files --json | jq -r .metahash'];

@@ -15,9 +15,9 @@ import {
 } from '../../gen/peerster/v1/node.js';
 import { escapeName } from '../../text/escape-name.js';
 import { formatCount } from '../../text/format.js';
-import { collectValues, commanderCommand, parseTimeLimit } from '../commander-command.js';
 import { flushOutput, type Io, UsageError } from '../io.js';
 import { formatAge, formatJsonMessage, formatTags, formatTimeOfDay, printList } from '../output/format-values.js';
+import { collectValues, commanderCommand, parseTimeLimit } from '../parser/commander-command.js';
 import { parseTags } from '../tags.js';
 import {
   JSON_OPTION,

@@ -6,14 +6,14 @@ import { isUnreachable, PeersterError } from '../../../clients/typescript/src/er
 import { remoteAccessHint } from '../../../clients/typescript/src/hosts.js';
 import { Node } from '../../../clients/typescript/src/node.js';
 import type { WatchOptions } from '../../../clients/typescript/src/watch.js';
+import type { Io } from '../io.js';
 import {
   addCredentialOptions,
   addressOption,
   ConnectionOption,
   type CredentialFlags,
   readCredentials,
-} from '../commander-command.js';
-import type { Io } from '../io.js';
+} from '../parser/commander-command.js';
 import { describeUnanswered, isUnanswered } from '../unanswered-call.js';
 
 /** The options that identify a node: its address and, on a network server, its name and network. */

@@ -17,10 +17,10 @@ import {
 import { escapeName } from '../../text/escape-name.js';
 import { formatBytes, formatCount, formatNumber } from '../../text/format.js';
 import { OriginFormatter, originOf } from '../../text/origin.js';
-import { commanderCommand, parseUiAddress } from '../commander-command.js';
 import { ExitError, type Io, UsageError } from '../io.js';
 import { formatMinutes, formatTags } from '../output/format-values.js';
 import { formatTable } from '../output/table.js';
+import { commanderCommand, parseUiAddress } from '../parser/commander-command.js';
 import { isUnanswered } from '../unanswered-call.js';
 import { type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
 

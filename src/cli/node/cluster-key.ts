@@ -1,7 +1,7 @@
 import { Command as Parser } from 'commander';
 import { createClusterKeyFile } from '../../node/cluster-key-file.js';
-import { commanderCommand } from '../commander-command.js';
 import type { Io } from '../io.js';
+import { commanderCommand } from '../parser/commander-command.js';
 
 const NOTES = `
 Copy the file to every node over a secure channel:

@@ -16,12 +16,13 @@ import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../no
 import { checkStrategyName, findCourseFeature, validateStrategySettings } from '../../node/option-checks.js';
 import type { Retention } from '../../node/storage/log/retention.js';
 import { SYNC_MODES, type SyncMode } from '../../node/sync-mode.js';
-import { listInterfaces } from '../../node/udp/addresses/interfaces.js';
 import type { UdpNodeOptions } from '../../node/udp/open-udp-node.js';
+import { listInterfaces } from '../../system/interfaces.js';
+import { parseSetting } from '../../testbed/network-file/schema/setting-value.js';
+import { roundToMilliseconds } from '../../testbed/network-file/schema/units.js';
 import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
-import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
-import { roundToMilliseconds } from '../../testbed/scenario/yaml/shape/units.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../text/units.js';
+import { UsageError, withUsageErrors } from '../io.js';
 import {
   collectValues,
   hostParser,
@@ -30,9 +31,8 @@ import {
   optionalIntegerParser,
   selectOutputFormat,
   withAlias,
-} from '../commander-command.js';
-import { UsageError, withUsageErrors } from '../io.js';
-import { ShortHelpParser } from '../short-help.js';
+} from '../parser/commander-command.js';
+import { ShortHelpParser } from '../parser/short-help.js';
 import { parseTags } from '../tags.js';
 
 /** The options by help heading, in display order. */

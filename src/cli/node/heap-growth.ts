@@ -5,7 +5,7 @@
 // another. V8's flags apply to the whole process, so the library must not use this module.
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { totalMemory } from '../../node/process-memory.js';
+import { totalMemory } from '../../system/process-memory.js';
 import { BINARY_UNITS } from '../../text/units.js';
 
 const { MiB } = BINARY_UNITS;

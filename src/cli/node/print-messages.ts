@@ -3,7 +3,7 @@
 import { toMessage } from '../../api/messages/log-messages.js';
 import type { ReadonlyNodeControl } from '../../node/control/node-control.js';
 import { scanLog } from '../../node/log-reader.js';
-import type { LineWriter } from '../../node/logging/line-writer.js';
+import type { LineWriter } from '../../system/line-writer.js';
 import { OriginFormatter } from '../../text/origin.js';
 import { formatMessage } from '../output/format-message.js';
 

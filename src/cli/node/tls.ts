@@ -12,9 +12,9 @@ import {
   VALIDITY_DAYS,
 } from '../../api/tls/certificate-authority.js';
 import { CertificateDirectory } from '../../api/tls/certificate-directory.js';
-import { commanderCommand, integerParser } from '../commander-command.js';
 import { type Io, UsageError } from '../io.js';
 import { printList } from '../output/format-values.js';
+import { commanderCommand, integerParser } from '../parser/commander-command.js';
 
 const EXAMPLES = `
 Examples:

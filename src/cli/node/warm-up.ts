@@ -9,9 +9,9 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } f
 import { serveNode } from '../../api/serve-node.js';
 import { SendMessageRequest, WatchRumorsRequest } from '../../gen/peerster/v1/node.js';
 import { openUdpNode } from '../../node/udp/open-udp-node.js';
-import { timeoutSignal } from '../../node/udp/system-clock.js';
 import type { UdpNode } from '../../node/udp/udp-node.js';
 import type { DatagramTransport, UdpSocket } from '../../node/udp/udp-socket.js';
+import { timeoutSignal } from '../../system/system-clock.js';
 import { VERSION } from '../../version.js';
 
 const HOST = '127.0.0.1';

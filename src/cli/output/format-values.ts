@@ -3,7 +3,7 @@
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import type { PortAccess } from '../../api/server/port-access.js';
 import type { Timestamp } from '../../gen/google/protobuf/timestamp.js';
-import { formatShellWord } from '../../testbed/scenario/external/commands.js';
+import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import { formatBytes, formatNumber } from '../../text/format.js';
 import { toNetworkTime } from '../../text/network-time.js';
 import type { Io } from '../io.js';

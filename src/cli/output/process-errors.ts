@@ -1,6 +1,6 @@
 import { formatJsonLine } from '../../node/logging/json-line.js';
-import type { LineWriter } from '../../node/logging/line-writer.js';
 import type { LogLevel } from '../../node/logging/log-options.js';
+import type { LineWriter } from '../../system/line-writer.js';
 
 /**
  * Logs Node.js warnings and uncaught exceptions as JSON lines, replacing the default plain text output. An uncaught

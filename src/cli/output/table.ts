@@ -2,8 +2,8 @@
 // format-values.ts so that `peerster node` starts quickly.
 
 import { escapeUnprintable } from '../../node/logging/line-formatter.js';
-import { alignLeft, alignRight, displayWidth } from '../../testbed/report/terminal/width.js';
 import { escapeName } from '../../text/escape-name.js';
+import { alignLeft, alignRight, displayWidth } from '../../text/width.js';
 
 /**
  * Formats a table with left-aligned columns. Invisible and look-alike characters are escaped because names come from

@@ -6,7 +6,7 @@ import { escapeInvisible, escapeUnprintable } from '../../node/logging/line-form
 import { formatHex, formatSeconds } from '../../testbed/checker/format.js';
 import { formatJunit, type JunitCase } from '../../testbed/report/exports.js';
 import { type Line, type Style, span } from '../../testbed/report/terminal/board.js';
-import { COURSE_2018 } from '../../testbed/scenario/external/courses/peerster.js';
+import { COURSE_2018 } from '../../testbed/scenario/programs/courses/peerster.js';
 import { splitFailureMessage } from '../../testbed/supervisor/process-handle.js';
 import { formatCount } from '../../text/format.js';
 import { VERSION } from '../../version.js';

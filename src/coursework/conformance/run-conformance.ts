@@ -14,7 +14,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { isRumor } from '../../core/protocol/packet.js';
 import { stripLoggerFormat } from '../../node/logging/line-reader.js';
-import { MAX_START_ATTEMPTS } from '../../testbed/external/build/external-programs.js';
+import { MAX_START_ATTEMPTS } from '../../testbed/builds/external-programs.js';
 import { getFailureKey, summarizeFailure } from '../../testbed/supervisor/process-handle.js';
 import { decode, encode } from '../../wire/codec.js';
 import { keepCourseFields } from '../../wire/course-fields.js';

@@ -2,11 +2,11 @@
 // and Gradescope.
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { ensureDirectory } from '../../node/storage/ensure-directory.js';
+import { ensureDirectory } from '../../system/ensure-directory.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
 import { formatCsv, formatJunit, type JunitCase, type JunitSuite } from '../../testbed/report/exports.js';
-import { displayWidth } from '../../testbed/report/terminal/width.js';
 import { formatCount } from '../../text/format.js';
+import { displayWidth } from '../../text/width.js';
 import {
   type ClassGrades,
   formatFailureTitle,

@@ -5,7 +5,7 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import type { ScenarioRun } from '../../testbed/report/results.js';
 import { runScenarioRepeatedly } from '../../testbed/runner/run-all.js';
 import type { ScenarioRunner } from '../../testbed/runner/scenario-runner.js';
-import { defaultEngineFor } from '../../testbed/scenario/external/external-program.js';
+import { defaultEngineFor } from '../../testbed/scenario/programs/external-program.js';
 import { createHarnessOptions, getCourseProfile } from '../conformance/harness/harness.js';
 import { type ConformanceReport, createConformanceReport } from '../conformance/report.js';
 import { runConformance } from '../conformance/run-conformance.js';

@@ -2,7 +2,8 @@
 // the problems to fix. Each page is a self-contained file.
 
 import { groupBy } from '../../core/collections.js';
-import { joinPath } from '../../testbed/external/build/recipes/source-tree.js';
+import { joinPath } from '../../testbed/builds/recipes/source-tree.js';
+import type { TextFile } from '../../testbed/network-file/schema/shape.js';
 import { distribution } from '../../testbed/recording/statistics.js';
 import { histogramChart } from '../../testbed/report/charts/bars.js';
 import { CARD_SIZE } from '../../testbed/report/charts/plot.js';
@@ -17,7 +18,6 @@ import {
   sortableTable,
 } from '../../testbed/report/html/page.js';
 import { evidenceTable } from '../../testbed/report/html/sections.js';
-import type { TextFile } from '../../testbed/scenario/yaml/shape/shape.js';
 import { formatCount } from '../../text/format.js';
 import {
   type ClassGrades,

@@ -1,10 +1,10 @@
 // Heuristics that distinguish one program from a directory of programs, and programs from other files.
 import { existsSync, lstatSync, readdirSync, type Stats } from 'node:fs';
 import { join } from 'node:path';
-import { type BoundedSourceTree, inspectSourceTree } from '../../testbed/external/build/build-program.js';
-import { definesClientFlags, definesNodeFlags } from '../../testbed/external/build/recipes/course-programs.js';
-import { isTestFile } from '../../testbed/external/build/recipes/script-recipes.js';
-import { INSPECTION_TIMEOUT_MS } from '../../testbed/external/build/recipes/source-tree.js';
+import { type BoundedSourceTree, inspectSourceTree } from '../../testbed/builds/build-program.js';
+import { definesClientFlags, definesNodeFlags } from '../../testbed/builds/recipes/course-programs.js';
+import { isTestFile } from '../../testbed/builds/recipes/script-recipes.js';
+import { INSPECTION_TIMEOUT_MS } from '../../testbed/builds/recipes/source-tree.js';
 import { GRADESCOPE_FILE, parseUploadName } from './platforms.js';
 import { hasArchiveExtension, isArchive, readMagicBytes, stripArchiveExtension } from './unpack.js';
 

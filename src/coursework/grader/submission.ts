@@ -1,7 +1,7 @@
 // The students of a class, their submissions, and the names under which the submissions appear in reports.
 import { basename } from 'node:path';
 import { groupBy } from '../../core/collections.js';
-import { INSPECTION_TIMEOUT_MS } from '../../testbed/external/build/recipes/source-tree.js';
+import { INSPECTION_TIMEOUT_MS } from '../../testbed/builds/recipes/source-tree.js';
 import { INPUT_LIMITS } from '../../text/input-limits.js';
 import { type Author, parseUploadName } from './platforms.js';
 import { SourceScanner } from './program-layout.js';

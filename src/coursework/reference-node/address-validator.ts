@@ -11,7 +11,7 @@
 // The core's `AmplificationLimiter` does not fit, because it sees neither JSON sizes nor file-sharing messages.
 
 import { formatAddress } from '../../core/protocol/address.js';
-import { canonicalHost, isLoopback, parseAddress } from '../../node/udp/addresses/address.js';
+import { canonicalHost, isLoopback, parseAddress } from '../../system/address.js';
 import type { JsonPacket } from '../../wire/json-packets.js';
 import { COURSE_LIMITS, type LimitReporter, WorkBudget } from './limits.js';
 

@@ -13,8 +13,8 @@ import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { withBackpressure } from '../../node/control/backpressure.js';
 import type { DiagnosticReporter } from '../../node/logging/logger.js';
 import { openUdpNode } from '../../node/udp/open-udp-node.js';
-import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import type { UdpNode } from '../../node/udp/udp-node.js';
+import { MAX_TIMER_DELAY_MS } from '../../system/system-clock.js';
 import {
   type JsonMessage,
   type JsonPacket,

@@ -10,7 +10,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { pipeline } from 'node:stream/promises';
 import { WebOriginPolicy } from '../../api/gateway/origin-policy.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
-import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
+import { MAX_TIMER_DELAY_MS } from '../../system/system-clock.js';
 import { DURATION_UNITS } from '../../text/units.js';
 import type { JsonMessage } from '../../wire/json-packets.js';
 import type { Course2021Node } from './course-2021-node.js';

@@ -28,10 +28,10 @@ import {
   statusOf,
   want,
 } from '../../core/protocol/packet.js';
-import { processMemory } from '../../node/process-memory.js';
-import { isUnspecified, parseAddress } from '../../node/udp/addresses/address.js';
 import { createPeer, type UdpPeer } from '../../node/udp/addresses/address-book.js';
 import type { DatagramTransport, OnDatagram, UdpSocket } from '../../node/udp/udp-socket.js';
+import { isUnspecified, parseAddress } from '../../system/address.js';
+import { processMemory } from '../../system/process-memory.js';
 import { decode, encode } from '../../wire/codec.js';
 import {
   extractJsonRumors,

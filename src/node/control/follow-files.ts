@@ -6,10 +6,11 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import type { EventKind, Match } from '../../core/protocol/events.js';
 import { utf8Length } from '../../core/protocol/utf8.js';
 import type { Search } from '../../core/search/searches.js';
+import type { NodeClock } from '../../system/system-clock.js';
 import { quoteInput } from '../../text/format.js';
 import { checkInputLimit } from '../../text/input-limits.js';
 import type { ChangeNotifier } from './change-notifier.js';
-import type { NodeClock, NodeControl } from './node-control.js';
+import type { NodeControl } from './node-control.js';
 
 /** Starts a download, or adds sources to a running one. Throws the errors of `FileSharing.download`. */
 export function startDownload(control: NodeControl, metahash: string, name: string, from: readonly string[]): Download {

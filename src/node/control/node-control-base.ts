@@ -7,12 +7,13 @@ import { typeOfFormat, VERSION_NOTICE_TYPE } from '../../core/protocol/cluster.j
 import type { Peer } from '../../core/protocol/context.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
+import type { NodeClock } from '../../system/system-clock.js';
 import { escapeName } from '../../text/escape-name.js';
 import { INPUT_LIMITS } from '../../text/input-limits.js';
 import { hasOtherVersion } from '../../wire/cluster-header.js';
 import { describeOtherVersion } from '../logging/cluster-warnings.js';
 import { requireMembership } from './membership.js';
-import type { JoinOptions, NodeClock } from './node-control.js';
+import type { JoinOptions } from './node-control.js';
 
 /** Lower bound for the default timeout of `join`. */
 const MIN_JOIN_TIMEOUT_MS = 10_000;

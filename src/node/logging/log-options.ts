@@ -1,4 +1,4 @@
-import type { LineWriter } from './line-writer.js';
+import type { LineWriter } from '../../system/line-writer.js';
 
 export const LOG_LEVELS = ['error', 'warn', 'info', 'debug'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];

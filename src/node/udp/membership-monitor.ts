@@ -3,6 +3,7 @@
 
 import type { Node } from '../../core/node.js';
 import type { PeersterError } from '../../core/protocol/errors.js';
+import { type Address, isLoopback } from '../../system/address.js';
 import { escapeName } from '../../text/escape-name.js';
 import type { NodeControl } from '../control/node-control.js';
 import { joinRefusedError } from '../control/node-control-base.js';
@@ -10,7 +11,6 @@ import { findReadinessProblem } from '../control/readiness.js';
 import { LogThrottle } from '../logging/log-throttle.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import { MemberLogger } from '../logging/member-logger.js';
-import { type Address, isLoopback } from './addresses/address.js';
 import type { UdpPeer } from './addresses/address-book.js';
 import type { SeedNodeList } from './addresses/seed-nodes.js';
 

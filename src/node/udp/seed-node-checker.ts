@@ -8,10 +8,10 @@ import { createSocket, type Socket } from 'node:dgram';
 import type { Node } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { type Handshake, HandshakeFlag } from '../../core/protocol/member-link-packet.js';
+import type { Address } from '../../system/address.js';
 import { escapeName } from '../../text/escape-name.js';
 import type { NodeControl } from '../control/node-control.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
-import type { Address } from './addresses/address.js';
 import { UdpPeer } from './addresses/address-book.js';
 import type { SeedNodeList } from './addresses/seed-nodes.js';
 

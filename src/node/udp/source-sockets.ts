@@ -6,7 +6,7 @@
 // through the socket on which its destination was last heard, or else from the advertised address.
 
 import type { Socket } from 'node:dgram';
-import { type Address, isLoopback } from './addresses/address.js';
+import { type Address, isLoopback } from '../../system/address.js';
 import type { UdpPeer } from './addresses/address-book.js';
 import { localHosts } from './addresses/hosts.js';
 

@@ -5,10 +5,10 @@ import { createSocket, type Socket } from 'node:dgram';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
+import { type Address, canonicalHost, isLoopback, isUnspecified } from '../../system/address.js';
+import { readProcFile } from '../../system/proc-file.js';
 import { LogThrottle } from '../logging/log-throttle.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
-import { readProcFile } from '../proc-file.js';
-import { type Address, canonicalHost, isLoopback, isUnspecified } from './addresses/address.js';
 import type { UdpPeer } from './addresses/address-book.js';
 import { SourceSockets } from './source-sockets.js';
 

@@ -6,7 +6,7 @@
 // pause does not extend the time for `within`.
 
 import { lowerBound } from '../../core/collections.js';
-import type { AcceptedMessage } from '../engines/external/inferred-state.js';
+import type { AcceptedMessage } from '../engines/foreign-nodes/inferred-state.js';
 import { NO_NODE, type Possession, type Recorder, RumorRecord } from '../recording/recorder.js';
 import type { DeliveryDeadline } from '../scenario/assertion.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';

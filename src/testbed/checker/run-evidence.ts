@@ -7,7 +7,7 @@
 
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Engine } from '../engines/engine.js';
-import type { ExternalNode } from '../engines/external/external-node.js';
+import type { ExternalNode } from '../engines/foreign-nodes/external-node.js';
 import type { NetworkObserver, NodeStateChange } from '../engines/network-observer.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { formatNames } from '../scenario/node-patterns.js';

@@ -11,7 +11,7 @@ import type {
   TrafficObservers,
 } from '../engines/network-observer.js';
 import type { Time } from '../engines/time.js';
-import type { Course } from '../scenario/external/courses/course.js';
+import type { Course } from '../scenario/programs/courses/course.js';
 import { type Links, toTopology } from '../scenario/topology/links.js';
 import { FloodDetector, MachineMonitor, SAMPLE_INTERVAL_MS } from './machine/machine-monitor.js';
 import { describeViolation, type RunObservations } from './result.js';

@@ -19,7 +19,7 @@ import { quoteInput } from '../../text/format.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
 import type { NetworkMembership } from '../scenario/membership.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../scenario/scenario-node.js';
-import type { ExternalNode } from './external/external-node.js';
+import type { ExternalNode } from './foreign-nodes/external-node.js';
 import type { NetworkObserver } from './network-observer.js';
 import type { Time } from './time.js';
 

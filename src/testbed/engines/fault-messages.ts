@@ -15,6 +15,7 @@ import {
   NodeMemory,
   type NodeSelection,
 } from '../../gen/peerster/v1alpha/network.js';
+import { roundToMilliseconds } from '../network-file/schema/units.js';
 import {
   describeLinkFault,
   FAULT_NAMES,
@@ -29,7 +30,6 @@ import { getLinkSelectorDefinition, type LinkSelector } from '../scenario/faults
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import type { NodePatterns } from '../scenario/node-patterns.js';
 import type { RestartMemory } from '../scenario/scenario-node.js';
-import { roundToMilliseconds } from '../scenario/yaml/shape/units.js';
 
 /** Converts a fault to its protobuf message. `remainingMs` is the time until the fault heals automatically. */
 export function toFaultMessage(id: string, { on, fault }: LinkFault, remainingMs?: number): Message {

@@ -8,7 +8,7 @@ import { type DropReason, EVENT_KINDS, type EventKind, type NodeEvent } from '..
 import type { Packet } from '../../core/protocol/packet.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import type { WirePacket } from '../../wire/codec.js';
-import type { SocketAddress } from '../scenario/external/courses/course.js';
+import type { SocketAddress } from '../scenario/programs/courses/course.js';
 
 /** The kind of a datagram, as named in the packet counters. */
 export type PacketKind = string;

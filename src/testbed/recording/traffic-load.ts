@@ -7,8 +7,8 @@
 import { IP_UDP_HEADER_BYTES } from '../../core/protocol/limits.js';
 import { decode } from '../../wire/codec.js';
 import type { NodeStateChange, SentPacket } from '../engines/network-observer.js';
-import { datagramKind } from '../scenario/external/courses/peerster.js';
 import { DROP } from '../scenario/links/link-rule.js';
+import { datagramKind } from '../scenario/programs/courses/peerster.js';
 
 /** The number and total size of the datagrams of one kind. The size excludes IP and UDP headers. */
 export interface Traffic {

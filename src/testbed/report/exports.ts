@@ -12,7 +12,7 @@ import { modeOf, type Scenario } from '../scenario/scenario.js';
 import { collectScenarioNotes, strategyOf } from '../scenario/strategy.js';
 import { parseStrategyReference } from '../scenario/strategy-reference.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../scenario/traffic-requirements.js';
-import { formatSetting } from '../scenario/yaml/shape/setting-value.js';
+import { formatSetting } from '../scenario/write-values.js';
 import type { StrategyRuns } from './comparison.js';
 import { escapeMarkup } from './format.js';
 import type { Provenance } from './provenance.js';

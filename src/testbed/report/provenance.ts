@@ -2,7 +2,7 @@
 // and sweeps all include it so that they can be reproduced.
 import { readFileSync } from 'node:fs';
 import { type Settings, settings } from '../../core/protocol/settings.js';
-import { sha256Hex } from '../../node/storage/blobs/sha256.js';
+import { sha256Hex } from '../../system/sha256.js';
 import { decodeText } from '../../text/utf8.js';
 import { COMMIT, formatVersion, VERSION } from '../../version.js';
 import { modeOf, type Scenario } from '../scenario/scenario.js';

@@ -2,11 +2,11 @@
 // demand.
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Engine } from '../engines/engine.js';
-import type { StdioNodeSupport } from '../engines/external/stdio-manager.js';
+import type { StdioNodeSupport } from '../engines/foreign-nodes/stdio-manager.js';
 import { checkClusterNode, type EngineOptions } from '../engines/options.js';
 import { runInTimeSlices } from '../engines/time-slicing.js';
 import { findDiskFault } from '../scenario/disk-behavior.js';
-import { checkEngine, checkSameProtocol } from '../scenario/external/program-check.js';
+import { checkEngine, checkSameProtocol } from '../scenario/programs/program-check.js';
 import { hasExternalNodes } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import { checkNodesFitInHeap } from './check-heap.js';
@@ -34,7 +34,7 @@ const ENGINE_LOADERS: Readonly<Record<EngineKind, () => Promise<EngineFactory>>>
   },
   processes: async () => {
     const { ProcessEngine } = await import('../engines/processes/process-engine.js');
-    const { createLauncher } = await import('../external/external-node-launcher.js');
+    const { createLauncher } = await import('../launchers/external-node-launcher.js');
     return (options) => ProcessEngine.open(options, createLauncher);
   },
   attached: async () => {
@@ -75,6 +75,6 @@ export async function openEngine(kind: EngineKind, options: EngineOptions): Prom
 async function openStdioNodes(options: EngineOptions): Promise<StdioNodeSupport> {
   if (options.audit?.invariants === true)
     throw new PeersterError('UNSUPPORTED', 'invariants cannot be checked in external programs; remove --invariants');
-  const { openPrograms } = await import('../external/stdio/open-programs.js');
+  const { openPrograms } = await import('../launchers/stdio/open-programs.js');
   return openPrograms(options);
 }

@@ -9,15 +9,15 @@ import type { Engine } from '../engines/engine.js';
 import type { RunObserverFactory } from '../engines/network-observer.js';
 import type { EngineOptions } from '../engines/options.js';
 import { runInTimeSlices } from '../engines/time-slicing.js';
-import type { ProgramPool } from '../external/stdio/program-pool.js';
+import type { ProgramPool } from '../launchers/stdio/program-pool.js';
 import { CustomMetricCollector } from '../recording/custom-metrics.js';
 import { MembershipMonitor } from '../recording/membership-monitor.js';
 import { checkMembership } from '../scenario/checks/membership.js';
 import { checkAttachedScenario, checkProtocols } from '../scenario/checks/scenario.js';
-import { courseOfNetwork, hasSockets, needsRecipe } from '../scenario/external/external-program.js';
 import { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { PerLinkBehavior } from '../scenario/faults/per-link-behavior.js';
 import { planScenario } from '../scenario/plan-scenario.js';
+import { courseOfNetwork, hasSockets, needsRecipe } from '../scenario/programs/external-program.js';
 import { applyOverrides, hasExternalNodes, modeOf, type Scenario } from '../scenario/scenario.js';
 import type { EngineKind, NamedStrategy } from '../scenario/scenario-node.js';
 import { checkSettingsWithoutStrategy, isCourseStrategy, strategiesOf, strategyOf } from '../scenario/strategy.js';
@@ -136,7 +136,7 @@ export async function openNetwork(
 async function withRecipes(scenario: Scenario): Promise<Scenario> {
   // Stdio programs are skipped here because they are prepared once for all runs.
   if (!scenario.programs.some(({ program }) => needsRecipe(program) && hasSockets(program))) return scenario;
-  const { applyRecipe } = await import('../external/build/build-program.js');
+  const { applyRecipe } = await import('../builds/build-program.js');
   const programs = scenario.programs.map(({ nodes, program }) => ({ nodes, program: applyRecipe(program).program }));
   const prepared = { ...scenario, programs };
   checkProtocols(prepared);
@@ -152,7 +152,7 @@ export async function withProgramPool<T>(
   use: (pool?: ProgramPool) => Promise<T>,
 ): Promise<T> {
   if (!scenarios.some(hasExternalNodes)) return use();
-  const { ProgramPool } = await import('../external/stdio/program-pool.js');
+  const { ProgramPool } = await import('../launchers/stdio/program-pool.js');
   const pool = new ProgramPool();
   try {
     pool.pinToOneCpu();
@@ -171,7 +171,7 @@ export async function withBuiltPrograms<T>(
   signal: AbortSignal | undefined,
   use: (built: Scenario['programs']) => Promise<T>,
 ): Promise<T> {
-  const { ExternalPrograms } = await import('../external/build/external-programs.js');
+  const { ExternalPrograms } = await import('../builds/external-programs.js');
   const builder = new ExternalPrograms(signal);
   try {
     return await use(await builder.buildAll(programs));

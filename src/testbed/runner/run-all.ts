@@ -1,10 +1,10 @@
 // Runs a scenario several times, with consecutive seeds by default, and summarizes the results.
 import { Digest } from '../engines/digest.js';
 import type { RunObserverFactory } from '../engines/network-observer.js';
-import type { ProgramPool } from '../external/stdio/program-pool.js';
-import type { StepLog } from '../external/stdio/step-log.js';
+import type { ProgramPool } from '../launchers/stdio/program-pool.js';
+import type { StepLog } from '../launchers/stdio/step-log.js';
 import { passRateOf, type ScenarioRun, type ScenarioRuns, summarize } from '../report/results.js';
-import { needsRecipe } from '../scenario/external/external-program.js';
+import { needsRecipe } from '../scenario/programs/external-program.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { BuildProgress } from '../scenario/topology/incremental.js';
@@ -69,7 +69,7 @@ async function runEach(
   const isRepeated = programStarter !== undefined && options.sameSeed === true;
   let first: StepLog | undefined;
   for (let number = 0; number < options.runs; number++) {
-    const stepLog = isRepeated ? new (await import('../external/stdio/step-log.js')).StepLog(first) : undefined;
+    const stepLog = isRepeated ? new (await import('../launchers/stdio/step-log.js')).StepLog(first) : undefined;
     first ??= stepLog; // If the runs share a seed, external programs must behave exactly as they did in the first run.
     runs.push(await runOne(scenario, options, number, { programStarter, stepLog }));
   }

@@ -8,7 +8,7 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import type { Tags } from '../../core/protocol/member.js';
 import { COURSE_MODE, clusterMode, PLAIN_MODE } from '../../core/protocol/node-mode.js';
 import { DEFAULT_CLUSTER } from '../../node/option-checks.js';
-import { courseOfNetwork, type ProgramAssignment } from './external/external-program.js';
+import { courseOfNetwork, type ProgramAssignment } from './programs/external-program.js';
 
 /** Enables membership and failure detection on every node of a network. */
 export interface NetworkMembership {

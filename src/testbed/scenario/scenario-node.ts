@@ -1,7 +1,7 @@
 import type { DisseminationFactory } from '../../core/dissemination/built-in-strategies.js';
 import type { Tags } from '../../core/protocol/member.js';
 import type { Settings } from '../../core/protocol/settings.js';
-import type { ExternalProgram } from './external/external-program.js';
+import type { ExternalProgram } from './programs/external-program.js';
 
 /**
  * The engines that can run nodes: a simulator in virtual time, real sockets in this process, one process per node, or

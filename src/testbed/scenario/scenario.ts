@@ -12,14 +12,14 @@ import type { Assertion } from './assertion.js';
 import type { AttachedNode } from './attached-node.js';
 import type { Churn } from './churn/churn.js';
 import type { DiskBehavior } from './disk-behavior.js';
-import type { ProgramAssignment } from './external/external-program.js';
 import type { LinkFault } from './faults/fault.js';
 import type { NetworkMembership } from './membership.js';
 import type { Mobility } from './mobility/plan-mobility.js';
 import { matchesPatterns, type NodePatterns } from './node-patterns.js';
+import type { ProgramAssignment } from './programs/external-program.js';
 import type { EngineKind, ScenarioNode } from './scenario-node.js';
 import type { TimelineEntry } from './timeline/timeline-entry.js';
-import type { LinkWithProperties } from './topology/formats/named-graph.js';
+import type { LinkWithProperties } from './topology/links.js';
 import type { Workload } from './workload.js';
 
 /** Overrides the network-wide settings, strategy or tags for the nodes that match a list of patterns. */

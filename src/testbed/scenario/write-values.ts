@@ -1,6 +1,7 @@
 // Formatters for the values in a network file. Each formatter produces text that the matching schema parses back to the
 // same value.
 
+import { SETTING_DEFINITIONS, type SettingName, type SettingValue } from '../../core/protocol/settings.js';
 import { BINARY_UNITS } from '../../text/units.js';
 import type { NodePatterns } from './node-patterns.js';
 
@@ -54,4 +55,9 @@ export function omitDefault<T>(defaultValue: T, value: T): T | undefined {
 /** Returns `write(value)`, or undefined if the value is undefined. */
 export function mapDefined<T, U>(value: T | undefined, write: (value: T) => U): U | undefined {
   return value === undefined ? undefined : write(value);
+}
+
+/** Formats a setting as `NAME=VALUE`, in the syntax of `--set` and without spaces. */
+export function formatSetting(name: SettingName, value: SettingValue): string {
+  return `${name}=${value}${SETTING_DEFINITIONS[name].type === 'duration' && value !== 0 ? 'ms' : ''}`;
 }

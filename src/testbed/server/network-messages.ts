@@ -16,7 +16,7 @@ import { checkStrategyName } from '../../node/option-checks.js';
 import type { Result, Violation } from '../checker/result.js';
 import { countNodesAndLinks, type Engine } from '../engines/engine.js';
 import { readFaultKind, readLinkSelection, readRestartMemory, readWholeMs } from '../engines/fault-messages.js';
-import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from '../external/api/program-messages.js';
+import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from '../launchers/api/program-messages.js';
 import type { TimedCommand } from '../runner/timeline-executor.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
 import { faultDefinition, type LinkFault, validateFaultDuration } from '../scenario/faults/fault.js';

@@ -9,7 +9,7 @@ import { addLimitMetrics, addProcessMetrics } from '../../node/metrics/node-metr
 import { countNodesAndLinks } from '../engines/engine.js';
 import { ENGINE_KINDS, type EngineKind } from '../scenario/scenario-node.js';
 import type { HostedNetwork } from './hosted-network.js';
-import type { MemoryBudget } from './memory-budget.js';
+import type { MemoryBudget } from './memory/memory-budget.js';
 
 /** Cumulative counters of a network. */
 interface NetworkCounters {

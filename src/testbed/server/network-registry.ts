@@ -7,11 +7,11 @@ import { setBounded } from '../../core/collections.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { validateName } from '../../core/protocol/node-name.js';
 import { suggestSpelling } from '../../core/protocol/spelling.js';
-import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from '../external/api/program-messages.js';
+import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from '../launchers/api/program-messages.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { HostedNetwork } from './hosted-network.js';
-import { createUnmeasuredBudget, type MemoryAccount } from './memory-budget.js';
+import { createUnmeasuredBudget, type MemoryAccount } from './memory/memory-budget.js';
 
 /** Time without a call after which a temporary network is deleted, in milliseconds. */
 const TEMPORARY_IDLE_TIMEOUT_MS = 120_000;

@@ -31,7 +31,7 @@ import { DeleteNetworkRequest, type Fault, NetworkServiceDefinition } from '../.
 import { decodePercentEncoding } from '../../text/percent-encoding.js';
 import { toFaultMessage } from '../engines/fault-messages.js';
 import { runInTimeSlices } from '../engines/time-slicing.js';
-import { programPolicyForCall } from '../external/api/program-messages.js';
+import { programPolicyForCall } from '../launchers/api/program-messages.js';
 import type { TimedCommand } from '../runner/timeline-executor.js';
 import { type FaultTargets, noteIneffectiveFaults } from '../scenario/checks/ineffective-faults.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
@@ -41,6 +41,13 @@ import { isFullyConnected } from '../scenario/membership.js';
 import { collectScenarioNotes } from '../scenario/strategy.js';
 import type { TimelineAction, TimelineEntry } from '../scenario/timeline/timeline-entry.js';
 import { runToCompletion } from '../scenario/topology/incremental.js';
+import { explain, withExplanations } from './convergence/explain.js';
+import { withRumorWaits } from './convergence/rumor-waits.js';
+import { advance, awaitConverged, runUntil } from './convergence/run-until.js';
+import { runEventLoop, withLoopSupport } from './event-loop/run-event-loop.js';
+import { getFailureReport } from './failure-report/report.js';
+import { withTracedSends } from './failure-report/traced-sends.js';
+import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
 import {
   admitFaults,
   admitTimeline,
@@ -49,18 +56,9 @@ import {
   streamWithinBudget,
   withDecodingCheck,
   withinBudget,
-} from './admission.js';
-import { checkAllNodesMethod } from './all-nodes.js';
-import { withDestinationCheck } from './destination-check.js';
-import { runEventLoop, withLoopSupport } from './event-loop/run-event-loop.js';
-import { getFailureReport } from './failure-report/report.js';
-import { withTracedSends } from './failure-report/traced-sends.js';
-import { withHeldResponses } from './held-responses.js';
-import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
-import { withLastingPolls } from './long-polls.js';
+} from './memory/admission.js';
 import { addLinks, addNodes, applyNodeCommand, moveNode, removeLinks, restartNodes } from './methods/commands.js';
 import { describeCreationWarnings, openOrCreateNetwork } from './methods/create-network.js';
-import { explain, withExplanations } from './methods/explain.js';
 import {
   getReplay,
   getReport,
@@ -71,13 +69,15 @@ import {
   listOutputLines,
   listRumors,
 } from './methods/queries.js';
-import { advance, awaitConverged, runUntil } from './methods/run-until.js';
+import { watchNetwork } from './methods/watch-network.js';
 import { readFault, readReplay, readTimeline, toNetworkMessage } from './network-messages.js';
 import type { NetworkRegistry } from './network-registry.js';
-import { withRumorWaits } from './rumor-waits.js';
+import { checkAllNodesMethod } from './node-calls/all-nodes.js';
+import { withDestinationCheck } from './node-calls/destination-check.js';
+import { withHeldResponses } from './node-calls/held-responses.js';
+import { withLastingPolls } from './node-calls/long-polls.js';
 import { describeAvailableNodes, resolveNodeIndex } from './select-nodes.js';
 import { toTimelineCommand } from './timeline-command.js';
-import { watchNetwork } from './watch-network.js';
 
 /** Creates the NetworkService handlers. The handlers of event loops can call `methods`. */
 function createNetworkService(networks: NetworkRegistry, methods: ReadonlyMap<string, RpcMethod>): Methods {

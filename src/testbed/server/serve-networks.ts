@@ -11,15 +11,15 @@ import { createReflectionMethods } from '../../api/server/reflection.js';
 import type { InternalErrorHandler } from '../../api/status.js';
 import { RunEventLoopResponse, WatchNetworkResponse } from '../../gen/peerster/v1alpha/network.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
-import type { ProgramPolicy } from '../external/api/program-messages.js';
+import type { ProgramPolicy } from '../launchers/api/program-messages.js';
 import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import { ENGINE_KINDS } from '../scenario/scenario-node.js';
 import { HostedNetwork } from './hosted-network.js';
-import { MemoryBudget } from './memory-budget.js';
+import { MemoryBudget } from './memory/memory-budget.js';
+import { openProcessHeap } from './memory/process-heap.js';
 import type { NetworkMetricsServer } from './network-metrics.js';
 import { NetworkRegistry } from './network-registry.js';
 import { createNetworkApi, NETWORK_SERVER_SERVICES } from './network-service.js';
-import { openProcessHeap } from './process-heap.js';
 import type { ShrinkSupport } from './shrink-support.js';
 
 /** The heartbeats of the methods that a network server serves. */

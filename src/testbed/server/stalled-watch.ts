@@ -10,7 +10,7 @@ import { toEntryFilter } from '../../api/messages/log-messages.js';
 import { createServiceClient } from '../../api/rpc-method.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { matchesFilter } from '../../node/log-reader.js';
-import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
+import { SYSTEM_CLOCK } from '../../system/system-clock.js';
 import { splitOrigin } from '../../text/origin.js';
 import { type DeliveryObstacle, DeliveryObstacleFinder, findMissingRumors } from '../checker/missing-rumors.js';
 import type { HostedNetwork } from './hosted-network.js';

@@ -1,8 +1,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { dirname, isAbsolute, join, normalize } from 'node:path';
 import { invalidRequest } from '../../core/protocol/errors.js';
-import { ensureDirectory } from '../../node/storage/ensure-directory.js';
-import { makeTemporaryDirectory } from '../../node/storage/partial-files.js';
+import { ensureDirectory } from '../../system/ensure-directory.js';
+import { makeTemporaryDirectory } from '../../system/partial-files.js';
 import type { Scenario } from '../scenario/scenario.js';
 import { mapStrategies } from '../scenario/strategy.js';
 import { parseStrategyReference } from '../scenario/strategy-reference.js';

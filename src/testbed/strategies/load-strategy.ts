@@ -14,7 +14,7 @@ import { checkStrategy, customStrategyFactory } from '../../core/dissemination/c
 import type { StrategyFactory, StrategyParameters } from '../../core/dissemination/strategy.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { suggestSpelling } from '../../core/protocol/spelling.js';
-import { InlineWorker } from '../../node/inline-worker.js';
+import { InlineWorker } from '../../system/inline-worker.js';
 import type { NamedStrategy } from '../scenario/scenario-node.js';
 import { parseStrategyReference } from '../scenario/strategy-reference.js';
 import { type CompiledModule, compileModule, displayPath, formatStrategyError, sourceLocation } from './compile.js';

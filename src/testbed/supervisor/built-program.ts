@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { NodeMode } from '../../core/protocol/node-mode.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
-import { formatSetting } from '../scenario/yaml/shape/setting-value.js';
+import { formatSetting } from '../scenario/write-values.js';
 
 /**
  * Returns the path of the running script if it is the bundled executable. Returns undefined otherwise, for example in

@@ -1,6 +1,6 @@
 // The messages that `SupervisorClient` and the supervisor process exchange over their IPC channel.
 
-import type { ProgramLimits } from '../scenario/external/external-program.js';
+import type { ProgramLimits } from '../scenario/programs/external-program.js';
 import type { Sandbox } from './sandbox.js';
 
 /** Paths of existing named pipes to use as the standard input and output of a process. */

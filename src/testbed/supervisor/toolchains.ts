@@ -9,7 +9,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, delimiter, dirname, isAbsolute, join } from 'node:path';
-import { tryListDirectory } from '../../node/storage/ensure-directory.js';
+import { tryListDirectory } from '../../system/ensure-directory.js';
 
 export interface Toolchains {
   /** The directories for the sandbox's PATH, except /usr/bin, which must come last so that it hides no toolchain. */

@@ -2,8 +2,8 @@
 // usage several times per second, using /proc and the file system.
 import { lstatSync, readdirSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import { readProcFile } from '../../node/proc-file.js';
-import { tryListDirectory } from '../../node/storage/ensure-directory.js';
+import { tryListDirectory } from '../../system/ensure-directory.js';
+import { readProcFile } from '../../system/proc-file.js';
 import type { LaunchOptions } from './protocol.js';
 
 /**

@@ -14,13 +14,13 @@ import type {
 import { nodeNameOf } from '../../core/protocol/epoch.js';
 import type { Engine } from '../../testbed/engines/engine.js';
 import type { NetworkObserver } from '../../testbed/engines/network-observer.js';
+import { parseNetworkFile } from '../../testbed/network-file/network-file.js';
 import type { NetworkReport } from '../../testbed/recording/network-report.js';
 import type { RumorRecord } from '../../testbed/recording/recorder.js';
 import { openNetwork } from '../../testbed/runner/open-network.js';
 import type { ScenarioRunner } from '../../testbed/runner/scenario-runner.js';
 import { DROP } from '../../testbed/scenario/links/link-rule.js';
 import type { NamedStrategy } from '../../testbed/scenario/scenario-node.js';
-import { parseNetworkFile } from '../../testbed/scenario/yaml/network-file.js';
 import { type Challenge, packetsPerMessage } from './challenges.js';
 
 /** The exports of a custom strategy module, as described in docs/guides/custom-strategies.md. */

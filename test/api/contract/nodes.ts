@@ -3,8 +3,8 @@
 import { onTestFinished, vi } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import type { ServeNodeOptions } from '../../../src/api/serve-node.js';
-import { OpenFile } from '../../../src/node/storage/blobs/open-file.js';
 import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
+import { OpenFile } from '../../../src/system/open-file.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { startUdpNode } from '../embedded-node/test-nodes.js';
 import { startTestServer } from '../test-server.js';

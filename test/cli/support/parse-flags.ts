@@ -1,7 +1,7 @@
 import { CommanderError, type Command as Parser } from 'commander';
-import { adaptParser } from '../../../src/cli/commander-command.js';
 import { UsageError } from '../../../src/cli/io.js';
 import { createNodeParser, type NodeArguments, parseNodeArguments } from '../../../src/cli/node/flags.js';
+import { adaptParser } from '../../../src/cli/parser/commander-command.js';
 import { FakeIo } from '../fake-io.js';
 
 /**

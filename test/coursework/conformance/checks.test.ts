@@ -13,7 +13,7 @@ import {
 } from '../../../src/core/protocol/packet.js';
 import { UNALIGNED_FILE } from '../../../src/coursework/conformance/fixtures.js';
 import { getNextId } from '../../../src/coursework/conformance/harness/harness.js';
-import type { ClientCall } from '../../../src/testbed/scenario/external/commands.js';
+import type { ClientCall } from '../../../src/testbed/scenario/programs/commands.js';
 import { encode } from '../../../src/wire/codec.js';
 import { ScriptedHarness } from './scripted-harness.js';
 

@@ -24,7 +24,7 @@ import { RELAYING_CHECKS } from '../../../src/coursework/conformance/checks/rela
 import { SEARCH_CHECKS } from '../../../src/coursework/conformance/checks/search.js';
 import { SHARED_FILES } from '../../../src/coursework/conformance/fixtures.js';
 import { InconclusiveError, ViolationError } from '../../../src/coursework/conformance/requirement.js';
-import type { ClientCall } from '../../../src/testbed/scenario/external/commands.js';
+import type { ClientCall } from '../../../src/testbed/scenario/programs/commands.js';
 import type { WirePacket } from '../../../src/wire/codec.js';
 import { ScriptedHarness } from './scripted-harness.js';
 

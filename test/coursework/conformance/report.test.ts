@@ -17,7 +17,7 @@ import type {
   RequirementState,
 } from '../../../src/coursework/conformance/run-conformance.js';
 import { plainText } from '../../../src/testbed/report/terminal/board.js';
-import { COURSES_BY_YEAR } from '../../../src/testbed/scenario/external/courses/years.js';
+import { COURSES_BY_YEAR } from '../../../src/testbed/scenario/programs/courses/years.js';
 
 const FAILURE = 'the node exited: exit status 2; last output:\n  panic: no such <map>';
 const REQUIREMENTS: ConformanceResult['requirements'] = [

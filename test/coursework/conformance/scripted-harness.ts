@@ -10,7 +10,7 @@ import {
 } from '../../../src/coursework/conformance/harness/harness.js';
 import { type Requirement, ViolationError } from '../../../src/coursework/conformance/requirement.js';
 import { ActionQueue } from '../../../src/testbed/engines/emulated/virtual-time.js';
-import type { ClientCall } from '../../../src/testbed/scenario/external/commands.js';
+import type { ClientCall } from '../../../src/testbed/scenario/programs/commands.js';
 import { decode, encode, type WirePacket } from '../../../src/wire/codec.js';
 
 /** A harness whose node is a function that receives each packet with the index of the sending peer. */

@@ -14,9 +14,9 @@ import {
   runMonitored,
 } from '../../../src/coursework/grader/grading-queue.js';
 import { hashGradingInputs, ResultStore } from '../../../src/coursework/grader/result-store.js';
+import { copyDirectory } from '../../../src/testbed/builds/build-program.js';
 import { MachineMonitor } from '../../../src/testbed/checker/machine/machine-monitor.js';
 import type { Outcome } from '../../../src/testbed/checker/result.js';
-import { copyDirectory } from '../../../src/testbed/external/build/build-program.js';
 import { requires } from '../../support/requires.js';
 import { gradedRun, IDLE_MACHINE, submissionResult } from '../../support/submission-result.js';
 import { makeTestDirectory } from '../../support/test-directory.js';

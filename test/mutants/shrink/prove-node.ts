@@ -1,10 +1,10 @@
 // Evaluates shrinking on a buggy stdio node: finds a failing run, shrinks it and validates the minimal reproduction.
 
+import { parseNetworkFile } from '../../../src/testbed/network-file/network-file.js';
+import { formatNetworkFile } from '../../../src/testbed/network-file/write/network-file.js';
 import { runScenarioRepeatedly } from '../../../src/testbed/runner/run-all.js';
 import { type Counterexample, renderCounterexample } from '../../../src/testbed/runner/shrink/counterexample.js';
 import { shrink, sizeOf } from '../../../src/testbed/runner/shrink/shrink.js';
-import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
-import { formatNetworkFile } from '../../../src/testbed/scenario/yaml/write/network-file.js';
 
 /** Maximum number of seeds to try when searching for a failing run. */
 const MAX_SEEDS = 3;

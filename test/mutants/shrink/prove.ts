@@ -2,14 +2,14 @@
 // validates the minimal reproduction. build.mjs bundles this file once per mutant.
 
 import { Digest } from '../../../src/testbed/engines/digest.js';
+import { parseNetworkFile } from '../../../src/testbed/network-file/network-file.js';
+import { formatNetworkFile } from '../../../src/testbed/network-file/write/network-file.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
 import { listEventTimes } from '../../../src/testbed/runner/shrink/search.js';
 import type { FailurePoint } from '../../../src/testbed/runner/shrink/shrink.js';
 import { type ScenarioSize, type ShrinkResult, shrink, sizeOf } from '../../../src/testbed/runner/shrink/shrink.js';
 import { runTrial } from '../../../src/testbed/runner/shrink/trial.js';
 import type { Scenario } from '../../../src/testbed/scenario/scenario.js';
-import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
-import { formatNetworkFile } from '../../../src/testbed/scenario/yaml/write/network-file.js';
 import { randomNetwork } from './random-network.js';
 
 /** Maximum number of seeds to try when searching for a failing network. */

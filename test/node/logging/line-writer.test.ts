@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { buildSync } from 'esbuild';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { LineWriter } from '../../../src/node/logging/line-writer.js';
+import { LineWriter } from '../../../src/system/line-writer.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
 
 describe('LineWriter on a file', () => {
@@ -78,7 +78,7 @@ describe('LineWriter on standard output', () => {
    */
   function spawnWriter(setup: string): ChildProcessWithoutNullStreams {
     const code = `
-      import { LineWriter } from '../../../src/node/logging/line-writer.ts';
+      import { LineWriter } from '../../../src/system/line-writer.ts';
       ${setup}
       const writer = new LineWriter(1);
       for (let i = 0; i < ${COUNT}; i++) writer.write('line ' + i + ' ' + 'x'.repeat(40) + '\\n');

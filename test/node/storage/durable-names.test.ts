@@ -11,7 +11,7 @@ import { main } from '../../../src/cli/main.js';
 import { openDataDirectory } from '../../../src/node/storage/blobs/volume.js';
 import { writeBackup } from '../../../src/node/storage/log/backup.js';
 import { openLogDirectory } from '../../../src/node/storage/log/directory-disk.js';
-import { createFile } from '../../../src/node/storage/partial-files.js';
+import { createFile } from '../../../src/system/partial-files.js';
 import { FakeIo } from '../../cli/fake-io.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { message, openLog } from './log/test-log.js';

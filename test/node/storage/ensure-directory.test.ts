@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
-import { ensureDirectory } from '../../../src/node/storage/ensure-directory.js';
+import { ensureDirectory } from '../../../src/system/ensure-directory.js';
 import { newDirectory } from '../../support/test-directory.js';
 
 afterEach(() => {

@@ -5,9 +5,9 @@ import { COURSE_MODE, PLAIN_MODE } from '../../../src/core/protocol/node-mode.js
 import { rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { describeRemainingMessages } from '../../../src/node/control/drain-report.js';
-import { OpenFile } from '../../../src/node/storage/blobs/open-file.js';
 import { StoredResponses } from '../../../src/node/storage/node-storage.js';
 import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
+import { OpenFile } from '../../../src/system/open-file.js';
 import { type NodeHarness, peer, rumorFrom } from '../../core/node-harness.js';
 import { captureAsyncError } from '../../support/capture-error.js';
 import { rumorOrRoute } from '../../support/messages.js';

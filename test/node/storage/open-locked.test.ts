@@ -1,7 +1,7 @@
 import { closeSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { openAndLockFile } from '../../../src/node/storage/open-locked.js';
+import { openAndLockFile } from '../../../src/system/open-locked.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 
 const directory = makeTestDirectory();

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { build } from 'esbuild';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { makePartialFilePath } from '../../../src/node/storage/partial-files.js';
+import { makePartialFilePath } from '../../../src/system/partial-files.js';
 import { requires } from '../../support/requires.js';
 import { newDirectory } from '../../support/test-directory.js';
 
@@ -31,6 +31,6 @@ test('a process removes the orphaned temporary directories of its own user only'
   for (const kind of ['own', 'foreign']) mkdirSync(join(directory, `peerster-${kind}-${deadProcess}`));
   chownSync(join(directory, `peerster-foreign-${deadProcess}`), 61_002, 61_002);
   vi.resetModules(); // Only the first call in a process removes orphans.
-  (await import('../../../src/node/storage/partial-files.js')).makeTemporaryDirectory('new');
+  (await import('../../../src/system/partial-files.js')).makeTemporaryDirectory('new');
   expect(readdirSync(directory).map((name) => name.split('-')[1])).toEqual(['foreign', 'new']);
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { chooseObservedAddress } from '../../../src/node/udp/address-monitor.js';
-import { parseAddress } from '../../../src/node/udp/addresses/address.js';
+import { parseAddress } from '../../../src/system/address.js';
 
 const BRIDGE = '172.17.0.2:5000';
 const HOST = '10.0.0.7:5000';

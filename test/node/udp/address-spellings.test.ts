@@ -3,8 +3,8 @@
 import { syncBuiltinESMExports } from 'node:module';
 import os, { type NetworkInterfaceInfo } from 'node:os';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { parseAddress } from '../../../src/node/udp/addresses/address.js';
 import { AddressBook } from '../../../src/node/udp/addresses/address-book.js';
+import { parseAddress } from '../../../src/system/address.js';
 
 test('parseAddress names the zone as a socket does', () => {
   const link = (scopeid: number) => [{ scopeid } as NetworkInterfaceInfo];

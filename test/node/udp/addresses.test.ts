@@ -5,9 +5,9 @@ import { assert, integer, ipV4, ipV6, oneof, property, string } from 'fast-check
 import { describe, expect, test } from 'vitest';
 import { formatAddress } from '../../../src/core/protocol/address.js';
 import type { PeersterError } from '../../../src/core/protocol/errors.js';
-import { canonicalHost, parseAddress, parsePeerList } from '../../../src/node/udp/addresses/address.js';
 import { AddressBook, type UdpPeer } from '../../../src/node/udp/addresses/address-book.js';
 import { OwnAddresses, routableHost } from '../../../src/node/udp/addresses/hosts.js';
+import { canonicalHost, parseAddress, parsePeerList } from '../../../src/system/address.js';
 import { captureError } from '../../support/capture-error.js';
 
 describe('parseAddress', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { parseAddress } from '../../../src/node/udp/addresses/address.js';
 import { createPeer } from '../../../src/node/udp/addresses/address-book.js';
 import { ConfiguredPeers } from '../../../src/node/udp/addresses/configured-peers.js';
+import { parseAddress } from '../../../src/system/address.js';
 import { NodeHarness, vector } from '../../core/node-harness.js';
 
 const NAME = parseAddress('gossip:5000', 'peer');

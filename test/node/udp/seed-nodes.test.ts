@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { parseAddress } from '../../../src/node/udp/addresses/address.js';
 import { createPeer, type UdpPeer } from '../../../src/node/udp/addresses/address-book.js';
 import { SeedNodeList } from '../../../src/node/udp/addresses/seed-nodes.js';
+import { parseAddress } from '../../../src/system/address.js';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] }));
 afterEach(() => void vi.useRealTimers());

@@ -1,8 +1,8 @@
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { EmbeddedNode } from '../../../src/api/embedded-node.js';
-import { SystemClock } from '../../../src/node/udp/system-clock.js';
 import { FlushScheduler } from '../../../src/node/udp/udp-node.js';
+import { SystemClock } from '../../../src/system/system-clock.js';
 import { toArray } from '../../support/messages.js';
 
 describe('FlushScheduler', () => {

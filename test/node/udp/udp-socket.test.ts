@@ -2,7 +2,6 @@
 
 import { existsSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { parseAddress } from '../../../src/node/udp/addresses/address.js';
 import { UdpPeer } from '../../../src/node/udp/addresses/address-book.js';
 import {
   parseIpv4ReceiveBufferErrors,
@@ -10,6 +9,7 @@ import {
   receiveBufferErrorCount,
   UdpSocket,
 } from '../../../src/node/udp/udp-socket.js';
+import { parseAddress } from '../../../src/system/address.js';
 import { captureError } from '../../support/capture-error.js';
 import { requires } from '../../support/requires.js';
 

@@ -12,9 +12,9 @@ import type { ObservedNodeInfo } from '../../../src/testbed/engines/network-obse
 import type { NetworkReport } from '../../../src/testbed/recording/network-report.js';
 import { NO_NODE, Recorder } from '../../../src/testbed/recording/recorder.js';
 import { type Assertion } from '../../../src/testbed/scenario/assertion.js';
-import { COURSE_2018 } from '../../../src/testbed/scenario/external/courses/peerster.js';
 import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
 import type { LinkFault } from '../../../src/testbed/scenario/faults/fault.js';
+import { COURSE_2018 } from '../../../src/testbed/scenario/programs/courses/peerster.js';
 import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 
 const NAMES = ['a', 'b', 'c'];

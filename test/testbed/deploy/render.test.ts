@@ -4,9 +4,9 @@ import { describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { type PodAccess, renderKubernetes } from '../../../src/testbed/deploy/kubernetes.js';
 import { type RenderedNetwork, renderCompose, renderPodman } from '../../../src/testbed/deploy/rendered-network.js';
+import { parseNetworkFile } from '../../../src/testbed/network-file/network-file.js';
 import type { AttachedNode } from '../../../src/testbed/scenario/attached-node.js';
 import type { Scenario } from '../../../src/testbed/scenario/scenario.js';
-import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
 import { parseNodeFlags } from '../../cli/support/parse-flags.js';
 
 interface Container {

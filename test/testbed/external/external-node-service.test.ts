@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { DownloadFileRequest, SearchFilesRequest } from '../../../src/gen/peerster/v1/node.js';
 import type { ParsedLine } from '../../../src/node/logging/line-reader.js';
-import { createExternalNodeService } from '../../../src/testbed/external/api/external-node-service.js';
+import { createExternalNodeService } from '../../../src/testbed/launchers/api/external-node-service.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 
 const { path: directory } = makeTestDirectory();

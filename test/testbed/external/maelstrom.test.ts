@@ -3,10 +3,13 @@
 
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import type { Peer } from '../../../src/core/protocol/peer.js';
-import { ExternalNodeRecord } from '../../../src/testbed/engines/external/external-node.js';
-import { MessageTable, type SelfReportContext } from '../../../src/testbed/engines/external/self-reported-state.js';
+import { ExternalNodeRecord } from '../../../src/testbed/engines/foreign-nodes/external-node.js';
+import {
+  MessageTable,
+  type SelfReportContext,
+} from '../../../src/testbed/engines/foreign-nodes/self-reported-state.js';
 import type { NodeInit } from '../../../src/testbed/engines/sockets/node-instance.js';
-import { BroadcastSet, MaelstromInstance } from '../../../src/testbed/external/maelstrom.js';
+import { BroadcastSet, MaelstromInstance } from '../../../src/testbed/launchers/maelstrom.js';
 import { textOf } from '../../support/messages.js';
 
 const NAMES = ['ann', 'bob', 'eve'];

@@ -6,8 +6,8 @@ import { syncBuiltinESMExports } from 'node:module';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { PortAllocator } from '../../../src/testbed/external/build/external-programs.js';
-import { isPortOpen, parseNetstat } from '../../../src/testbed/external/open-ports.js';
+import { PortAllocator } from '../../../src/testbed/builds/external-programs.js';
+import { isPortOpen, parseNetstat } from '../../../src/testbed/launchers/open-ports.js';
 import { newDirectory } from '../../support/test-directory.js';
 
 test('isPortOpen detects a UDP socket without sending it a datagram', async () => {

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { epochOf } from '../../../src/core/protocol/epoch.js';
+import { parseNetworkFile } from '../../../src/testbed/network-file/network-file.js';
 import { SeriesBuilder } from '../../../src/testbed/recording/run-trace.js';
 import { mean } from '../../../src/testbed/recording/statistics.js';
 import { type ChartData, collectChartData } from '../../../src/testbed/report/chart-data.js';
@@ -15,7 +16,6 @@ import { computeCoverageCurve, getMetric, summarize } from '../../../src/testbed
 import { runScenarioRepeatedly } from '../../../src/testbed/runner/run-all.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../../src/testbed/scenario/scenario.js';
 import type { Workload } from '../../../src/testbed/scenario/workload.js';
-import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
 import { openScenario } from '../../support/scenarios.js';
 
 /** Returns a workload in which n1 publishes the given number of messages, 100 ms apart. */

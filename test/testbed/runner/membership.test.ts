@@ -2,10 +2,10 @@
 // and false failures.
 
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { formatNetworkFile } from '../../../src/testbed/network-file/write/network-file.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
 import { SWEEP_TASK } from '../../../src/testbed/runner/sweep/run-jobs.js';
 import type { TaskContext } from '../../../src/testbed/runner/workers/worker-process.js';
-import { formatNetworkFile } from '../../../src/testbed/scenario/yaml/write/network-file.js';
 import { read } from '../scenario/yaml/files.js';
 
 const CLUSTER = 'nodes: 10\njoin: n1\nlinks: { delay: 10 ms }\nwarmUp: 10 s\n';

@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { Random } from '../../../src/core/protocol/random.js';
-import type { ProgramEvent, ProgramResponse } from '../../../src/testbed/engines/external/stdio-protocol.js';
+import type { ProgramEvent, ProgramResponse } from '../../../src/testbed/engines/foreign-nodes/stdio-protocol.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
 import { NodePicker } from '../../../src/testbed/runner/timeline-executor.js';
 import type { EngineKind } from '../../../src/testbed/scenario/scenario-node.js';

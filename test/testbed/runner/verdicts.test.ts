@@ -15,7 +15,7 @@ import {
   RestartNodesRequest,
 } from '../../../src/gen/peerster/v1alpha/network.js';
 import type { Result } from '../../../src/testbed/checker/result.js';
-import type { ProgramAction, ProgramProcess } from '../../../src/testbed/engines/external/stdio-protocol.js';
+import type { ProgramAction, ProgramProcess } from '../../../src/testbed/engines/foreign-nodes/stdio-protocol.js';
 import { runTrial, UNSHRINKABLE_REASONS } from '../../../src/testbed/runner/shrink/trial.js';
 import type { Assertion } from '../../../src/testbed/scenario/assertion.js';
 import type { CHURN_KINDS } from '../../../src/testbed/scenario/churn/churn.js';

@@ -1,10 +1,10 @@
 // Tests the parsing of node lists and the validation of scenarios for attached nodes.
 
 import { expect, test } from 'vitest';
+import { parseNetworkFile } from '../../../src/testbed/network-file/network-file.js';
+import { parseNodeList } from '../../../src/testbed/network-file/parts/network.js';
 import { checkAttachedScenario } from '../../../src/testbed/scenario/checks/scenario.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../../src/testbed/scenario/scenario.js';
-import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
-import { parseNodeList } from '../../../src/testbed/scenario/yaml/parts/network.js';
 
 const attached = ['n1', 'n2'].map((name) => ({ name, api: `${name}:1`, gossip: `${name}:2` }));
 const nodes = [{ name: 'n1' }, { name: 'n2' }];

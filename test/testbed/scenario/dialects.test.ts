@@ -4,9 +4,9 @@
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { Random } from '../../../src/core/protocol/random.js';
-import { parseGraph } from '../../../src/testbed/scenario/topology/formats/graph-file.js';
-import { parseLatencyMatrix } from '../../../src/testbed/scenario/topology/formats/latency-matrix.js';
-import { parseChurnTrace, parsePositionTrace } from '../../../src/testbed/scenario/traces.js';
+import { parseGraph } from '../../../src/testbed/network-file/graphs/graph-file.js';
+import { parseLatencyMatrix } from '../../../src/testbed/network-file/graphs/latency-matrix.js';
+import { parseChurnTrace, parsePositionTrace } from '../../../src/testbed/network-file/traces.js';
 import { decodeText } from '../../../src/text/utf8.js';
 import { replayHint, seeds } from '../../support/seeds.js';
 

@@ -7,7 +7,7 @@ import { createServiceClient, type RpcMethod } from '../../../src/api/rpc-method
 import { type NodeServiceClient, NodeServiceDefinition } from '../../../src/gen/peerster/v1/node.js';
 import { type NetworkServiceClient, NetworkServiceDefinition } from '../../../src/gen/peerster/v1alpha/network.js';
 import { LimitMonitor } from '../../../src/node/limit-monitor.js';
-import { type Heap, MemoryBudget } from '../../../src/testbed/server/memory-budget.js';
+import { type Heap, MemoryBudget } from '../../../src/testbed/server/memory/memory-budget.js';
 import { NetworkRegistry } from '../../../src/testbed/server/network-registry.js';
 import { createInProcessApi } from '../../../src/testbed/server/network-service.js';
 import { networkRequest } from './test-server.js';

@@ -8,8 +8,8 @@ import { NO_PEER } from '../../../src/core/protocol/peer.js';
 import type { Duration } from '../../../src/gen/google/protobuf/duration.js';
 import { MemberState } from '../../../src/gen/peerster/v1/node.js';
 import { NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
+import { PrivateTraffic } from '../../../src/testbed/server/convergence/private-traffic.js';
 import type { HostedNetwork } from '../../../src/testbed/server/hosted-network.js';
-import { PrivateTraffic } from '../../../src/testbed/server/private-traffic.js';
 import { networkRequest, startTestServer, type TestServer } from './test-server.js';
 
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5'];

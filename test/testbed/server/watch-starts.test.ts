@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { VersionVectorEntry } from '../../../src/gen/peerster/v1/node.js';
-import { MAX_ENTRY_COUNT, type WatchStart, WatchStarts } from '../../../src/testbed/server/watch-starts.js';
+import { MAX_ENTRY_COUNT, type WatchStart, WatchStarts } from '../../../src/testbed/server/node-calls/watch-starts.js';
 
 function createStart(entryCount: number): WatchStart {
   return new Map([['n1', new Array<VersionVectorEntry>(entryCount).fill(VersionVectorEntry.fromPartial({}))]]);

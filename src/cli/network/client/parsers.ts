@@ -5,15 +5,15 @@ import { Option, Command as Parser } from 'commander';
 import { FAULT_NAMES } from '../../../testbed/scenario/faults/fault.js';
 import { ENGINE_KINDS } from '../../../testbed/scenario/scenario-node.js';
 import { INPUT_LIMITS } from '../../../text/input-limits.js';
+import type { Io } from '../../io.js';
 import {
   addCredentialOptions,
   addressOption,
   ConnectionOption,
   integerParser,
   readNumber,
-} from '../../commander-command.js';
-import type { Io } from '../../io.js';
-import { ShortHelpParser } from '../../short-help.js';
+} from '../../parser/commander-command.js';
+import { ShortHelpParser } from '../../parser/short-help.js';
 import { attachOption, clusterOptions, DEFAULT_PORTS, GENERAL_OPTIONS, strategyOption } from '../options.js';
 import type { NetworkClientFlags, NetworkCommandHandler } from './commands.js';
 

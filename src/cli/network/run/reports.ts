@@ -45,10 +45,10 @@ import {
   trafficPerDelivery,
   worstMachineLoad,
 } from '../../../testbed/report/results.js';
-import { MAELSTROM, toMaelstromId } from '../../../testbed/scenario/external/courses/maelstrom.js';
-import { courseOfNetwork } from '../../../testbed/scenario/external/external-program.js';
 import { isSelfOrganizing } from '../../../testbed/scenario/membership.js';
 import { formatNames } from '../../../testbed/scenario/node-patterns.js';
+import { MAELSTROM, toMaelstromId } from '../../../testbed/scenario/programs/courses/maelstrom.js';
+import { courseOfNetwork } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';
 import { formatCount, formatNumber, formatPercent } from '../../../text/format.js';

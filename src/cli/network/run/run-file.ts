@@ -24,7 +24,7 @@ import {
 import { withBuiltPrograms } from '../../../testbed/runner/open-network.js';
 import { summarizeRuns } from '../../../testbed/runner/run-all.js';
 import type { WorkerPool } from '../../../testbed/runner/workers/worker-pool.js';
-import type { ProgramAssignment } from '../../../testbed/scenario/external/external-program.js';
+import type { ProgramAssignment } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { collectScenarioNotes, strategiesOf } from '../../../testbed/scenario/strategy.js';
 import { parseStrategyReference } from '../../../testbed/scenario/strategy-reference.js';

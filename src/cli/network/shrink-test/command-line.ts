@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { formatShellWord } from '../../../testbed/scenario/external/commands.js';
+import { formatShellWord } from '../../../testbed/scenario/programs/commands.js';
 import { FAULTS_VARIABLE } from '../../../testbed/server/fault-selection.js';
 import type { Io } from '../../io.js';
 

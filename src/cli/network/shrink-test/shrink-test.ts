@@ -4,12 +4,12 @@
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { escapeUnprintable } from '../../../node/logging/line-formatter.js';
-import { inTemporaryDirectory } from '../../../node/storage/partial-files.js';
-import { MAX_TIMER_DELAY_MS } from '../../../node/udp/system-clock.js';
+import { inTemporaryDirectory } from '../../../system/partial-files.js';
+import { MAX_TIMER_DELAY_MS } from '../../../system/system-clock.js';
 import { FAULTS_VARIABLE } from '../../../testbed/server/fault-selection.js';
 import { formatCount } from '../../../text/format.js';
-import { parseDurationMs } from '../../commander-command.js';
 import { type Io, UsageError, writeOutput } from '../../io.js';
+import { parseDurationMs } from '../../parser/commander-command.js';
 import { joinCommand } from './command-line.js';
 import { checkFirstRun, type FailedRun, FaultSearch } from './fault-search.js';
 import { readSourceLine } from './test-failure.js';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { closeSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { makeTemporaryDirectory } from '../../../node/storage/partial-files.js';
+import { makeTemporaryDirectory } from '../../../system/partial-files.js';
 import { SHRINK_LOG_VARIABLE, type ShrinkRecord } from '../../../testbed/server/shrink-support.js';
 import { killGroup } from '../../../testbed/supervisor/supervised-process.js';
 import type { Io } from '../../io.js';

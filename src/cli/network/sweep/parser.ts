@@ -2,13 +2,13 @@
 // runs.
 
 import { InvalidArgumentError, Option, Command as Parser } from 'commander';
+import { parseText } from '../../../testbed/network-file/schema/scalars.js';
+import { fraction } from '../../../testbed/network-file/schema/units.js';
 import type { SweepShard } from '../../../testbed/runner/sweep/sweep-directory.js';
-import { parseText } from '../../../testbed/scenario/yaml/shape/scalars.js';
-import { fraction } from '../../../testbed/scenario/yaml/shape/units.js';
 import { INPUT_LIMITS } from '../../../text/input-limits.js';
-import { collectValues, integerParser } from '../../commander-command.js';
 import type { Io } from '../../io.js';
-import { ShortHelpParser } from '../../short-help.js';
+import { collectValues, integerParser } from '../../parser/commander-command.js';
+import { ShortHelpParser } from '../../parser/short-help.js';
 import { firstSeedOption } from '../options.js';
 import type { SweepFlags } from './sweep.js';
 

@@ -4,7 +4,9 @@
 // split into shards. Emulated runs execute in parallel worker processes. When all runs are complete, or on
 // `sweep merge`, the results are combined into tables and charts.
 
-import { availableCpus } from '../../../node/cgroup.js';
+import { availableCpus } from '../../../system/cgroup.js';
+import { checkFitsInHeap } from '../../../testbed/network-file/heap-limit.js';
+import { formatOverride } from '../../../testbed/network-file/overrides.js';
 import { formatValue } from '../../../testbed/report/format.js';
 import type { Reproduction } from '../../../testbed/report/html/page.js';
 import { provenanceOf } from '../../../testbed/report/provenance.js';
@@ -39,12 +41,10 @@ import {
   yieldRunsUntilPrecise,
 } from '../../../testbed/runner/sweep/sweep-directory.js';
 import { WorkerPool } from '../../../testbed/runner/workers/worker-pool.js';
-import { formatOptions, formatShellWord } from '../../../testbed/scenario/external/commands.js';
-import { checkFitsInHeap } from '../../../testbed/scenario/heap-limit.js';
+import { formatOptions, formatShellWord } from '../../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
 import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';
-import { formatOverride } from '../../../testbed/scenario/yaml/overrides.js';
 import { formatCount, formatNumber } from '../../../text/format.js';
 import { checkInputLimit, INPUT_LIMITS } from '../../../text/input-limits.js';
 import { ErrorWithHint, type Io, UsageError, withUsageErrors } from '../../io.js';

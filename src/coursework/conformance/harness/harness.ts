@@ -22,10 +22,10 @@ import {
   type CommandTemplate,
   parseClientTemplate,
   parseNodeTemplate,
-} from '../../../testbed/scenario/external/commands.js';
-import type { Course } from '../../../testbed/scenario/external/courses/course.js';
-import { COURSES_BY_YEAR, type CourseYear } from '../../../testbed/scenario/external/courses/years.js';
-import type { ExternalProgram } from '../../../testbed/scenario/external/external-program.js';
+} from '../../../testbed/scenario/programs/commands.js';
+import type { Course } from '../../../testbed/scenario/programs/courses/course.js';
+import { COURSES_BY_YEAR, type CourseYear } from '../../../testbed/scenario/programs/courses/years.js';
+import type { ExternalProgram } from '../../../testbed/scenario/programs/external-program.js';
 import { findBuiltProgram } from '../../../testbed/supervisor/built-program.js';
 import { programFailedError } from '../../../testbed/supervisor/process-handle.js';
 import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';

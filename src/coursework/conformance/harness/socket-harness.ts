@@ -3,11 +3,11 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { enlargeBuffers } from '../../../node/udp/udp-socket.js';
+import { arePortsFree, ExternalPrograms, launchOptionsFor } from '../../../testbed/builds/external-programs.js';
 import { EventLoopLag } from '../../../testbed/checker/machine/machine-monitor.js';
-import { arePortsFree, ExternalPrograms, launchOptionsFor } from '../../../testbed/external/build/external-programs.js';
-import { isPortOpen } from '../../../testbed/external/open-ports.js';
-import type { ClientCall } from '../../../testbed/scenario/external/commands.js';
-import type { ExternalProgram } from '../../../testbed/scenario/external/external-program.js';
+import { isPortOpen } from '../../../testbed/launchers/open-ports.js';
+import type { ClientCall } from '../../../testbed/scenario/programs/commands.js';
+import type { ExternalProgram } from '../../../testbed/scenario/programs/external-program.js';
 import { nodeExitedError, type ProcessHandle, programFailedError } from '../../../testbed/supervisor/process-handle.js';
 import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
 import { SHARED_FILES } from '../fixtures.js';

@@ -5,12 +5,12 @@ import { COURSE_MODE } from '../../../core/protocol/node-mode.js';
 import { settings } from '../../../core/protocol/settings.js';
 import { VirtualPeer } from '../../../testbed/engines/emulated/node-table.js';
 import { ActionQueue } from '../../../testbed/engines/emulated/virtual-time.js';
-import { NodeAddresses } from '../../../testbed/engines/external/node-addresses.js';
-import { StdioNodeDriver } from '../../../testbed/engines/external/stdio-driver.js';
+import { NodeAddresses } from '../../../testbed/engines/foreign-nodes/node-addresses.js';
+import { StdioNodeDriver } from '../../../testbed/engines/foreign-nodes/stdio-driver.js';
 import { toNumericSettings } from '../../../testbed/engines/numeric-settings.js';
-import { ProgramPool } from '../../../testbed/external/stdio/program-pool.js';
-import type { ClientCall } from '../../../testbed/scenario/external/commands.js';
-import { courseOfProgram } from '../../../testbed/scenario/external/external-program.js';
+import { ProgramPool } from '../../../testbed/launchers/stdio/program-pool.js';
+import type { ClientCall } from '../../../testbed/scenario/programs/commands.js';
+import { courseOfProgram } from '../../../testbed/scenario/programs/external-program.js';
 import { splitFailureMessage } from '../../../testbed/supervisor/process-handle.js';
 import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
 import {

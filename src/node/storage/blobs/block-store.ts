@@ -16,8 +16,8 @@ import { tmpdir } from 'node:os';
 import { lowerBound } from '../../../core/collections.js';
 import { CHUNK_BYTES } from '../../../core/hashing/blocks.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { describeDiskError, isDiskFullError } from '../../disk-full.js';
-import { OpenFile, writeFullySync } from './open-file.js';
+import { describeDiskError, isDiskFullError } from '../../../system/disk-full.js';
+import { OpenFile, writeFullySync } from '../../../system/open-file.js';
 import { type Extent, PAGE_BYTES, SLOTS_PER_PAGE, type Volume } from './volume.js';
 
 /** Maximum delay before a new block is written to the data directory. */

@@ -4,7 +4,7 @@
 // The IDs that each origin skips across the damage then identify those entries.
 
 import { ANY_TOPIC_KEY } from '../../../core/rumors/log-selection.js';
-import { isTemporaryError } from '../../disk-full.js';
+import { isTemporaryError } from '../../../system/disk-full.js';
 import { toIndexRow } from './catalog.js';
 import { decodeIndex, type StoredSegment } from './index-file.js';
 import type { LogDisk } from './log-disk.js';

@@ -3,7 +3,7 @@
 // The cache evicts the least recently used items. An item that a reader has waited for is reserved until its first use,
 // and loads pause while such items fill half of the cache. Every reader therefore makes progress, however many wait.
 
-import { isTemporaryError } from '../../disk-full.js';
+import { isTemporaryError } from '../../../system/disk-full.js';
 import type { StorageClock } from '../storage-clock.js';
 import type { ReadableFile } from './log-disk.js';
 

@@ -1,6 +1,6 @@
 // Reads the records of a file that may be damaged, truncated or missing, in steps that can run in the background.
 
-import { isTemporaryError } from '../../disk-full.js';
+import { isTemporaryError } from '../../../system/disk-full.js';
 import type { LogDisk, LogFile, ReadableFile } from './log-disk.js';
 import type { Reading } from './read-cache.js';
 import {

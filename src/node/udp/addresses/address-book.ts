@@ -1,7 +1,7 @@
 // Interns peer addresses, so that the core can compare peers by identity and use them as map keys.
 
 import type { Peer } from '../../../core/protocol/context.js';
-import { canonicalHost } from './address.js';
+import { canonicalHost } from '../../../system/address.js';
 
 /**
  * Maps each address to a single `UdpPeer` object, so that peers can be compared with `===`.

@@ -12,8 +12,8 @@
 import type { Node, PeerInfo } from '../../../core/node.js';
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
+import type { Address } from '../../../system/address.js';
 import type { DiagnosticReporter } from '../../logging/logger.js';
-import type { Address } from './address.js';
 import type { UdpPeer } from './address-book.js';
 
 /** Interval between checks. A name is resolved at every check while it has no peers or one of its peers is silent. */

@@ -6,10 +6,17 @@ import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { formatAddress } from '../../../core/protocol/address.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { type Address, canonicalHost, invalidAddress, isLoopback, isUnspecified, parseAddress } from './address.js';
+import {
+  type Address,
+  canonicalHost,
+  invalidAddress,
+  isLoopback,
+  isUnspecified,
+  parseAddress,
+} from '../../../system/address.js';
+import { listInterfaces } from '../../../system/interfaces.js';
+import { lookUpHost } from '../../../system/lookup.js';
 import type { AddressBook, UdpPeer } from './address-book.js';
-import { listInterfaces } from './interfaces.js';
-import { lookUpHost } from './lookup.js';
 
 /** A non-empty list of numeric hosts. */
 type Hosts = readonly [string, ...string[]];

@@ -6,8 +6,8 @@
 // Invariant: a failed lookup removes no seed node.
 
 import { formatAddress } from '../../../core/protocol/address.js';
+import type { Address } from '../../../system/address.js';
 import type { DiagnosticReporter } from '../../logging/logger.js';
-import type { Address } from './address.js';
 import type { UdpPeer } from './address-book.js';
 
 /** Interval between lookups while the node has no other live member, or a name does not resolve. */

@@ -3,8 +3,8 @@
 //
 // `CpuMonitor` repeatedly walks the network's process tree and reads Linux scheduler statistics from /proc. One
 // complete walk is called a round.
-import { availableCpus } from '../../../node/cgroup.js';
-import { readProcFile } from '../../../node/proc-file.js';
+import { availableCpus } from '../../../system/cgroup.js';
+import { readProcFile } from '../../../system/proc-file.js';
 import { percentile } from '../../recording/statistics.js';
 import { listThreads, readChildren } from '../../supervisor/usage-watch.js';
 

@@ -19,12 +19,12 @@ import type {
   UpdateAttachmentResponse,
   AttachedLinks as View,
 } from '../../../gen/peerster/v1alpha/attachment.js';
-import { parseAddress } from '../../../node/udp/addresses/address.js';
+import { parseAddress } from '../../../system/address.js';
 import type { AttachedNode } from '../../scenario/attached-node.js';
-import type { SocketAddress } from '../../scenario/external/courses/course.js';
 import { checkAttachedFault, type LinkFault } from '../../scenario/faults/fault.js';
 import { faultsOfLink } from '../../scenario/faults/per-link-behavior.js';
 import { DROP } from '../../scenario/links/link-rule.js';
+import type { SocketAddress } from '../../scenario/programs/courses/course.js';
 import { toFaultMessage } from '../fault-messages.js';
 import { toNumericSettings } from '../numeric-settings.js';
 import { type EngineOptions, resolveNodeSettings } from '../options.js';

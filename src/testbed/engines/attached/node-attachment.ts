@@ -20,7 +20,7 @@ import {
   type UpdateAttachmentResponse,
 } from '../../../gen/peerster/v1alpha/attachment.js';
 import { NodeMemory, NodeState } from '../../../gen/peerster/v1alpha/network.js';
-import { SYSTEM_CLOCK } from '../../../node/udp/system-clock.js';
+import { SYSTEM_CLOCK } from '../../../system/system-clock.js';
 import { VERSION } from '../../../version.js';
 import type { AttachedNode } from '../../scenario/attached-node.js';
 import type { RestartMemory } from '../../scenario/scenario-node.js';

@@ -14,7 +14,6 @@ import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
 import type {
   FileControl,
   MessageRequest,
-  NodeClock,
   NodeControl,
   NodeInfo,
   PeerChange,
@@ -22,6 +21,7 @@ import type {
   StoredResponse,
 } from '../../../node/control/node-control.js';
 import { NodeControlBase } from '../../../node/control/node-control-base.js';
+import type { NodeClock } from '../../../system/system-clock.js';
 import type { PacketCounters } from '../../../wire/packet-counters.js';
 import type { NodeState } from '../../scenario/scenario-node.js';
 import { checkNewPeer } from '../engine.js';

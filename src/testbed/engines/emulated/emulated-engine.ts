@@ -14,8 +14,8 @@ import { withBackpressure } from '../../../node/control/backpressure.js';
 import type { NodeInfo } from '../../../node/control/node-control.js';
 import { MemorySegments } from '../../../node/storage/log/memory-segments.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
-import { type ExternalProgram, programForNode } from '../../scenario/external/external-program.js';
 import { checkLinksCanChange, isSelfOrganizing } from '../../scenario/membership.js';
+import { type ExternalProgram, programForNode } from '../../scenario/programs/external-program.js';
 import type { NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { type Incremental, runToCompletion } from '../../scenario/topology/incremental.js';
 import { ChosenLinks } from '../chosen-links.js';
@@ -28,9 +28,9 @@ import {
   selfLinkError,
   unknownAddressError,
 } from '../engine.js';
-import type { ExternalNode } from '../external/external-node.js';
-import { NodeAddresses } from '../external/node-addresses.js';
-import type { StdioNodeHost, StdioNodeLifecycle } from '../external/stdio-manager.js';
+import type { ExternalNode } from '../foreign-nodes/external-node.js';
+import { NodeAddresses } from '../foreign-nodes/node-addresses.js';
+import type { StdioNodeHost, StdioNodeLifecycle } from '../foreign-nodes/stdio-manager.js';
 import type {
   DatagramObserver,
   NetworkObserver,

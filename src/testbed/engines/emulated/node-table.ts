@@ -11,7 +11,7 @@ import { withEnvelope } from '../../../wire/envelope.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
 import { validateTestbedNodeName } from '../../scenario/node-name.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
-import type { StdioNodeDriver } from '../external/stdio-driver.js';
+import type { StdioNodeDriver } from '../foreign-nodes/stdio-driver.js';
 import { resolveNodeSettings } from '../options.js';
 import type { EmulatedNodeControl } from './emulated-control.js';
 import type { MemoryDisk } from './memory-disk.js';

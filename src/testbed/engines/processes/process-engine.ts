@@ -3,9 +3,9 @@
 
 import { connect } from '../../../../clients/typescript/src/connect.js';
 import type { RouteCredentials } from '../../../api/node-route.js';
-import { availableCpus } from '../../../node/cgroup.js';
 import { HANDOVER_FAILED_STATUS } from '../../../node/control/drain-report.js';
-import { type ExternalProgram, programForNode } from '../../scenario/external/external-program.js';
+import { availableCpus } from '../../../system/cgroup.js';
+import { type ExternalProgram, programForNode } from '../../scenario/programs/external-program.js';
 import { findBuiltProgram, formatChangedSettings } from '../../supervisor/built-program.js';
 import { nodeExitedError, type ProcessHandle, Semaphore, SupervisorClient } from '../../supervisor/process-handle.js';
 import type { OutputLine, ProcessExit } from '../../supervisor/protocol.js';
@@ -30,7 +30,7 @@ const CONCURRENT_STARTS_PER_CORE = 2;
  */
 const RESOURCES_PER_NODE = { descriptors: 1, memory: 40 * 2 ** 20 };
 
-/** Starts the external nodes of one network. testbed/external implements this interface. */
+/** Starts the external nodes of one network. testbed/launchers implements this interface. */
 export interface ExternalNodeLauncher {
   /** Starts a node that runs `program`, and resolves when the node is ready. */
   launch(init: NodeInit, program: ExternalProgram): Promise<NodeInstance>;

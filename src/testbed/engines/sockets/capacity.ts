@@ -1,8 +1,8 @@
 // A preflight check that this machine has enough ports, file descriptors and memory for a network on real sockets.
 
 import { invalidSetting } from '../../../core/protocol/errors.js';
-import { readProcFile } from '../../../node/proc-file.js';
-import { availableMemory } from '../../../node/process-memory.js';
+import { readProcFile } from '../../../system/proc-file.js';
+import { availableMemory } from '../../../system/process-memory.js';
 import { formatNumber } from '../../../text/format.js';
 import { countLinks, type Links } from '../../scenario/topology/links.js';
 

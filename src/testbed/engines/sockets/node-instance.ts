@@ -13,8 +13,8 @@ import type { UnconfirmedPrivateMessages } from '../../../core/unicast-services.
 import type { NodeControl } from '../../../node/control/node-control.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
 import type { Engine } from '../engine.js';
-import type { ExternalNode } from '../external/external-node.js';
-import type { TrafficInference } from '../external/traffic-inference.js';
+import type { ExternalNode } from '../foreign-nodes/external-node.js';
+import type { TrafficInference } from '../foreign-nodes/traffic-inference.js';
 import type { NodeConfig } from '../options.js';
 import type { UdpProxy } from './proxy/udp-proxy.js';
 import type { RealTime } from './real-time.js';

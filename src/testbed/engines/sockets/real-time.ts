@@ -2,7 +2,7 @@
 
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Waiter } from '../../../node/control/change-notifier.js';
-import { SYSTEM_CLOCK } from '../../../node/udp/system-clock.js';
+import { SYSTEM_CLOCK } from '../../../system/system-clock.js';
 import type { NetworkObservers } from '../network-observer.js';
 import type { Time } from '../time.js';
 import { TimeQueue } from '../time-queue.js';

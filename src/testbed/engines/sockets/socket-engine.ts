@@ -20,11 +20,9 @@ import type { Want } from '../../../core/protocol/packet.js';
 import type { UnconfirmedPrivateMessages } from '../../../core/unicast-services.js';
 import { createClusterKeyFile } from '../../../node/cluster-key-file.js';
 import type { NodeControl, PeerChange } from '../../../node/control/node-control.js';
-import { makeTemporaryDirectory, toDirectoryName } from '../../../node/storage/partial-files.js';
-import { parseAddress } from '../../../node/udp/addresses/address.js';
 import { resolveHosts } from '../../../node/udp/addresses/hosts.js';
-import type { SocketAddress } from '../../scenario/external/courses/course.js';
-import { courseOfNetwork } from '../../scenario/external/external-program.js';
+import { parseAddress } from '../../../system/address.js';
+import { makeTemporaryDirectory, toDirectoryName } from '../../../system/partial-files.js';
 import {
   checkLinksCanChange,
   isFullyConnected,
@@ -32,6 +30,8 @@ import {
   type NetworkMembership,
 } from '../../scenario/membership.js';
 import { validateTestbedNodeName } from '../../scenario/node-name.js';
+import type { SocketAddress } from '../../scenario/programs/courses/course.js';
+import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';
 import { ChosenLinks } from '../chosen-links.js';
@@ -44,8 +44,8 @@ import {
   selfLinkError,
   unknownAddressError,
 } from '../engine.js';
-import type { ExternalNode } from '../external/external-node.js';
-import { TrafficInference } from '../external/traffic-inference.js';
+import type { ExternalNode } from '../foreign-nodes/external-node.js';
+import { TrafficInference } from '../foreign-nodes/traffic-inference.js';
 import {
   type NetworkObserver,
   NetworkObservers,

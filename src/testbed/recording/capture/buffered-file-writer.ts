@@ -1,6 +1,6 @@
 import { closeSync, openSync } from 'node:fs';
 import { invalidRequest } from '../../../core/protocol/errors.js';
-import { writeFullySync } from '../../../node/storage/blobs/open-file.js';
+import { writeFullySync } from '../../../system/open-file.js';
 
 /** Amount of buffered data that triggers a write. */
 const FLUSH_THRESHOLD_BYTES = 65_536;

@@ -2,9 +2,9 @@
 // header and UDP header.
 import { join } from 'node:path';
 import { invalidRequest } from '../../../core/protocol/errors.js';
-import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
+import { ensureDirectory } from '../../../system/ensure-directory.js';
 import type { ObservedNodeInfo, RunObserver } from '../../engines/network-observer.js';
-import type { SocketAddress } from '../../scenario/external/courses/course.js';
+import type { SocketAddress } from '../../scenario/programs/courses/course.js';
 import { BufferedFileWriter } from './buffered-file-writer.js';
 
 /** Placeholder address for a node that has never been started. */

@@ -3,8 +3,8 @@
 // `DeliveryBoard` stores the state, and `drawBoard` lays it out as a `Frame` of styled text. Frames contain no escape
 // codes; display.ts renders them for a terminal.
 import { OriginFormatter, originOf } from '../../../text/origin.js';
+import { alignLeft, displayWidth, truncate } from '../../../text/width.js';
 import { formatSeconds } from '../../checker/format.js';
-import { alignLeft, displayWidth, truncate } from './width.js';
 
 interface BoardRumor {
   readonly origin: string;

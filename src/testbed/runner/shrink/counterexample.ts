@@ -17,17 +17,22 @@ import { type ExplainedField, explain } from '../../../wire/explain.js';
 import { describeDatagram } from '../../../wire/explain-text.js';
 import type { DetectedViolation } from '../../checker/traffic/checker-state.js';
 import { EmulatedEngine } from '../../engines/emulated/emulated-engine.js';
-import { NodeAddresses } from '../../engines/external/node-addresses.js';
-import { StdioNodeDriver } from '../../engines/external/stdio-driver.js';
-import { NO_STDIO_NODES } from '../../engines/external/stdio-manager.js';
-import type { ProgramEvent, ProgramStarter, StartEvent, StepObserver } from '../../engines/external/stdio-protocol.js';
+import { NodeAddresses } from '../../engines/foreign-nodes/node-addresses.js';
+import { StdioNodeDriver } from '../../engines/foreign-nodes/stdio-driver.js';
+import { NO_STDIO_NODES } from '../../engines/foreign-nodes/stdio-manager.js';
+import type {
+  ProgramEvent,
+  ProgramStarter,
+  StartEvent,
+  StepObserver,
+} from '../../engines/foreign-nodes/stdio-protocol.js';
 import type { RunObserverFactory } from '../../engines/network-observer.js';
 import { EVENT_LOOP } from '../../engines/time-slicing.js';
-import { encodeEventLine, truncateLine } from '../../external/stdio/stdio-process.js';
+import { encodeEventLine, truncateLine } from '../../launchers/stdio/stdio-process.js';
 import { renderSequenceDiagram } from '../../report/charts/sequence.js';
-import { COURSE_2018, datagramKind } from '../../scenario/external/courses/peerster.js';
-import { type ExternalProgram, programForNode } from '../../scenario/external/external-program.js';
 import { DROP } from '../../scenario/links/link-rule.js';
+import { COURSE_2018, datagramKind } from '../../scenario/programs/courses/peerster.js';
+import { type ExternalProgram, programForNode } from '../../scenario/programs/external-program.js';
 import { addedNodes, type Scenario } from '../../scenario/scenario.js';
 import { linksOf } from '../../scenario/topology/resolve-links.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../scenario/traffic-requirements.js';

@@ -9,14 +9,14 @@
 import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
-import { timeoutSignal } from '../../../node/udp/system-clock.js';
+import { timeoutSignal } from '../../../system/system-clock.js';
 import { formatSeconds } from '../../checker/format.js';
-import { StepLog } from '../../external/stdio/step-log.js';
+import { StepLog } from '../../launchers/stdio/step-log.js';
 import type { RumorRecord } from '../../recording/recorder.js';
-import { courseOfNetwork } from '../../scenario/external/external-program.js';
 import { ActiveFaults } from '../../scenario/faults/active-faults.js';
 import { describeFault, faultDefinition, type LinkFault } from '../../scenario/faults/fault.js';
 import { formatNames } from '../../scenario/node-patterns.js';
+import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import { hasExternalNodes, latestEndTimeMs, type Scenario } from '../../scenario/scenario.js';
 import type { RestartMemory } from '../../scenario/scenario-node.js';
 import { pairKey, planTimeline } from '../../scenario/timeline/plan-timeline.js';

@@ -9,7 +9,7 @@ import { Random } from '../../../core/protocol/random.js';
 import { checkAssertion, hasOverdueMessages, isOnlySimple, type RecordedRun } from '../../checker/assertions.js';
 import { type ExpectedDelivery, isInTime, listDeliveries } from '../../checker/expected-deliveries.js';
 import { InvariantViolationError } from '../../engines/emulated/invariants.js';
-import type { ProgramStarter, StepObserver } from '../../engines/external/stdio-protocol.js';
+import type { ProgramStarter, StepObserver } from '../../engines/foreign-nodes/stdio-protocol.js';
 import type { NetworkObserver, NodeStateChange, RunObserverFactory } from '../../engines/network-observer.js';
 import type { RumorRecord } from '../../recording/recorder.js';
 import type { CheckedReport } from '../../report/results.js';

@@ -10,15 +10,15 @@ import { groupBy } from '../../../core/collections.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { SETTING_DEFINITIONS, settingUnit } from '../../../core/protocol/settings.js';
-import { sha256Hex } from '../../../node/storage/blobs/sha256.js';
-import { ensureDurableDirectory } from '../../../node/storage/ensure-directory.js';
-import { removeAbandonedFiles, replaceFile, WORLD_READABLE_MODE } from '../../../node/storage/partial-files.js';
+import { ensureDurableDirectory } from '../../../system/ensure-directory.js';
+import { removeAbandonedFiles, replaceFile, WORLD_READABLE_MODE } from '../../../system/partial-files.js';
+import { sha256Hex } from '../../../system/sha256.js';
 import { formatBytes } from '../../../text/format.js';
+import { type FileOverride, findOverrideKeyPath, parseAssignment } from '../../network-file/overrides.js';
+import { bytes, duration, fraction, linkDelay } from '../../network-file/schema/units.js';
 import { formatProvenance, type Provenance } from '../../report/provenance.js';
 import { isPreciseEnough, type SweepParameter, type SweepResults, type SweepRun } from '../../report/sweep/metrics.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
-import { type FileOverride, findOverrideKeyPath, parseAssignment } from '../../scenario/yaml/overrides.js';
-import { bytes, duration, fraction, linkDelay } from '../../scenario/yaml/shape/units.js';
 
 /** Defines the runs of a sweep: every combination of parameter values, each with the same seeds. */
 interface SweepPlan {

@@ -2,7 +2,7 @@
 // any machine, the young generation is small, and garbage can grow to three times the live data.
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { totalMemory } from '../../../node/process-memory.js';
+import { totalMemory } from '../../../system/process-memory.js';
 import { BINARY_UNITS } from '../../../text/units.js';
 
 const { MiB } = BINARY_UNITS;

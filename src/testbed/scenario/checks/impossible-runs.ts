@@ -6,8 +6,8 @@
 import { deadlineOf, formatMs, formatTimeLimit, requiresEveryDelivery } from '../assertion.js';
 import type { Churn } from '../churn/churn.js';
 import { findDiskFault } from '../disk-behavior.js';
-import { programForNode } from '../external/external-program.js';
 import { hasPercentages, matchesPatterns, type NodePatterns } from '../node-patterns.js';
+import { programForNode } from '../programs/external-program.js';
 import { addedNodes, latestEndTimeMs, type Scenario } from '../scenario.js';
 import type { RestartMemory } from '../scenario-node.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';

@@ -54,3 +54,9 @@ export function assignmentProblems(
   const unknown = { where: assignment, message: `no node matches ${assignment.nodes.join(', ')}` };
   return [...catchProblems(assignment, check), ...(hasMatch ? [] : [unknown])];
 }
+
+/**
+ * Callback through which a parser reports input that it ignored or an assumption that it made. A confirmation only
+ * repeats what the input states.
+ */
+export type AddNote = (message: string, isConfirmation?: boolean) => void;

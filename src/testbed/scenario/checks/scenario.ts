@@ -15,18 +15,17 @@ import { INPUT_LIMITS } from '../../../text/input-limits.js';
 import { type Assertion, assertionTimes, isAboutMembership, isBounded } from '../assertion.js';
 import { catchError } from '../catch-error.js';
 import { controlsNodes, planChurn } from '../churn/churn.js';
-import { courseOfNetwork, courseOfProgram, needsRecipe, programForNode } from '../external/external-program.js';
-import { checkEngine, checkProgram, MIXED_PROTOCOLS_MESSAGE } from '../external/program-check.js';
 import { ActiveFaults } from '../faults/active-faults.js';
 import { checkAttachedFault, describeFault } from '../faults/fault.js';
 import { isFullyConnected, isSelfOrganizing } from '../membership.js';
 import { planMobility } from '../mobility/plan-mobility.js';
 import { validateTestbedNodeName } from '../node-name.js';
 import { formatNames, matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
+import { courseOfNetwork, courseOfProgram, needsRecipe, programForNode } from '../programs/external-program.js';
+import { checkEngine, checkProgram, MIXED_PROTOCOLS_MESSAGE } from '../programs/program-check.js';
 import { addedNodes, latestEndTimeMs, type NodeOverride, type Scenario } from '../scenario.js';
 import type { EngineKind } from '../scenario-node.js';
 import { checkSettingsAffectStrategy, isCourseStrategy, settingsWithoutStrategy, strategyOf } from '../strategy.js';
-import type { AddNote } from '../text-rows.js';
 import { type InitialState, planTimelineIncrementally } from '../timeline/plan-timeline.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
 import type { Incremental } from '../topology/incremental.js';
@@ -37,6 +36,7 @@ import type { Workload } from '../workload.js';
 import { findImpossibleParts, listRestarts, mustDeliverByEnd } from './impossible-runs.js';
 import { type FaultTargets, noteIneffectiveFaults } from './ineffective-faults.js';
 import { membershipProblems } from './membership.js';
+import type { AddNote } from './problem.js';
 import {
   assignmentProblems,
   catchErrorIncrementally,

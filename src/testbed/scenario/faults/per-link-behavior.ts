@@ -5,7 +5,7 @@ import { checkFault, type Fault, type LinkFault } from '../faults/fault.js';
 import { type DatagramCorruptor, DROP, type LinkBehavior, type LinkRule, PASS } from '../links/link-rule.js';
 import { PairTable } from '../links/pair-table.js';
 import { bandwidth } from '../links/rate-limited-queue.js';
-import type { LinkWithProperties } from '../topology/formats/named-graph.js';
+import type { LinkWithProperties } from '../topology/links.js';
 
 /**
  * Minimum queue size for a bandwidth-limited link, large enough for any single datagram. Fast links get a larger queue

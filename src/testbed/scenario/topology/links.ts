@@ -164,3 +164,15 @@ export function neighbors(topology: Topology): number[][] {
   }
   return lists;
 }
+
+/** The delay and bandwidth of an individual link. */
+export interface LinkProperties {
+  /** One-way delay, in milliseconds. */
+  readonly delay?: number;
+  readonly bytesPerSecond?: number;
+}
+
+/** A link that has its own delay or bandwidth. */
+export interface LinkWithProperties extends LinkProperties {
+  readonly ends: readonly [string, string];
+}

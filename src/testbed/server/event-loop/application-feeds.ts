@@ -20,10 +20,10 @@ import { BestEffortQueue } from '../../../node/control/best-effort-queue.js';
 import { CaughtUpMarker } from '../../../node/control/caught-up-marker.js';
 import type { NodeControl, ReadonlyNodeControl } from '../../../node/control/node-control.js';
 import { isTruncated, NO_POSITION, peekEntry, type VisibleEntry } from '../../../node/log-reader.js';
-import { SYSTEM_CLOCK } from '../../../node/udp/system-clock.js';
+import { SYSTEM_CLOCK } from '../../../system/system-clock.js';
 import { VERSION } from '../../../version.js';
 import type { Engine } from '../../engines/engine.js';
-import { createExternalNodeControl } from '../../external/api/external-node-service.js';
+import { createExternalNodeControl } from '../../launchers/api/external-node-service.js';
 
 export type EventPayload = NonNullable<LoopEvent['payload']>;
 

@@ -7,7 +7,7 @@ import type { StartApplications } from '../../../gen/peerster/v1alpha/network.js
 import type { NodeStateChange } from '../../engines/network-observer.js';
 import { isGlob, matchesGlob } from '../../scenario/node-patterns.js';
 import type { HostedNetwork } from '../hosted-network.js';
-import { estimateTrace, estimateWatchOfAll } from '../memory-estimates.js';
+import { estimateTrace, estimateWatchOfAll } from '../memory/memory-estimates.js';
 import { selectNodes } from '../select-nodes.js';
 import { type ApplicationFeed, DirectFeed, StreamFeed, statusOf } from './application-feeds.js';
 import type { Feed, LoopTask, Scheduler } from './scheduler.js';

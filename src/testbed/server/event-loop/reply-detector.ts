@@ -7,8 +7,8 @@
 import { methodName } from '../../../api/rpc-method.js';
 import { SendMessageRequest } from '../../../gen/peerster/v1/node.js';
 import type { HandlerCall } from '../../../gen/peerster/v1alpha/network.js';
+import { tryDecode } from '../convergence/explain.js';
 import type { HostedNetwork } from '../hosted-network.js';
-import { tryDecode } from '../methods/explain.js';
 import type { EventPayload } from './application-feeds.js';
 import type { LoopTask } from './scheduler.js';
 

@@ -4,8 +4,8 @@
 import { ServerError } from 'nice-grpc-common';
 import type { NodeRoute } from '../../../api/node-route.js';
 import { BatchSendMessagesRequest, SendMessageRequest } from '../../../gen/peerster/v1/node.js';
+import { tryDecode } from '../convergence/explain.js';
 import type { HostedNetwork } from '../hosted-network.js';
-import { tryDecode } from '../methods/explain.js';
 import { createPreview, formatPreview, type Payload, shorten } from './preview.js';
 import type { Trace } from './trace.js';
 

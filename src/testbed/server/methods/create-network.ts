@@ -20,31 +20,31 @@ import {
   type ProgramPolicy,
   programPolicyForCall,
   readProgram,
-} from '../../external/api/program-messages.js';
+} from '../../launchers/api/program-messages.js';
+import { parseGraphmlIncrementally } from '../../network-file/graphs/graphml.js';
+import type { NamedGraph } from '../../network-file/graphs/named-graph.js';
+import { parseNetworkFileIncrementally } from '../../network-file/network-file.js';
 import { chooseDefaultSeed } from '../../runner/default-seed.js';
 import { openNetwork } from '../../runner/open-network.js';
 import { type AttachedNode, hasCredentialPath } from '../../scenario/attached-node.js';
+import type { AddNote } from '../../scenario/checks/problem.js';
 import { complexityProblem, nodeCountProblem } from '../../scenario/checks/scenario.js';
 import { RELIABLE_DISK } from '../../scenario/disk-behavior.js';
+import { type ClusterConfig, findClusterConfigConflict, resolveClusterConfig } from '../../scenario/membership.js';
 import {
   ENGINE_BY_INTERFACE,
   type ExternalProgram,
   type ProgramAssignment,
-} from '../../scenario/external/external-program.js';
-import { checkEngine } from '../../scenario/external/program-check.js';
-import { type ClusterConfig, findClusterConfigConflict, resolveClusterConfig } from '../../scenario/membership.js';
+} from '../../scenario/programs/external-program.js';
+import { checkEngine } from '../../scenario/programs/program-check.js';
 import { EMPTY_SCENARIO, requiresCourseMode, type Scenario } from '../../scenario/scenario.js';
 import type { EngineKind, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toSortedJson } from '../../scenario/stable-names.js';
 import { strategiesOf, strategyOf } from '../../scenario/strategy.js';
-import type { AddNote } from '../../scenario/text-rows.js';
-import { parseGraphmlIncrementally } from '../../scenario/topology/formats/graphml.js';
-import type { NamedGraph } from '../../scenario/topology/formats/named-graph.js';
 import type { Incremental } from '../../scenario/topology/incremental.js';
-import { parseNetworkFileIncrementally } from '../../scenario/yaml/network-file.js';
-import { checkFaultCount } from '../admission.js';
 import { HostedNetwork } from '../hosted-network.js';
-import type { MemoryAccount } from '../memory-budget.js';
+import { checkFaultCount } from '../memory/admission.js';
+import type { MemoryAccount } from '../memory/memory-budget.js';
 import {
   estimateNetwork,
   estimateNodes,
@@ -52,7 +52,7 @@ import {
   estimateTimeline,
   estimateTimelineEntries,
   estimateYaml,
-} from '../memory-estimates.js';
+} from '../memory/memory-estimates.js';
 import { checkStrategyAllowed, readAttachedMessage, readLinkSettings, readStrategy } from '../network-messages.js';
 import type { NetworkRegistry } from '../network-registry.js';
 import { checkRadioRange } from '../radio.js';

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import { toHex } from '../../../../src/core/hashing/hash.js';
 import { BlockStore } from '../../../../src/node/storage/blobs/block-store.js';
-import { sha256 } from '../../../../src/node/storage/blobs/sha256.js';
 import { openDataDirectory, PAGE_BYTES, SLOTS_PER_PAGE } from '../../../../src/node/storage/blobs/volume.js';
+import { sha256 } from '../../../../src/system/sha256.js';
 import { directoryForEachTest } from '../../../support/test-directory.js';
 import { STORE_CALLBACKS } from './store-callbacks.js';
 

@@ -1,7 +1,7 @@
 import { settings } from '../../../../src/core/protocol/settings.js';
 import type { DetectedViolation } from '../../../../src/testbed/checker/traffic/checker-state.js';
 import { TrafficChecker } from '../../../../src/testbed/checker/traffic/traffic-checker.js';
-import { TrafficDecoder } from '../../../../src/testbed/engines/external/traffic-inference.js';
+import { TrafficDecoder } from '../../../../src/testbed/engines/foreign-nodes/traffic-inference.js';
 import type { MemoryNetwork } from '../../../support/memory-network.js';
 
 /** Interval between checks for missed deadlines, in milliseconds. */

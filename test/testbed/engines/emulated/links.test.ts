@@ -7,7 +7,7 @@ import { Random } from '../../../../src/core/protocol/random.js';
 import { LinkTable } from '../../../../src/testbed/engines/emulated/links.js';
 import { VirtualPeer } from '../../../../src/testbed/engines/emulated/node-table.js';
 import { createPeerList } from '../../../../src/testbed/engines/emulated/peer-lists.js';
-import { NodeAddresses } from '../../../../src/testbed/engines/external/node-addresses.js';
+import { NodeAddresses } from '../../../../src/testbed/engines/foreign-nodes/node-addresses.js';
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
 
 const SMALL_NODE_COUNT = 6;

@@ -3,9 +3,9 @@
 import { expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import type { Engine } from '../../../../src/testbed/engines/engine.js';
-import { ExternalNodeRecord } from '../../../../src/testbed/engines/external/external-node.js';
-import type { InferredState } from '../../../../src/testbed/engines/external/inferred-state.js';
-import { TrafficInference } from '../../../../src/testbed/engines/external/traffic-inference.js';
+import { ExternalNodeRecord } from '../../../../src/testbed/engines/foreign-nodes/external-node.js';
+import type { InferredState } from '../../../../src/testbed/engines/foreign-nodes/inferred-state.js';
+import { TrafficInference } from '../../../../src/testbed/engines/foreign-nodes/traffic-inference.js';
 import { LocalEngine } from '../../../../src/testbed/engines/local/local-engine.js';
 import { NetworkObservers } from '../../../../src/testbed/engines/network-observer.js';
 import type { EngineOptions } from '../../../../src/testbed/engines/options.js';

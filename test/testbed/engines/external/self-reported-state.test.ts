@@ -2,8 +2,11 @@
 
 import { expect, test } from 'vitest';
 import { type Rumor } from '../../../../src/core/protocol/packet.js';
-import { UNKNOWN_SENDER } from '../../../../src/testbed/engines/external/inferred-state.js';
-import { MessageTable, OutputInferredState } from '../../../../src/testbed/engines/external/self-reported-state.js';
+import { UNKNOWN_SENDER } from '../../../../src/testbed/engines/foreign-nodes/inferred-state.js';
+import {
+  MessageTable,
+  OutputInferredState,
+} from '../../../../src/testbed/engines/foreign-nodes/self-reported-state.js';
 import { textOf } from '../../../support/messages.js';
 
 /**

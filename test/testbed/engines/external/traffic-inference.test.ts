@@ -16,9 +16,9 @@ import {
   status,
   want,
 } from '../../../../src/core/protocol/packet.js';
-import { ExternalNodeRecord } from '../../../../src/testbed/engines/external/external-node.js';
-import type { InferredState } from '../../../../src/testbed/engines/external/inferred-state.js';
-import { TrafficInference } from '../../../../src/testbed/engines/external/traffic-inference.js';
+import { ExternalNodeRecord } from '../../../../src/testbed/engines/foreign-nodes/external-node.js';
+import type { InferredState } from '../../../../src/testbed/engines/foreign-nodes/inferred-state.js';
+import { TrafficInference } from '../../../../src/testbed/engines/foreign-nodes/traffic-inference.js';
 import { type DatagramObserver, NetworkObservers } from '../../../../src/testbed/engines/network-observer.js';
 import { encode } from '../../../../src/wire/codec.js';
 import { entryAt } from '../../../support/messages.js';

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
-import { applyRecipe } from '../../../../src/testbed/external/build/build-program.js';
-import { DEFAULT_PROGRAM } from '../../../../src/testbed/scenario/external/external-program.js';
+import { applyRecipe } from '../../../../src/testbed/builds/build-program.js';
+import { DEFAULT_PROGRAM } from '../../../../src/testbed/scenario/programs/external-program.js';
 import { makeTestDirectory } from '../../../support/test-directory.js';
 
 const { write } = makeTestDirectory();

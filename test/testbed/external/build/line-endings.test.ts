@@ -2,7 +2,7 @@ import { execSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { convertLineEndings } from '../../../../src/testbed/external/build/recipes/recipe.js';
+import { convertLineEndings } from '../../../../src/testbed/builds/recipes/recipe.js';
 import { newDirectory } from '../../../support/test-directory.js';
 
 /** A wrapper around sed that rejects the arguments that BSD sed and GNU sed interpret differently. */

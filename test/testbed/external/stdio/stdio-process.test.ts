@@ -1,17 +1,17 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { Peer } from '../../../../src/core/protocol/context.js';
-import { TrafficInferredState } from '../../../../src/testbed/engines/external/inferred-state.js';
-import { NodeAddresses } from '../../../../src/testbed/engines/external/node-addresses.js';
-import { NamedTimers, StdioNodeDriver } from '../../../../src/testbed/engines/external/stdio-driver.js';
-import { StdioNodeInstance } from '../../../../src/testbed/engines/external/stdio-manager.js';
-import { parseAction, StdioProcess } from '../../../../src/testbed/external/stdio/stdio-process.js';
-import { StepLog } from '../../../../src/testbed/external/stdio/step-log.js';
+import { TrafficInferredState } from '../../../../src/testbed/engines/foreign-nodes/inferred-state.js';
+import { NodeAddresses } from '../../../../src/testbed/engines/foreign-nodes/node-addresses.js';
+import { NamedTimers, StdioNodeDriver } from '../../../../src/testbed/engines/foreign-nodes/stdio-driver.js';
+import { StdioNodeInstance } from '../../../../src/testbed/engines/foreign-nodes/stdio-manager.js';
+import { parseAction, StdioProcess } from '../../../../src/testbed/launchers/stdio/stdio-process.js';
+import { StepLog } from '../../../../src/testbed/launchers/stdio/step-log.js';
 import {
   StepWatchdog,
   WATCHDOG_ARRAY_INDEXES,
   WatchdogWorker,
-} from '../../../../src/testbed/external/stdio/step-watchdog.js';
-import { DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/external/external-program.js';
+} from '../../../../src/testbed/launchers/stdio/step-watchdog.js';
+import { DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/programs/external-program.js';
 
 const EVENT = { event: 'timer', now: 1_000, timer: 'coin' } as const;
 

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { extractDatagram, readCapture } from '../../../../src/cli/decode.js';
+import { extractDatagram, readCapture } from '../../../../src/cli/debug/decode.js';
 import {
   encodePcapFrame,
   encodePcapHeader,

@@ -7,7 +7,7 @@ import type {
   ProgramEvent,
   ProgramProcess,
   ProgramResponse,
-} from '../../../../src/testbed/engines/external/stdio-protocol.js';
+} from '../../../../src/testbed/engines/foreign-nodes/stdio-protocol.js';
 import { buildCounterexample, type Counterexample } from '../../../../src/testbed/runner/shrink/counterexample.js';
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import { decode, encode } from '../../../../src/wire/codec.js';

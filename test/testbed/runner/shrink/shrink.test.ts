@@ -3,7 +3,8 @@
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { Digest } from '../../../../src/testbed/engines/digest.js';
-import type { ProgramEvent, ProgramResponse } from '../../../../src/testbed/engines/external/stdio-protocol.js';
+import type { ProgramEvent, ProgramResponse } from '../../../../src/testbed/engines/foreign-nodes/stdio-protocol.js';
+import { formatNetworkFile } from '../../../../src/testbed/network-file/write/network-file.js';
 import {
   reconnectAroundRemovedNodes,
   ShrinkSearch,
@@ -20,7 +21,6 @@ import {
 } from '../../../../src/testbed/runner/shrink/shrink.js';
 import { runTrial, type TrialFailure } from '../../../../src/testbed/runner/shrink/trial.js';
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
-import { formatNetworkFile } from '../../../../src/testbed/scenario/yaml/write/network-file.js';
 import { fakePrograms } from '../../../support/fake-programs.js';
 import { runScenarioOnce } from '../../../support/scenarios.js';
 import { read } from '../../scenario/yaml/files.js';

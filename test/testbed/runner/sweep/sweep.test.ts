@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
-import { makePartialFilePath } from '../../../../src/node/storage/partial-files.js';
+import { makePartialFilePath } from '../../../../src/system/partial-files.js';
 import { provenanceOf } from '../../../../src/testbed/report/provenance.js';
 import { runsCsv } from '../../../../src/testbed/report/sweep/csv.js';
 import type { SweepRun } from '../../../../src/testbed/report/sweep/metrics.js';

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
+import { parseChurnTrace } from '../../../../src/testbed/network-file/traces.js';
 import { mean } from '../../../../src/testbed/recording/statistics.js';
 import {
   type Churn,
@@ -13,7 +14,6 @@ import type { DurationDistribution } from '../../../../src/testbed/scenario/kind
 import { planTimeline } from '../../../../src/testbed/scenario/timeline/plan-timeline.js';
 import type { TimelineEntry } from '../../../../src/testbed/scenario/timeline/timeline-entry.js';
 import { runToCompletion } from '../../../../src/testbed/scenario/topology/incremental.js';
-import { parseChurnTrace } from '../../../../src/testbed/scenario/traces.js';
 
 const NAMES = Array.from({ length: 20 }, (_, node) => `n${node + 1}`);
 const HOUR_MS = 3_600_000;

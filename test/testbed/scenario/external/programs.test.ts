@@ -1,9 +1,9 @@
 // Tests command templates, shell word splitting and the validation of external programs.
 
 import { describe, expect, test } from 'vitest';
-import { CommandTemplate, splitShellWords } from '../../../../src/testbed/scenario/external/commands.js';
-import { DEFAULT_PROGRAM, type ExternalProgram } from '../../../../src/testbed/scenario/external/external-program.js';
-import { checkProgram } from '../../../../src/testbed/scenario/external/program-check.js';
+import { CommandTemplate, splitShellWords } from '../../../../src/testbed/scenario/programs/commands.js';
+import { DEFAULT_PROGRAM, type ExternalProgram } from '../../../../src/testbed/scenario/programs/external-program.js';
+import { checkProgram } from '../../../../src/testbed/scenario/programs/program-check.js';
 
 const PLACEHOLDERS = ['ui', 'name', 'peers', 'text'];
 

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { quoteShellWord, splitShellWords } from '../../../../src/testbed/scenario/external/commands.js';
+import { quoteShellWord, splitShellWords } from '../../../../src/testbed/scenario/programs/commands.js';
 
 test.each([
   ['linux', ['.client.exe', 'C:\\my work\\a.py']],

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
+import { parsePositionTrace } from '../../../../src/testbed/network-file/traces.js';
 import { PathPosition } from '../../../../src/testbed/scenario/mobility/geometry.js';
 import {
   type Mobility,
@@ -13,7 +14,6 @@ import { planScenario } from '../../../../src/testbed/scenario/plan-scenario.js'
 import { EMPTY_SCENARIO } from '../../../../src/testbed/scenario/scenario.js';
 import { planTimeline } from '../../../../src/testbed/scenario/timeline/plan-timeline.js';
 import { runToCompletion } from '../../../../src/testbed/scenario/topology/incremental.js';
-import { parsePositionTrace } from '../../../../src/testbed/scenario/traces.js';
 
 const NAMES = Array.from({ length: 30 }, (_, node) => `n${node + 1}`);
 const WANDER: Movement = {

@@ -1,7 +1,7 @@
 // Tests the parsers for edge lists, GraphML and GML.
 
 import { describe, expect, test } from 'vitest';
-import { parseGraph } from '../../../../src/testbed/scenario/topology/formats/graph-file.js';
+import { parseGraph } from '../../../../src/testbed/network-file/graphs/graph-file.js';
 
 /** Parses a graph and returns its node names, links, link properties and notes. */
 function read(text: string) {

@@ -1,12 +1,9 @@
 // Tests that latency matrices are read only on request, and that tables of numbers are not misread as edge lists.
 
 import { expect, test } from 'vitest';
-import { parseGraph } from '../../../../src/testbed/scenario/topology/formats/graph-file.js';
-import {
-  type MatrixFormat,
-  parseLatencyMatrix,
-} from '../../../../src/testbed/scenario/topology/formats/latency-matrix.js';
-import { parseChurnTrace } from '../../../../src/testbed/scenario/traces.js';
+import { parseGraph } from '../../../../src/testbed/network-file/graphs/graph-file.js';
+import { type MatrixFormat, parseLatencyMatrix } from '../../../../src/testbed/network-file/graphs/latency-matrix.js';
+import { parseChurnTrace } from '../../../../src/testbed/network-file/traces.js';
 
 function read(text: string, format: MatrixFormat = { values: 'oneWay', unit: 'ms' }) {
   const notes: string[] = [];

@@ -1,6 +1,6 @@
+import { parseNetworkFile } from '../../../../src/testbed/network-file/network-file.js';
+import { YamlFileError } from '../../../../src/testbed/network-file/yaml-file.js';
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
-import { parseNetworkFile } from '../../../../src/testbed/scenario/yaml/network-file.js';
-import { YamlFileError } from '../../../../src/testbed/scenario/yaml/yaml-file.js';
 
 /** A minimal network file. It has five lines, so appended text starts at line 6. */
 export const SMALL = `

@@ -1,12 +1,12 @@
 // Tests overriding values in a network file.
 
 import { describe, expect, test } from 'vitest';
-import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import {
   findOverrideKeyPath,
   parseNetworkFileWithOverrides,
   parseValues,
-} from '../../../../src/testbed/scenario/yaml/overrides.js';
+} from '../../../../src/testbed/network-file/overrides.js';
+import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 
 const FILE = `
 nodes: 8

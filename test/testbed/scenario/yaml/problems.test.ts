@@ -1,9 +1,9 @@
 // Tests the errors for invalid network files and the resource limits for untrusted input.
 
 import { describe, expect, test } from 'vitest';
-import { parseGraphmlIncrementally } from '../../../../src/testbed/scenario/topology/formats/graphml.js';
+import { parseGraphmlIncrementally } from '../../../../src/testbed/network-file/graphs/graphml.js';
+import { parseNetworkFileIncrementally } from '../../../../src/testbed/network-file/network-file.js';
 import type { Incremental } from '../../../../src/testbed/scenario/topology/incremental.js';
-import { parseNetworkFileIncrementally } from '../../../../src/testbed/scenario/yaml/network-file.js';
 import { linesOf, problemsOf, read, SMALL } from './files.js';
 
 describe('network file syntax errors', () => {

@@ -1,14 +1,14 @@
 // Tests the parsing of network files.
 
 import { describe, expect, test } from 'vitest';
-import { DEFAULT_PROGRAM, DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/external/external-program.js';
+import { parseNetworkFile } from '../../../../src/testbed/network-file/network-file.js';
+import { DEFAULT_PROGRAM, DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/programs/external-program.js';
 import {
   collectScenarioNotes,
   mapStrategies,
   strategiesOf,
   strategyOf,
 } from '../../../../src/testbed/scenario/strategy.js';
-import { parseNetworkFile } from '../../../../src/testbed/scenario/yaml/network-file.js';
 import { problemsOf, read, SMALL } from './files.js';
 
 describe('parseNetworkFile', () => {

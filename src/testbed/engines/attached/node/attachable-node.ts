@@ -12,12 +12,12 @@ import { type ErrorCode, PeersterError } from '../../../../core/protocol/errors.
 import { COURSE_MODE, PLAIN_MODE } from '../../../../core/protocol/node-mode.js';
 import { Random } from '../../../../core/protocol/random.js';
 import type { Settings } from '../../../../core/protocol/settings.js';
-import { makeTemporaryDirectory } from '../../../../node/storage/partial-files.js';
-import type { Address } from '../../../../node/udp/addresses/address.js';
 import type { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import type { UdpNodeOptions } from '../../../../node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../../node/udp/udp-node.js';
 import { type DatagramTransport, UdpSocket } from '../../../../node/udp/udp-socket.js';
+import type { Address } from '../../../../system/address.js';
+import { makeTemporaryDirectory } from '../../../../system/partial-files.js';
 import { formatCount } from '../../../../text/format.js';
 import type { NodeState, RestartMemory } from '../../../scenario/scenario-node.js';
 import { parseStrategyReference } from '../../../scenario/strategy-reference.js';

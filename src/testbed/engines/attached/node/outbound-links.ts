@@ -11,12 +11,12 @@ import { PeersterError } from '../../../../core/protocol/errors.js';
 import { LIMITS } from '../../../../core/protocol/limits.js';
 import { Random } from '../../../../core/protocol/random.js';
 import { Waiter } from '../../../../node/control/change-notifier.js';
-import { canonicalHost } from '../../../../node/udp/addresses/address.js';
 import { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
-import { SYSTEM_CLOCK } from '../../../../node/udp/system-clock.js';
+import { canonicalHost } from '../../../../system/address.js';
+import { SYSTEM_CLOCK } from '../../../../system/system-clock.js';
 import { decode, encode } from '../../../../wire/codec.js';
-import { countMessagesInDatagram, datagramKind } from '../../../scenario/external/courses/peerster.js';
 import { type ActiveFault, ActiveFaults } from '../../../scenario/faults/active-faults.js';
+import { countMessagesInDatagram, datagramKind } from '../../../scenario/programs/courses/peerster.js';
 import { LinkEmulator } from '../../sockets/proxy/link-emulator.js';
 
 /** Interval between reachability checks of a neighbor that has not responded yet, in milliseconds. */

@@ -1,6 +1,6 @@
 // Link emulation in real time. Datagrams are dropped, delayed, duplicated and corrupted by the same `LinkBehavior` that
 // the simulator uses. Delays use a timer that is more precise than `setTimeout`.
-import { MAX_TIMER_DELAY_MS } from '../../../../node/udp/system-clock.js';
+import { MAX_TIMER_DELAY_MS } from '../../../../system/system-clock.js';
 import { DROP, type LinkBehavior } from '../../../scenario/links/link-rule.js';
 import { TimeQueue } from '../../time-queue.js';
 

@@ -3,7 +3,7 @@
 
 import { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import { type ReceivedDatagram, UdpSocket } from '../../../../node/udp/udp-socket.js';
-import type { DatagramFormat, SocketAddress } from '../../../scenario/external/courses/course.js';
+import type { DatagramFormat, SocketAddress } from '../../../scenario/programs/courses/course.js';
 
 /**
  * Maximum number of datagrams to buffer until the sender's address is known. The buffer is needed because a node starts

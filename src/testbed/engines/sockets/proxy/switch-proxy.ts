@@ -8,7 +8,7 @@
 import type { Peer } from '../../../../core/protocol/context.js';
 import { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import { UdpSocket } from '../../../../node/udp/udp-socket.js';
-import type { SocketAddress } from '../../../scenario/external/courses/course.js';
+import type { SocketAddress } from '../../../scenario/programs/courses/course.js';
 import type { DatagramObserver } from '../../network-observer.js';
 import { LinkEmulator } from './link-emulator.js';
 import { reportPacket, type UdpProxyOptions } from './udp-proxy.js';

@@ -9,9 +9,9 @@
 // node to all its neighbors, and the proxy rewrites the addresses inside the packets.
 
 import type { Peer } from '../../../../core/protocol/context.js';
-import type { DatagramFormat, SocketAddress } from '../../../scenario/external/courses/course.js';
-import { COURSE_2018 } from '../../../scenario/external/courses/peerster.js';
 import type { LinkBehavior } from '../../../scenario/links/link-rule.js';
+import type { DatagramFormat, SocketAddress } from '../../../scenario/programs/courses/course.js';
+import { COURSE_2018 } from '../../../scenario/programs/courses/peerster.js';
 import type { DatagramObserver, NetworkObservers } from '../../network-observer.js';
 import { LinkEmulator } from './link-emulator.js';
 import { ProxyPort, ProxySocket } from './proxy-ports.js';

@@ -5,11 +5,11 @@ import { ALL_ORIGINS, isRumor, rumor, simple, status } from '../../../../../src/
 import { Random } from '../../../../../src/core/protocol/random.js';
 import { type NetworkObserver, NetworkObservers } from '../../../../../src/testbed/engines/network-observer.js';
 import { UdpProxy } from '../../../../../src/testbed/engines/sockets/proxy/udp-proxy.js';
-import type { Course, SocketAddress } from '../../../../../src/testbed/scenario/external/courses/course.js';
-import { COURSE_2018 } from '../../../../../src/testbed/scenario/external/courses/peerster.js';
-import { COURSE_SINCE_2021 } from '../../../../../src/testbed/scenario/external/courses/since-2021.js';
 import { uniformDelay } from '../../../../../src/testbed/scenario/faults/fault.js';
 import { DROP, type LinkBehavior, PASS } from '../../../../../src/testbed/scenario/links/link-rule.js';
+import type { Course, SocketAddress } from '../../../../../src/testbed/scenario/programs/courses/course.js';
+import { COURSE_2018 } from '../../../../../src/testbed/scenario/programs/courses/peerster.js';
+import { COURSE_SINCE_2021 } from '../../../../../src/testbed/scenario/programs/courses/since-2021.js';
 import { bundle, decode, encode } from '../../../../../src/wire/codec.js';
 import { LinkRules } from '../../../../support/link-rules.js';
 

@@ -1,0 +1,226 @@
+// Reads the delimited text of edge lists, matrices and traces.
+//
+// A file has one separator. `parseRows` splits the start of the file at each separator that occurs in it, and keeps the
+// reading that the caller rates highest. If two different readings share that rating, the file is ambiguous.
+
+import { CsvError, parse } from 'csv-parse/sync';
+import { PeersterError } from '../../core/protocol/errors.js';
+import { quoteInput } from '../../text/format.js';
+import type { AddNote } from '../scenario/checks/problem.js';
+
+/** One row of a delimited text file. */
+export interface TextRow {
+  /** Line number, starting at 1. */
+  readonly line: number;
+  readonly text: string;
+  /** The field separator of the file. A space stands for any sequence of spaces and tabs. */
+  readonly separator: string;
+  readonly fields: readonly string[];
+}
+
+/**
+ * The Unix time that corresponds to time 0 of a run. All traces of a network file share this value, and the first trace
+ * with Unix timestamps sets it.
+ */
+export interface TraceTimeOrigin {
+  /** Start time, in milliseconds since the Unix epoch. */
+  start?: number;
+}
+
+type Line = Pick<TextRow, 'line' | 'text'>;
+
+const SEPARATORS = ['\t', ';', ',', '|', ' '];
+/** Number of rows from which the separator is chosen. */
+const SAMPLE_ROWS = 200;
+/** Number of leading rows that are searched for a header. The rows above a header are a title. */
+export const MAX_TITLE_ROWS = 20;
+
+/**
+ * Splits text into rows of fields. A double-quoted field can contain separators. Blank lines, horizontal rules, lines
+ * that start with `#` or `%`, and trailing `#` comments are skipped. `trimTable` removes the rows that contain only
+ * separators.
+ *
+ * @param rate Returns a higher number for a reading that looks more like the expected table.
+ * @throws INVALID_REQUEST if the separator is ambiguous, or a line has invalid quotes or a comment in another syntax.
+ */
+export function parseRows(text: string, rate: (rows: readonly TextRow[]) => number): TextRow[] {
+  // Names that look the same must be equal, whichever program composed their accents and spaces.
+  const lines = text
+    .normalize()
+    .replaceAll('\u00a0', ' ')
+    .split(/\r\n?|\n/)
+    .flatMap(toLine);
+  const readings = SEPARATORS.flatMap((separator) => {
+    const sample = trySample(lines, separator);
+    return sample === undefined ? [] : [{ separator, sample, rating: rate(sample) }];
+  }).sort((one, other) => other.rating - one.rating);
+  const [best, ...others] = readings.filter(({ rating }) => rating === readings[0]?.rating);
+  const unclear = best?.sample.find(({ fields }, at) =>
+    others.some(({ sample }) => sample[at]?.fields.join('\n') !== fields.join('\n')),
+  );
+  // Tabs never occur within names, so they settle a tie.
+  if (unclear !== undefined && best?.separator !== '\t')
+    throw rowError(unclear, 'can be split in more than one way; put the names in double quotes, or add a header line');
+  const rows = splitLines(lines, best?.separator ?? ' ');
+  for (const row of rows) checkForeignSyntax(row);
+  checkDecimalMarks(rows);
+  return rows;
+}
+
+function toLine(raw: string, index: number): Line[] {
+  // A spreadsheet's error value, such as #N/A or #REF!, is a cell and not a comment.
+  if (/^ *$|^\s*(?:%|#(?!N\/A|[A-Z/0]+[!?](?:[\t,;]|$)))/.test(raw)) return [];
+  // Markdown and the tables that programs print have a rule below the header, such as `|:--|--:|` or `------ ------`.
+  if (/^[ |:+=-]+$/.test(raw) && /---|===|:-|-:/.test(raw)) return [];
+  // A trailing comment starts with an unquoted `#` that is surrounded by whitespace.
+  const text = raw.includes('#') ? raw.replace(/("[^"]*")|\s#(?:\s.*|$)/g, '$1') : raw;
+  return [{ line: index + 1, text }];
+}
+
+/** Splits the first lines at a separator. Returns undefined if the separator does not fit them. */
+function trySample(lines: readonly Line[], separator: string): readonly TextRow[] | undefined {
+  const occurs = ({ text }: Line): boolean => text.includes(separator) || (separator === ' ' && text.includes('\t'));
+  if (!lines.slice(0, SAMPLE_ROWS).some(occurs)) return undefined;
+  try {
+    // The additional lines complete a last row whose quoted field contains line breaks.
+    const sample = trimTable(splitLines(lines.slice(0, 2 * SAMPLE_ROWS), separator, SAMPLE_ROWS));
+    const split = sample.filter(({ fields }) => fields.length > 1);
+    return 2 * split.filter((row) => row.fields.some((field) => isLeftover(field, row))).length < split.length
+      ? sample
+      : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Reports whether an unquoted field contains the remains of another separator, as `a,` does in `a, b`. */
+export function isLeftover(field: string, { text }: TextRow): boolean {
+  return /^[,;|"]|[,;|]$|\t/.test(field) && !text.includes(`"${field.replaceAll('"', '""')}"`);
+}
+
+function splitLines(lines: readonly Line[], separator: string, maxRows = -1): TextRow[] {
+  const collapseSpaces = (text: string): string => text.trim().replace(/("[^"]*")|\s+/g, (_, quoted) => quoted ?? ' ');
+  const input = lines.map(({ text }) => (separator === ' ' ? collapseSpaces(text) : text)).join('\n');
+  const rows: TextRow[] = [];
+  let next = 0;
+  const addRow = (fields: string[], { lines: count }: { lines: number }): undefined => {
+    const { line, text } = lines[next] as Line;
+    rows.push({ line, text: text.trim(), separator, fields: fields.map((field) => field.trim()) });
+    next = count;
+  };
+  try {
+    const options = { relax_column_count: true, relax_quotes: true, trim: separator !== ' ', to: maxRows };
+    parse(input, { ...options, delimiter: separator, record_delimiter: '\n', on_record: addRow });
+  } catch (error) {
+    if (!(error instanceof CsvError)) throw error;
+    throw rowError(lines[next] as Line, 'has an unterminated quote, or extra text after a closing quote');
+  }
+  return rows;
+}
+
+/** Throws INVALID_REQUEST if a row has a comment or quotes that would otherwise become part of its fields. */
+function checkForeignSyntax(row: TextRow): void {
+  const { text, fields } = row;
+  if (/^\/[/*]|\s\/\/\s/.test(text) && !text.includes('"'))
+    throw rowError(row, 'seems to contain a comment; start comments with "# "');
+  const opening = fields.findIndex((field) => /^['\u2018\u201c]/.test(field) && !text.includes(`"${field}"`));
+  if (opening >= 0 && fields.slice(opening).some((field) => /['\u2019\u201d](?:[\s,;|]|$)/.test(field)))
+    throw rowError(row, 'has unsupported quotes; use straight double quotes (")');
+}
+
+/** Throws INVALID_REQUEST if a file with decimal commas has a value such as `1.200`, which may mean 1200. */
+function checkDecimalMarks(rows: readonly TextRow[]): void {
+  const find = (pattern: RegExp): TextRow | undefined =>
+    rows.find(({ fields }) => fields.some((field) => pattern.test(field)));
+  const row = find(/^-?\d+,\d+$/) && find(/^-?[1-9]\d{0,2}\.\d{3}$/);
+  if (row !== undefined)
+    throw rowError(row, 'has a point in a number, but the file has decimal commas; remove the thousands separators');
+}
+
+/** Removes the empty rows, and the empty columns to the left and to the right of the table. */
+export function trimTable(all: readonly TextRow[]): readonly TextRow[] {
+  const isFilled = (field: string): boolean => field !== '';
+  const rows = all.filter(({ fields }) => fields.some(isFilled));
+  const start = rows.reduce((min, { fields }) => Math.min(min, fields.findIndex(isFilled)), Number.POSITIVE_INFINITY);
+  const end = rows.reduce((max, { fields }) => Math.max(max, fields.findLastIndex(isFilled) + 1), 0);
+  return rows.map((row) =>
+    start > 0 || row.fields.length > end ? { ...row, fields: row.fields.slice(start, end) } : row,
+  );
+}
+
+/** Returns the rows from the header at `index` onward, and adds a note if a title precedes the header. */
+export function skipTitle(rows: readonly TextRow[], index: number, addNote: AddNote): readonly TextRow[] {
+  if (index <= 0) return rows;
+  addNote(`skipped the title above the header on line ${rows[index]?.line}`);
+  return trimTable(rows.slice(index));
+}
+
+/**
+ * Returns the index of the column whose name matches, or -1. Earlier patterns take precedence.
+ *
+ * @param patterns Patterns for the lowercase words of a name, for example `time s` for `Time (s)`.
+ */
+export function findColumn({ fields }: TextRow, ...patterns: readonly RegExp[]): number {
+  const names = fields.map((name) => splitWords(name).toLowerCase());
+  return patterns.map((pattern) => names.findIndex((name) => pattern.test(name))).find((at) => at >= 0) ?? -1;
+}
+
+/** Throws INVALID_REQUEST if the header names a column twice or is repeated, or if a row is wider than the header. */
+export function checkHeader(header: TextRow, rows: readonly TextRow[]): void {
+  const names = header.fields.filter((name) => name !== '').map((name) => name.toLowerCase());
+  if (new Set(names).size < names.length) throw rowError(header, 'names a column twice; give each column its own name');
+  for (const row of rows) {
+    if (row.text === header.text) throw rowError(row, 'repeats the header; remove this line');
+    if (row.fields.slice(header.fields.length).some((value) => value !== ''))
+      throw rowError(
+        row,
+        'has more columns than the header; name every column, and put values that contain the separator in double quotes',
+      );
+  }
+}
+
+/**
+ * Splits a name into words and preserves case, because `Mb` and `MB` are different units. For example, `LinkSpeedRaw`
+ * becomes `Link Speed Raw`. Both Unicode characters for micro become `u`.
+ */
+export function splitWords(name: string): string {
+  const spaced = name.replaceAll(/[\u00b5\u03bc]/g, 'u').replaceAll(/([a-z\d])(?=[A-Z])/g, '$1 ');
+  return spaced.replaceAll(/[^a-z\d]+/gi, ' ').trim();
+}
+
+/**
+ * Replaces a decimal comma with a point. In a value such as `1,250`, the comma could also separate thousands. Such a
+ * value is converted only in a file with semicolons, which spreadsheets write if the comma is their decimal mark.
+ */
+export function withDecimalPoint(field: string, { separator }: TextRow): string {
+  if (!field.includes(',') || (separator !== ';' && /^-?[1-9]\d{0,2},\d{3}(?!\d)/.test(field))) return field;
+  return field.replace(/^(-?\d+),(?=\d+(?:e[+-]?\d+)?[^\d,.]*$)/i, '$1.');
+}
+
+export function isNumber(text: string | undefined): boolean {
+  return text !== undefined && text !== '' && Number.isFinite(Number(text));
+}
+
+/** Parses a field of a row as a finite number. Throws INVALID_REQUEST if the field is not a number. */
+export function parseNumberField(row: TextRow, column: number, name: string): number {
+  const field = row.fields[column] ?? '';
+  const text = withDecimalPoint(field, row);
+  if (isNumber(text)) return Number(text);
+  throw lineError(
+    row.line,
+    `invalid ${name} ${quoteInput(field)}: must be a number without a unit or a thousands separator, for example 1.5`,
+  );
+}
+
+/** Creates an INVALID_REQUEST error that quotes a row, followed by the problem. */
+export function rowError({ line, text }: Line, problem: string): PeersterError {
+  return lineError(line, `${quoteInput(text)} ${problem}`);
+}
+
+/**
+ * Creates an INVALID_REQUEST error for a line of a file. The metadata contains the line number and the description
+ * separately, for callers that format their own message.
+ */
+export function lineError(line: number, message: string): PeersterError {
+  return new PeersterError('INVALID_REQUEST', `line ${line}: ${message}`, { line: String(line), description: message });
+}

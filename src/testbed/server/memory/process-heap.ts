@@ -1,0 +1,37 @@
+// Access to the V8 heap of the server process. Browsers have no equivalent, so only `serveNetworks` imports this file.
+
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { processMemory } from '../../../system/process-memory.js';
+import { BINARY_UNITS } from '../../../text/units.js';
+import type { Heap } from './memory-budget.js';
+
+/** Default size of V8's young generation, which counts toward the heap limit but cannot store long-lived objects. */
+const YOUNG_GENERATION_BYTES = 48 * BINARY_UNITS.MiB;
+
+type Collector = (options?: { readonly type: 'minor' }) => void;
+
+/** Returns the heap of this process. Buffers count as part of the heap, although V8 allocates them separately. */
+export function openProcessHeap(): Heap {
+  let gc: Collector | undefined;
+  const limit = processMemory();
+  return {
+    limitBytes: Math.max(limit / 2, limit - YOUNG_GENERATION_BYTES),
+    usedBytes() {
+      const { used_heap_size: objects, external_memory: buffers } = getHeapStatistics();
+      return objects + buffers;
+    },
+    collect(type) {
+      gc ??= exposeCollector();
+      // Node.js 20 runs a minor collection if there is any argument, regardless of its type.
+      if (type === 'minor') return gc({ type });
+      gc();
+      gc({ type: 'minor' }); // Buffers are freed in the background. The next collection waits for that to finish.
+    },
+  };
+}
+
+function exposeCollector(): Collector {
+  setFlagsFromString('--expose-gc');
+  return runInNewContext('gc') as Collector;
+}

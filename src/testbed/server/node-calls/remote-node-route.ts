@@ -1,0 +1,32 @@
+// The route to a node that runs in another process.
+
+import type { CallContext } from 'nice-grpc-common';
+import type { NodeRoute } from '../../../api/node-route.js';
+import type { RequestBytes } from '../../../api/rpc-method.js';
+import type { Engine } from '../../engines/engine.js';
+import type { GrpcProxy } from './grpc-proxy.js';
+
+/** Forwards calls to a node through a `GrpcProxy`, which is created on first use. */
+export class RemoteNodeRoute implements NodeRoute {
+  private proxy: GrpcProxy | undefined;
+
+  /** `address` is the node's API address, as `ip:port`. */
+  constructor(
+    private readonly engine: Engine,
+    private readonly node: number,
+    private readonly address: string,
+  ) {}
+
+  close(): void {
+    this.proxy?.close();
+  }
+
+  /** Forwards a call. Throws if the credentials cannot be read, in which case the next call reads them again. */
+  async *call(path: string, requests: RequestBytes, context: CallContext): AsyncGenerator<Uint8Array> {
+    // Load gRPC lazily, because emulated networks do not need it.
+    const { GrpcProxy } = await import('./grpc-proxy.js');
+    const { engine, node, address } = this;
+    this.proxy ??= new GrpcProxy(address, engine.names[node] as string, engine.credentialsOf?.(node));
+    yield* this.proxy.call(path, requests, context);
+  }
+}
