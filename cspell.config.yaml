@@ -30,7 +30,7 @@ overrides:
   - filename: ["test/**", "**/tests/**", "**/*_test.go", docs/guides/troubleshooting.md]
     dictionaries: [test-data]
   # These files name the Unix user "nobody".
-  - filename: [docs/guides/containers.md, "scripts/verify/containers/*", "src/testbed/deploy/*", "test/node/storage/**"]
+  - filename: [docs/guides/containers.md, "test/long/containers/*", "src/testbed/deploy/*", "test/node/storage/**"]
     ignoreWords: [nobody]
 # Discouraged words, each with its replacement.
 flagWords:

@@ -8,9 +8,9 @@
 // - `web`: tests that open the web UI in a browser.
 import { parseArgs } from 'node:util';
 import { defineConfig } from 'vitest/config';
-import { createMutantPlugin } from './test/mutants/apply.mjs';
+import { createMutantPlugin } from './test/long/mutants/apply.mjs';
 
-/** Name of the mutant to apply, set by scripts/verify/mutants.mjs. */
+/** Name of the mutant to apply, set by test/long/mutants/main.mjs. */
 const mutant = process.env['PEERSTER_MUTANT'];
 
 // Property-based tests, and networks that tests create without a seed, use this seed.
@@ -20,10 +20,10 @@ process.env['PEERSTER_DEFAULT_SEED'] ||= '1';
 const directHosts = process.env['no_proxy'] || process.env['NO_PROXY'];
 process.env['no_proxy'] = [directHosts, 'localhost', '127.0.0.1', '0.0.0.0'].filter(Boolean).join();
 
-const CORE_TESTS = ['test/{core,wire,node,api}/**/*.test.ts', 'test/testbed/{checker,engines/emulated}/**/*.test.ts'];
+const CORE_TESTS = ['test/{core,wire,system,node,api}/**/*.test.ts', 'test/testbed/{checker,engines/emulated}/**/*.test.ts'];
 const END_TO_END_TESTS = ['test/e2e/**/*.test.ts', 'test/clients/live/**/*.test.ts'];
 const SMOKE_TESTS = [
-  'test/e2e/{node-client,node-process}.test.ts',
+  'test/e2e/{cli/node-client,node/node-process}.test.ts',
   'test/clients/live/{first-steps,start,watch}.test.ts',
 ];
 const TUTORIAL_TESTS = ['test/clients/live/{grpcurl,readme}.test.ts'];

@@ -31,21 +31,21 @@ verify-extended:
 ## Requires: Go and Python; downloads the other versions
 ## ARGS: [{node,vitest,python,go}-{oldest,newest} | pytest-6]...
 verify-version-ranges: venv
-	@sh scripts/verify/version-ranges.sh $(ARGS)
+	@sh test/long/version-ranges.sh $(ARGS)
 
 ## Runs each command of the installation page with a local Git URL or the release files, and then runs nodes.
 ## Duration: 10 minutes
 ## Requires: Git, Go and Python
 ## ARGS: [NAME_SUBSTRING]...
 verify-installation: venv
-	@node scripts/verify/installation.mjs $(ARGS)
+	@node test/long/installation.mjs $(ARGS)
 
 ## Checks the npm, Python and Go dependencies for published security advisories.
 ## Duration: minutes
 ## Requires: Go, Python and access to the advisory databases
 verify-audit: venv
 	$(call reject-args)
-	@sh scripts/verify/audit.sh
+	@sh test/long/audit.sh
 
 ## Runs `make run` and `make test-all` on the pinned release of each other supported version of Node.js.
 ## Duration: 90 minutes
@@ -63,107 +63,107 @@ verify-node-versions:
 ## Requires: Linux on x86-64, Wine, binutils, Go and micromamba; installs Node.js and Python for Windows from conda-forge
 verify-wine:
 	$(call reject-args)
-	@node scripts/verify/wine/main.mjs
+	@node test/long/wine/main.mjs
 
-## Applies each mutant of a safety property in test/mutants, and checks that a test fails.
+## Applies each mutant of a safety property in test/long/mutants, and checks that a test fails.
 ## Duration: 15 minutes
 ## ARGS: [MUTANT]...
 verify-mutants:
-	@node scripts/verify/mutants.mjs $(ARGS)
+	@node test/long/mutants/main.mjs $(ARGS)
 
 ## Runs the randomized network simulations with 1,000 seeds each, or replays one seed.
 ## Duration: 40 minutes
 ## ARGS: [--seeds=1000 | --seed=N] [--only=swarm|unicast|faulty-downloads|paths]... [--jobs=N]
 verify-simulation: dev-packages
-	@node scripts/verify/simulation.mjs $(ARGS)
+	@node test/long/simulation.mjs $(ARGS)
 
 ## Checks failure detection, healing and idle traffic in emulated clusters of up to 1,000 members.
 ## Duration: hours
 ## Requires: 4 GiB of memory per job
 ## ARGS: [--seeds=N | --seed=N] [--encryption=both|on|off] [--jobs=N] [SCENARIO]...
 verify-membership:
-	@node scripts/verify/membership.mjs $(ARGS)
+	@node test/long/membership.mjs $(ARGS)
 
 ## Checks failure detection, key rotation, congestion control, idle traffic and a chain of hosts with real processes.
 ## Duration: 6 minutes
 ## Requires: Linux with user namespaces, iproute2
 ## ARGS: [--runs=1] [failure] [rotation] [burst] [joiner] [jitter] [idle] [chain]
 verify-real-clusters:
-	@node scripts/verify/real-clusters/main.mjs $(ARGS)
+	@node test/long/real-clusters/main.mjs $(ARGS)
 
 ## Runs the commands of docs/guides/several-hosts.md on three hosts, which are network namespaces.
 ## Duration: 1 minute
 ## Requires: Linux with user namespaces, iproute2, Python
 verify-several-hosts: venv
 	$(call reject-args)
-	@node scripts/verify/several-hosts.mjs
+	@node test/long/several-hosts.mjs
 
 ## Checks that 200 random sequences of API calls have the same outcomes on three engines, or replays one.
 ## Duration: 15 minutes
 ## ARGS: [--seeds=200 | --seed=N]
 verify-engines:
-	@node scripts/verify/engines.mjs $(ARGS)
+	@node test/long/engines.mjs $(ARGS)
 
 ## Recomputes every reported figure of 1,000 generated runs from their events and packets, or replays one run.
 ## Duration: 15 minutes
 ## Requires: Python
 ## ARGS: [--seeds=1000 | --seed=N] [--jobs=N]
 verify-figures: venv
-	@node scripts/verify/figures.mjs $(ARGS)
+	@node test/long/figures.mjs $(ARGS)
 
 ## Checks the watches and the node lifecycle of every client against a model in 1,000 scenarios, or replays one.
 ## Duration: 40 minutes
 ## Requires: Linux, Go and Python
 ## ARGS: [--seeds=1000 | --seed=N] [--client=typescript|go|python-sync|python-asyncio]...
 verify-clients:
-	@node scripts/verify/clients.mjs $(ARGS)
+	@node test/long/clients.mjs $(ARGS)
 
 ## Checks that 100 seeds of the swarm produce the same digests on each supported version of Node.js and in Chromium.
 ## Duration: 8 minutes
 ## Requires: Chromium (optional); installs the other Node.js versions from npm
 ## ARGS: [SEEDS]
 verify-determinism:
-	@node scripts/verify/determinism.mjs $(ARGS)
+	@node test/long/determinism.mjs $(ARGS)
 
 ## Fuzzes the API ports with 20,000 connections, and checks the limits of three nodes under ten million hostile datagrams.
 ## Duration: 1 hour
 ## ARGS: [DATAGRAMS [SEED]]
 verify-fuzz:
-	@PEERSTER_FUZZ_CONNECTIONS=20000 npx vitest run --reporter=verbose test/e2e/port-fuzz.test.ts
+	@PEERSTER_FUZZ_CONNECTIONS=20000 npx vitest run --reporter=verbose test/e2e/api/port-fuzz.test.ts
 	@node bench/run.mjs fuzz $(ARGS)
 
 ## Kills real nodes and simulates power failures, and checks that no acknowledged message is lost.
 ## Duration: 30 minutes
 ## ARGS: [--kills=100]
 verify-crash-recovery:
-	@node scripts/verify/crash-recovery.mjs $(ARGS)
+	@node test/long/crash-recovery.mjs $(ARGS)
 
 ## Kills the nodes of a real cluster and wipes their disks, and checks delivery, retention, memory use and disk use.
 ## Duration: 30 minutes
 ## ARGS: [--minutes=30] [--seed=N]
 verify-soak:
-	@node scripts/verify/soak.mjs $(ARGS)
+	@node test/long/soak/run.mjs $(ARGS)
 
 ## Restarts and replaces three real members with 2 GB each, and checks delivery, memory, restart time and disk reads.
 ## Duration: 20 minutes
 ## Requires: Linux, 7 GB of free disk space
 ## ARGS: [--megabytes=2000]
 verify-large-log:
-	@node scripts/verify/large-log.mjs $(ARGS)
+	@node test/long/large-log/run.mjs $(ARGS)
 
 ## Opens what the last release has stored, upgrades three real nodes under load from it, and downgrades them again.
 ## Duration: 5 minutes
 ## Requires: the Git history
 ## ARGS: [RELEASE], a commit or another release's dist/peerster.cjs (default: scripts/release/last-release)
 verify-upgrade:
-	@node scripts/verify/upgrade.mjs $(ARGS)
+	@node test/long/upgrade/run.mjs $(ARGS)
 
 ## Checks that examples/board counts each delivery once while its processes are killed at random.
 ## Duration: 10 minutes
 ## Requires: Python
 ## ARGS: [SECONDS]
 verify-exactly-once: venv
-	@node scripts/verify/exactly-once.mjs $(ARGS)
+	@node test/long/exactly-once.mjs $(ARGS)
 
 ## Checks the latency and duplicate rate of tree dissemination among 1,000 and 10,000 emulated nodes.
 ## Duration: minutes
@@ -177,82 +177,82 @@ verify-broadcast-trees:
 ## Requires: an idle machine on which 36 node processes do not saturate the CPU; two cores at 2 GHz need --slowdown=3
 ## ARGS: [--runs=10] [--only=NETWORK] [--slowdown=1]
 verify-engine-agreement:
-	@node scripts/verify/engine-agreement.mjs --check $(ARGS)
+	@node test/long/engine-agreement.mjs --check $(ARGS)
 
 ## Injects bugs into the protocol or into stdio nodes, and checks that each shrinks to a small counterexample.
 ## Duration: minutes
 ## Requires: Go and Python for `nodes`
 ## ARGS: [nodes] [NAME_SUBSTRING]...
 verify-shrinking:
-	@node scripts/verify/shrinking.mjs $(ARGS)
+	@node test/long/shrinking.mjs $(ARGS)
 
 ## Kills the shards of a sweep at random, and checks that the resumed sweep matches an uninterrupted sweep.
 ## Duration: 30 minutes
 ## ARGS: [--runs=10000] [--shards=20]
 verify-sweep-resume:
-	@node scripts/verify/sweep-resume.mjs $(ARGS)
+	@node test/long/sweep-resume.mjs $(ARGS)
 
 ## Checks that the conformance checker passes correct variants of a Go node and fails the faulty variants.
 ## Duration: 1 hour
 ## Requires: Go
 ## ARGS: [--runs=50] [--mutant-runs=10] [--concurrency=4] [VARIANT]...
 verify-checker-accuracy:
-	@node scripts/verify/checker-accuracy.mjs $(ARGS)
+	@node test/long/checker-accuracy.mjs $(ARGS)
 
 ## Mutates the Python example nodes, and checks the kill rates of `peerster conform` and of the default grade.
 ## Duration: 30 minutes
 ## Requires: Python
 ## ARGS: [--jobs=N] [--resume] [NAME_SUBSTRING]...
 verify-grader-mutants:
-	@node scripts/verify/grader-mutants/main.mjs $(ARGS)
+	@node test/long/grader-mutants/main.mjs $(ARGS)
 
 ## Checks that no violation is reported for Peerster's own node while other programs load the CPU.
 ## Duration: hours
 ## ARGS: [--runs=200] [--loads=0,50,100] [--concurrency=1]
 verify-false-positives:
-	@node scripts/verify/false-positives.mjs $(ARGS)
+	@node test/long/false-positives.mjs $(ARGS)
 
 ## Grades every variant of the test nodes, and checks that the printed commands reproduce each failure.
 ## Duration: 1 hour, or minutes with --quick
 ## Requires: Go
 ## ARGS: [--quick] [--jobs=4] [VARIANT]...
 verify-grading-variants:
-	@node scripts/verify/grading/variants.mjs $(ARGS)
+	@node test/long/grading-variants/variants.mjs $(ARGS)
 
 ## Builds the documentation site, and checks that no page or table is too wide for a desktop or a phone.
 ## Duration: minutes
 ## Requires: Chromium
 verify-docs-overflow:
 	$(call reject-args)
-	@node scripts/verify/docs-overflow.mjs
+	@node test/long/docs-overflow.mjs
 
 ## Completes every lesson at four screen sizes, and runs working and failing strategies, in Firefox and in Chromium.
 ## Duration: 15 minutes
 ## Requires: Firefox, geckodriver and Chromium; on Linux without a display, also Xvfb and Mesa for WebGL in Firefox
 ## ARGS: [NAME_SUBSTRING]...
 verify-browsers:
-	@$(if $(DISPLAY),,$(if $(shell command -v xvfb-run),xvfb-run --auto-servernum)) node scripts/verify/browsers/main.mjs $(ARGS)
+	@$(if $(DISPLAY),,$(if $(shell command -v xvfb-run),xvfb-run --auto-servernum)) node test/long/browsers/main.mjs $(ARGS)
 
 ## Tests the image, the Compose file, and backup and restore from examples/containers.
 ## Duration: minutes
 ## Requires: Debian and root; installs podman
 ## ARGS: [BASE_IMAGE]
 verify-containers:
-	@node scripts/verify/containers/main.mjs $(ARGS)
+	@node test/long/containers/main.mjs $(ARGS)
 
 ## Tests a sweep on Slurm, and rendered networks against the Kubernetes schemas, podman and Compose.
 ## Duration: minutes
 ## Requires: Debian and root; installs Slurm and podman
 ## ARGS: [TEST_NAME_SUBSTRING]...
 verify-cluster:
-	@node scripts/verify/cluster/main.mjs $(ARGS)
+	@node test/long/slurm-and-manifests/main.mjs $(ARGS)
 
 ## Deploys, scales and updates clusters under load on a one-node Kubernetes cluster in its own namespaces.
 ## Duration: 10 minutes
 ## Requires: Debian, root and micromamba; installs containerd, podman and Kubernetes
 ## ARGS: [GROUP_NAME_SUBSTRING]...
 verify-kubernetes:
-	@node scripts/verify/kubernetes/main.mjs $(ARGS)
+	@node test/long/kubernetes/main.mjs $(ARGS)
 
 ## Records the animation of `make run` as docs/media/run.svg.
 ## Duration: 1 minute
@@ -305,7 +305,7 @@ figure-seed-search: venv
 ## Requires: Linux with user namespaces, iproute2, Serf
 ## ARGS: [--runs=5]
 figure-serf:
-	@node scripts/verify/real-clusters/compare.mjs $(ARGS)
+	@node test/long/real-clusters/compare.mjs $(ARGS)
 
 ## Runs the parameter studies, and writes the pages in docs/studies and their figures.
 ## Duration: minutes

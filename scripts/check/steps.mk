@@ -108,10 +108,10 @@ test-smoke test-e2e test-tutorials test-web: test-%: dev-build
 use-node = bin=$$(node scripts/lib/node-versions.mjs $(1)) && export PATH="$$bin:$$PATH" && node --version
 
 # The tests that depend on the runtime: the API, sockets, storage and processes.
-RUNTIME_TESTS := test/api/ test/node/ test/testbed/supervisor/ test/testbed/server/access.test.ts \
+RUNTIME_TESTS := test/api/ test/node/ test/system/ test/testbed/supervisor/ test/testbed/server/access.test.ts \
 	$(patsubst %,test/clients/live/%.test.ts,first-steps start watch) \
-	$(patsubst %,test/e2e/%.test.ts,anonymous-callers closed-pipe code-cache node-client node-process output port-fuzz \
-		stack-traces workers)
+	$(patsubst %,test/e2e/%.test.ts,api/anonymous-callers api/port-fuzz cli/closed-pipe cli/code-cache cli/node-client \
+		cli/output cli/stack-traces node/node-process testbed/workers)
 # These generated tests would add half a minute per version. `make verify CHECK=node-versions` includes them.
 LONG_RUNTIME_TESTS := test/api/contract/fields.test.ts test/node/storage/blobs/interleaving.test.ts \
 	test/node/storage/log/damage.test.ts
@@ -141,7 +141,7 @@ test-python-slow: dev-build venv
 
 # Recomputes the figures of a sample of generated runs.
 test-python-figures: dev-build venv
-	$(PYTEST) test/figures $(if $(EXTENDED),,-m 'not extended')
+	$(PYTEST) test/oracle $(if $(EXTENDED),,-m 'not extended')
 
 # gotestsum runs `go test` and writes a JUnit report. The version must build with the client's oldest Go.
 GOTESTSUM := .cache/go/bin/gotestsum

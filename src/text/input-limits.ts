@@ -19,7 +19,7 @@ interface InputLimit {
 const KIB = 1_024;
 const MIB = 1_024 * KIB;
 
-/** The source of docs/reference/input-limits.md. test/e2e/input-limits.test.ts exceeds each limit. */
+/** The source of docs/reference/input-limits.md. test/e2e/cli/input-limits.test.ts exceeds each limit. */
 export const INPUT_LIMITS = {
   message: {
     subject: 'a message',

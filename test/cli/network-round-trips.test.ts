@@ -26,7 +26,7 @@ import {
   SweepDirectory,
 } from '../../src/testbed/runner/sweep/sweep-directory.js';
 import { makeTestDirectory } from '../support/test-directory.js';
-import { read } from '../testbed/scenario/yaml/files.js';
+import { read } from '../testbed/network-file/files.js';
 import { startTestServer } from '../testbed/server/test-server.js';
 import { run } from './fake-io.js';
 

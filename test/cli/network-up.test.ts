@@ -13,7 +13,7 @@ async function peerster(...argv: readonly string[]): Promise<readonly [number, s
   return [status, io.stdout, io.stderr];
 }
 
-// The demo itself is tested in test/e2e/network-up.test.ts.
+// The demo itself is tested in test/e2e/cli/network-up.test.ts.
 describe('peerster network up', () => {
   test.each([
     [['--nodes', '1'], 'invalid --nodes value "1": must be an integer between 2 and 300'],

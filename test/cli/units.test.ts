@@ -18,7 +18,7 @@ import { formatChangedSettings } from '../../src/testbed/supervisor/built-progra
 import { DURATION_UNITS, SIZE_UNITS } from '../../src/text/units.js';
 import { ROOT } from '../architecture/sources.js';
 import { grading } from '../coursework/grader/submissions.js';
-import { problemsOf, read } from '../testbed/scenario/yaml/files.js';
+import { problemsOf, read } from '../testbed/network-file/files.js';
 import { parseNodeFlags } from './support/parse-flags.js';
 
 /** The equivalent of 8,192 bytes in each size unit. */

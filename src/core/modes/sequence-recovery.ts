@@ -5,7 +5,7 @@
 // until its peers have returned the earlier rumors. It cannot wait forever, because the peers may be down. If it then
 // assigns an ID that turns out to be in use (a *conflict*), it republishes the message under a higher ID.
 //
-// Both cases, from test/core/restart.test.ts. The node had published x, y and z:
+// Both cases, from test/core/modes/restart.test.ts. The node had published x, y and z:
 //
 //   The peer answers in time                      The peer answers late
 //   node                     peer                 node                     peer

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
-import { applyMutant, findMutant } from '../../mutants/apply.mjs';
+import { applyMutant, findMutant } from '../../long/mutants/apply.mjs';
 import { CAPACITIES, exposeCapacities } from '../cluster/capacities.mjs';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));

@@ -1,4 +1,4 @@
-// Runs seeds of the simulations in worker processes. scripts/verify/simulation.mjs and swarm.test.ts both use this pool,
+// Runs seeds of the simulations in worker processes. test/long/simulation.mjs and swarm.test.ts both use this pool,
 // so a seed runs the same code in a long check, in a replay and in `make test-all`.
 //
 // A seed that throws, hangs or kills its worker becomes a failed run, and a new worker takes the next seed.

@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { Digest } from '../../../src/testbed/engines/digest.js';
 import type { NetworkReport } from '../../../src/testbed/recording/network-report.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
-import { read } from '../scenario/yaml/files.js';
+import { read } from '../network-file/files.js';
 
 /** Floods ten messages along a line, which takes exactly one copy per delivery. */
 const FLOODED_LINE = {

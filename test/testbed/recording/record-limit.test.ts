@@ -7,7 +7,7 @@ import { NO_NODE, Recorder } from '../../../src/testbed/recording/recorder.js';
 import { HostedNetwork } from '../../../src/testbed/server/hosted-network.js';
 import { getReport } from '../../../src/testbed/server/methods/queries.js';
 import { openScenario, runScenarioOnce } from '../../support/scenarios.js';
-import { read } from '../scenario/yaml/files.js';
+import { read } from '../network-file/files.js';
 
 const LIMIT = /exceeds the limit of 9.8 KiB, a third of the heap; use fewer messages/;
 

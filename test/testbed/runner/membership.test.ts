@@ -6,7 +6,7 @@ import { formatNetworkFile } from '../../../src/testbed/network-file/write/netwo
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
 import { SWEEP_TASK } from '../../../src/testbed/runner/sweep/run-jobs.js';
 import type { TaskContext } from '../../../src/testbed/runner/workers/worker-process.js';
-import { read } from '../scenario/yaml/files.js';
+import { read } from '../network-file/files.js';
 
 const CLUSTER = 'nodes: 10\njoin: n1\nlinks: { delay: 10 ms }\nwarmUp: 10 s\n';
 const CHAIN = 'nodes: 5\ntopology: line\nmembership: true\nlinks: { delay: 10 ms }\nwarmUp: 10 s\n';

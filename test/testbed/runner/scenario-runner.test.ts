@@ -10,7 +10,7 @@ import type { EngineKind } from '../../../src/testbed/scenario/scenario-node.js'
 import { captureAsyncError } from '../../support/capture-error.js';
 import { fakePrograms } from '../../support/fake-programs.js';
 import { openScenario, runScenarioOnce } from '../../support/scenarios.js';
-import { read } from '../scenario/yaml/files.js';
+import { read } from '../network-file/files.js';
 
 const run = (text: string, engine: EngineKind = 'emulated') => runScenarioOnce(read(text), { engine, seed: 1 });
 

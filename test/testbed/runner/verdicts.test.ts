@@ -1,4 +1,4 @@
-// Checks the five rules of docs/concepts/outcomes.md in virtual time. test/e2e/verdicts.test.ts has a sample on sockets.
+// Checks the five rules of docs/concepts/outcomes.md in virtual time. test/e2e/testbed/verdicts.test.ts has a sample on sockets.
 //
 // The generated tests cross wrong programs with every kind of assertion and with every kind of later action. No action
 // may turn a failure into a pass. The tables are keyed by the kinds, so a new kind does not compile without a variant.
@@ -28,7 +28,7 @@ import { formatPercent } from '../../../src/text/format.js';
 import { decode, encodeRumor, encodeStatus } from '../../fixtures/stdio-node/packets.mjs';
 import { fakeProgramStarter } from '../../support/fake-programs.js';
 import { openScenario, runScenarioOnce } from '../../support/scenarios.js';
-import { read } from '../scenario/yaml/files.js';
+import { read } from '../network-file/files.js';
 
 /** The bug of a program. Each bug shows itself within the first 4 s of a run. */
 type Bug = 'none' | 'exits' | 'drops messages' | 'sends nothing' | 'sends a malformed datagram' | 'sends late';

@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { measurementNotes } from '../../../src/testbed/report/results.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
-import { read } from '../scenario/yaml/files.js';
+import { read } from '../network-file/files.js';
 
 /** Runs a ring with one rumor, in which the greetings are the only traffic during the warm-up. */
 async function runRing(nodes: number) {

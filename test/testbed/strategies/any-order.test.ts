@@ -11,7 +11,7 @@ import type { RunObserverFactory } from '../../../src/testbed/engines/network-ob
 import { decode } from '../../../src/wire/codec.js';
 import { openScenario } from '../../support/scenarios.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
-import { read } from '../scenario/yaml/files.js';
+import { read } from '../network-file/files.js';
 
 const { write } = makeTestDirectory();
 const [NODES, MESSAGES] = [10, 1_000];

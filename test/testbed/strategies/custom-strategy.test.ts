@@ -13,7 +13,7 @@ import { ROOT } from '../../architecture/sources.js';
 import { captureAsyncError } from '../../support/capture-error.js';
 import { runScenarioOnce } from '../../support/scenarios.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
-import { read } from '../scenario/yaml/files.js';
+import { read } from '../network-file/files.js';
 
 const { path: directory, write } = makeTestDirectory();
 const FLOOD = join(ROOT, 'examples/strategies/flood.ts');

@@ -13,7 +13,7 @@ import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import { decode, encode } from '../../../../src/wire/codec.js';
 import { fakeProgramStarter, fakePrograms } from '../../../support/fake-programs.js';
 import { rumorOrRoute, textOf } from '../../../support/messages.js';
-import { read } from '../../scenario/yaml/files.js';
+import { read } from '../../network-file/files.js';
 
 const TWO_PROGRAMS = 'nodes: 2\ntopology: line\nprograms: { node: cat, interface: stdio }';
 const PROGRAM_BESIDE_BUILT_IN = 'nodes: 2\ntopology: line\nprograms: { nodes: n1, node: cat, interface: stdio }';

@@ -23,7 +23,7 @@ import { runTrial, type TrialFailure } from '../../../../src/testbed/runner/shri
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import { fakePrograms } from '../../../support/fake-programs.js';
 import { runScenarioOnce } from '../../../support/scenarios.js';
-import { read } from '../../scenario/yaml/files.js';
+import { read } from '../../network-file/files.js';
 
 const NETWORK = `
 nodes: 12

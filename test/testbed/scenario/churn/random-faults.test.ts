@@ -14,7 +14,7 @@ import { checkSelector, createMatcher } from '../../../../src/testbed/scenario/f
 import { planScenario } from '../../../../src/testbed/scenario/plan-scenario.js';
 import { planTimeline } from '../../../../src/testbed/scenario/timeline/plan-timeline.js';
 import { runToCompletion } from '../../../../src/testbed/scenario/topology/incremental.js';
-import { problemsOf, read } from '../yaml/files.js';
+import { problemsOf, read } from '../../network-file/files.js';
 
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5'];
 

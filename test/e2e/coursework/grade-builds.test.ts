@@ -1,0 +1,172 @@
+// Checks that a program that builds for its author builds in the grader, and that a submission can read nothing of the
+// instructor's. The only registry is a local mock, and all tokens and keys are made up.
+// cspell:ignore reçues reçu keyctl libc CDLL
+
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { writeFiles } from '../../../src/testbed/builds/build-program.js';
+import { PROGRAM } from '../../support/build.js';
+import { requires } from '../../support/requires.js';
+import { readCsv } from '../../support/submissions.js';
+import { newDirectory } from '../../support/test-directory.js';
+import { TestProcess } from '../test-processes.js';
+
+/** Grades a class. Returns each student's total, failure and review note as one line, and the text of all reports. */
+async function grade(files: Record<string, string | Uint8Array>, env = {}, launcher: string[] = []) {
+  const root = newDirectory();
+  await writeFiles(join(root, 'class'), files);
+  writeFileSync(join(root, 'grading.yaml'), 'networks: []\nrequirements: { G5: 1 }\n');
+  const output = join(root, 'grades');
+  const flags = ['--grading', join(root, 'grading.yaml'), '--output-dir', output, '--jobs', '2'];
+  const [program = '', ...args] = [...launcher, process.execPath, PROGRAM, 'grade', join(root, 'class'), ...flags];
+  const command = new TestProcess(program, args, env);
+  expect([0, 3], command.stderr).toContain(await command.exited);
+  const rows = Object.entries(readCsv(join(output, 'grades.csv'))).map(([name, cells]) => [
+    name,
+    `${cells.at(-5) || 'review'}: ${cells.at(-3)}${cells.at(-2)}`,
+  ]);
+  const pages = readdirSync(join(output, 'students')).map((name) =>
+    readFileSync(join(output, 'students', name), 'utf8'),
+  );
+  return { rows: Object.fromEntries(rows), pages: pages.join() };
+}
+
+/** These programs only print a word, so a failure that quotes the word shows that they were built and started. */
+const BUILT = expect.stringContaining('"BUILT"');
+const JAVA =
+  'class Gossiper { public static void main(String[] a) { String f = "-gossipAddr"; System.out.println("BUILT"); } }';
+const C = '#include <stdio.h>\nint main() { const char *f = "-gossipAddr"; puts("BUILT"); return !f; }\n';
+
+describe('building a submission', requires('sandbox', 'javac', 'make'), () => {
+  test('hidden files, code pages, unused files and the output of other systems do not fail a build', async () => {
+    const { rows } = await grade({
+      'hidden/Gossiper.java': JAVA,
+      'hidden/._Gossiper.java': '\0\u0005\u0016\u0007',
+      'hidden/.history/Gossiper_1.java': JAVA,
+      'accent/Gossiper.java': Buffer.from(`// reçues\n${JAVA.replace('String f', 'String reçu')}`, 'latin1'),
+      'accent/Other.java': "\uFEFFclass Other { char c = 'é'; }",
+      'draft/Gossiper.java': JAVA,
+      'draft/Draft.java': 'class Draft {',
+      'mac/Makefile': 'Peerster:\n\tcc -o Peerster $$(find . -name "*.c")\n',
+      'mac/main.c': C,
+      'mac/._main.c': '\0\u0005\u0016\u0007',
+      'mac/.ipynb_checkpoints/main-checkpoint.c': C,
+      'mac/Peerster': Buffer.from('cffaedfe00', 'hex'),
+    });
+    expect(rows).toEqual({ hidden: BUILT, accent: BUILT, draft: BUILT, mac: BUILT });
+  });
+
+  test("a failed build needs review if it differs from the author's, and otherwise gets zero points", async () => {
+    const broken = JAVA.replace('String f', 'Generated f');
+    const { rows } = await grade({ 'maven/Gossiper.java': broken, 'maven/pom.xml': '', 'plain/Gossiper.java': broken });
+    expect(rows).toEqual({
+      maven: expect.stringMatching(/^review: .*cannot find symbol.*does not use pom\.xml/),
+      plain: expect.stringMatching(/^0: cannot build/),
+    });
+  });
+});
+
+describe("the instructor's secrets", requires('sandbox'), () => {
+  /** Starts an npm registry below a token, which has the package `left`. Returns its origin and the requested paths. */
+  async function startRegistry() {
+    const directory = newDirectory();
+    await writeFiles(directory, { 'package/package.json': '{ "name": "left", "version": "1.0.0" }' });
+    const archive = execFileSync('tar', ['-cz', 'package'], { cwd: directory });
+    const requests: string[] = [];
+    const server = createServer(({ url = '' }, response) => {
+      requests.push(url);
+      const version = { name: 'left', version: '1.0.0', dist: { tarball: `${origin}/MADE-UP-TOKEN/left.tgz` } };
+      if (url === '/MADE-UP-TOKEN/left') response.end(JSON.stringify({ name: 'left', versions: { '1.0.0': version } }));
+      else if (url === '/MADE-UP-TOKEN/left.tgz') response.writeHead(302, { location: '/storage/left.tgz' }).end();
+      else if (url.endsWith('.tgz')) response.end(archive);
+      else response.writeHead(404).end();
+    });
+    server.on('connect', ({ url = '' }, socket) => requests.push(url) && socket.destroy());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    return { origin, requests };
+  }
+
+  const SEARCH =
+    'echo "found:$(env | grep -c MADE[-]UP):$(grep -rl MADE[-]UP . /tmp | wc -l):$(ls node_modules)"; exit 1';
+  const script = (name: string, dependencies: object) => ({
+    [`${name}/node.js`]: 'argv.gossipAddr',
+    [`${name}/package.json`]: JSON.stringify({ dependencies, scripts: { build: SEARCH } }),
+  });
+
+  test('npm downloads only from the registry, and leaves its token nowhere', async () => {
+    const { origin, requests } = await startRegistry();
+    const packages = { 'node_modules/left': { version: '1.0.0', resolved: `${origin}/private.tgz` } };
+    const { rows, pages } = await grade(
+      {
+        ...script('honest', { left: '1.0.0' }),
+        ...script('misspelled', { right: '1.0.0' }),
+        ...script('url', { left: `${origin}/private.tgz` }),
+        ...script('locked', { left: '1.0.0' }),
+        'locked/package-lock.json': JSON.stringify({ lockfileVersion: 3, packages }),
+      },
+      { npm_config_registry: `${origin}/MADE-UP-TOKEN/` },
+    );
+    const refused = expect.stringMatching(/^review: .*private\.tgz, which is not in the package registry/);
+    expect(rows).toMatchObject({ misspelled: expect.stringMatching(/^review: .*404/s), url: refused, locked: refused });
+    expect(pages).toContain('found:0:0:left');
+    expect(pages).not.toContain('MADE-UP-TOKEN');
+    expect(requests).not.toContain('/private.tgz');
+  });
+
+  test('Cargo and Go contact no address that a manifest names', requires('cargo', 'go'), async () => {
+    const { origin, requests } = await startRegistry();
+    const crate = (name: string, source: string) => ({
+      [`${name}/Cargo.toml`]: `[package]\nname = "a"\nversion = "1.0.0"\n[dependencies]\nb = { ${source} }\n`,
+      [`${name}/src/main.rs`]: 'fn main() { "gossipAddr"; }',
+    });
+    const { rows, pages } = await grade(
+      {
+        ...crate('git', `git = "${origin}/private.git"`),
+        ...crate('index', `version = "1", "registry\\u002dindex" = "sparse+${origin}/private/"`),
+        'go/main.go': 'package main\nimport _ "private.invalid/lib"\nvar _ = "gossipAddr"\nfunc main() {}\n',
+      },
+      // The mock is also the proxy, so it sees a request for any other host.
+      {
+        GOPROXY: `${origin}/MADE-UP-TOKEN,direct`,
+        GOPRIVATE: '*',
+        HTTP_PROXY: origin,
+        HTTPS_PROXY: origin,
+        https_proxy: origin,
+      },
+    );
+    const review = expect.stringMatching(/^review: cannot fetch/);
+    expect(rows).toEqual({ git: review, index: review, go: review });
+    expect(pages).not.toMatch(/MADE-UP-TOKEN|go-get/);
+    expect(requests.filter((path) => !path.startsWith('/MADE-UP-TOKEN/'))).toEqual([]);
+  });
+
+  test(
+    'a build can use neither the keyrings nor a file that the shell has left open',
+    requires('python', 'make'),
+    async () => {
+      // The call asks for the ID of the thread's keyring, which does not exist, so it touches no key.
+      const keyctl = process.arch === 'x64' ? 250 : 219;
+      const look = `import ctypes, errno, os
+ctypes.CDLL(None, use_errno=True).syscall(${keyctl}, 0, -1, 0)
+raise SystemExit(f"{errno.errorcode[ctypes.get_errno()]} {os.path.exists('/proc/self/fd/200')} {os.path.isfile('/proc/keys')}")`;
+      const files = { 'eve/main.c': C, 'eve/look.txt': look, 'eve/Makefile': 'Peerster:\n\t@python3 look.txt\n' };
+      const { pages } = await grade(files, {}, ['bash', '-c', 'exec "$@" 200< /dev/null', 'bash']);
+      expect(pages).toContain('ENOSYS False False');
+    },
+  );
+});
+
+test('an old bubblewrap gets an error that names its version', requires('linux'), async () => {
+  const bin = newDirectory();
+  writeFileSync(join(bin, 'bwrap'), '#!/bin/sh\n[ "$1" = --version ] && echo bubblewrap 0.4.1\n', { mode: 0o755 });
+  const command = new TestProcess(process.execPath, [PROGRAM, 'grade', bin], { PATH: `${bin}:${process.env['PATH']}` });
+  expect(await command.exited).toBe(2);
+  expect(command.stderr).toContain('requires bubblewrap 0.5.0 or later, but 0.4.1 is installed');
+});
