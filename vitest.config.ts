@@ -20,7 +20,10 @@ process.env['PEERSTER_DEFAULT_SEED'] ||= '1';
 const directHosts = process.env['no_proxy'] || process.env['NO_PROXY'];
 process.env['no_proxy'] = [directHosts, 'localhost', '127.0.0.1', '0.0.0.0'].filter(Boolean).join();
 
-const CORE_TESTS = ['test/{core,wire,system,node,api}/**/*.test.ts', 'test/testbed/{checker,engines/emulated}/**/*.test.ts'];
+const CORE_TESTS = [
+  'test/{core,wire,system,node,api}/**/*.test.ts',
+  'test/testbed/{checker,engines/emulated}/**/*.test.ts',
+];
 const END_TO_END_TESTS = ['test/e2e/**/*.test.ts', 'test/clients/live/**/*.test.ts'];
 const SMOKE_TESTS = [
   'test/e2e/{cli/node-client,node/node-process}.test.ts',

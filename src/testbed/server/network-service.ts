@@ -69,7 +69,6 @@ import {
   listOutputLines,
   listRumors,
 } from './methods/queries.js';
-import { watchNetwork } from './methods/watch-network.js';
 import { readFault, readReplay, readTimeline, toNetworkMessage } from './network-messages.js';
 import type { NetworkRegistry } from './network-registry.js';
 import { checkAllNodesMethod } from './node-calls/all-nodes.js';
@@ -78,6 +77,7 @@ import { withHeldResponses } from './node-calls/held-responses.js';
 import { withLastingPolls } from './node-calls/long-polls.js';
 import { describeAvailableNodes, resolveNodeIndex } from './select-nodes.js';
 import { toTimelineCommand } from './timeline-command.js';
+import { watchNetwork } from './watch-network.js';
 
 /** Creates the NetworkService handlers. The handlers of event loops can call `methods`. */
 function createNetworkService(networks: NetworkRegistry, methods: ReadonlyMap<string, RpcMethod>): Methods {

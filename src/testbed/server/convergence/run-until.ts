@@ -28,8 +28,8 @@ import { createTrueForAllIndexesCheck, isRunning, makeConvergenceCheck } from '.
 import type { Engine } from '../../engines/engine.js';
 import { formatNames } from '../../scenario/node-patterns.js';
 import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
-import { readEventFilter } from '../methods/watch-network.js';
 import { resolveNodeIndex, selectNodes } from '../select-nodes.js';
+import { readEventFilter } from '../watch-network.js';
 import { Settlement } from './settlement.js';
 
 /** Default timeout of a wait, in milliseconds of network time. */

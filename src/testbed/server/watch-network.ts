@@ -2,22 +2,22 @@
 // totals for networks that produce more events than a client can read.
 
 import { setImmediate } from 'node:timers/promises';
-import { toDuration } from '../../../../clients/typescript/src/durations.js';
-import { apiError } from '../../../api/api-error.js';
-import { toMilliseconds } from '../../../api/messages/durations.js';
-import { toEventKinds } from '../../../api/messages/event-messages.js';
-import { encodeResumeToken, resolveResumeToken, type StartPosition } from '../../../api/messages/resume-token.js';
-import { nodeNameOf } from '../../../core/protocol/epoch.js';
-import { invalidRequest } from '../../../core/protocol/errors.js';
-import type { EventKind } from '../../../core/protocol/events.js';
-import * as api from '../../../gen/peerster/v1alpha/network.js';
-import { Waiter } from '../../../node/control/change-notifier.js';
-import { countNodesAndLinks, type Engine } from '../../engines/engine.js';
-import { NO_NODE } from '../../recording/recorder.js';
-import { DROP } from '../../scenario/links/link-rule.js';
-import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
-import type { NetworkEventEntry } from '../network-event-log.js';
-import { resolveNodeIndex } from '../select-nodes.js';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
+import { apiError } from '../../api/api-error.js';
+import { toMilliseconds } from '../../api/messages/durations.js';
+import { toEventKinds } from '../../api/messages/event-messages.js';
+import { encodeResumeToken, resolveResumeToken, type StartPosition } from '../../api/messages/resume-token.js';
+import { nodeNameOf } from '../../core/protocol/epoch.js';
+import { invalidRequest } from '../../core/protocol/errors.js';
+import type { EventKind } from '../../core/protocol/events.js';
+import * as api from '../../gen/peerster/v1alpha/network.js';
+import { Waiter } from '../../node/control/change-notifier.js';
+import { countNodesAndLinks, type Engine } from '../engines/engine.js';
+import { NO_NODE } from '../recording/recorder.js';
+import { DROP } from '../scenario/links/link-rule.js';
+import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
+import type { NetworkEventEntry } from './network-event-log.js';
+import { resolveNodeIndex } from './select-nodes.js';
 
 /** Maximum number of events in one response. */
 const MAX_EVENTS_PER_RESPONSE = 128;
