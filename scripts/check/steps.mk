@@ -33,9 +33,10 @@ endef
 check-format: dev-packages
 	npm run --silent lint:format || { echo 'Run "make format" to fix the formatting.'; exit 1; }
 
-# With --type-check, the linter also reports type errors.
+# With --type-check, the linter also reports type errors. Tests are only linted.
 check-types: dev-packages
-	npm run --silent lint:code -- --type-check
+	npm run --silent lint:code -- --type-check --ignore-pattern=/test
+	npm run --silent lint:code -- test
 
 # The linter checks each file with its nearest tsconfig.json. Plain `tsc` applies the root's options to every imported
 # file, so it also detects browser types in code that Node.js loads.

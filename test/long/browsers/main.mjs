@@ -217,7 +217,7 @@ async function runChecks(browser) {
         counts.passed++;
       } catch (error) {
         const path = `${SCREENSHOT_DIRECTORY}/${name.replaceAll(/\W+/g, '-')}.png`;
-        console.log(`FAIL  ${name} (${page.version}): ${error}\n      screenshot: ${path}`);
+        console.log(`FAIL  ${name} (${page.version}): ${String(error)}\n      screenshot: ${path}`);
         console.log(`      replay: PEERSTER_DEFAULT_SEED=${SEED} make verify CHECK=browsers ARGS="'${name}'"`);
         counts.failed++;
         writeFileSync(path, await page.screenshot());
