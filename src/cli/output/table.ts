@@ -6,16 +6,34 @@ import { escapeName } from '../../text/escape-name.js';
 import { alignLeft, alignRight, displayWidth } from '../../text/width.js';
 
 /**
- * Formats a table with left-aligned columns. Invisible and look-alike characters are escaped because names come from
- * untrusted nodes. In the TEXT column, only control characters are escaped.
+ * Formats a table with left-aligned columns, in one or more parts. Invisible and look-alike characters are escaped
+ * because names come from untrusted nodes. In the TEXT column, only control characters are escaped.
  */
+export class TableFormatter {
+  /** Widths of the columns so far, or undefined before the first part. The last column is not padded and has no width. */
+  private widths: number[] | undefined;
+
+  constructor(private readonly headings: readonly string[]) {}
+
+  /** Formats the next rows. The first part starts with the headings. Columns widen as needed, and never narrow. */
+  format(rows: readonly (readonly string[])[]): string {
+    const { headings } = this;
+    const cells = (this.widths === undefined ? [headings, ...rows] : rows).map((row) =>
+      row.map((cell, column) => (headings[column] === 'TEXT' ? escapeUnprintable : escapeName)(cell)),
+    );
+    const widths = headings
+      .slice(0, -1)
+      .map((_, column) => Math.max(this.widths?.[column] ?? 0, columnWidth(cells, column)));
+    this.widths = widths;
+    const pad = (cell: string, column: number) =>
+      column < widths.length ? alignLeft(cell, widths[column] as number) : cell;
+    return cells.map((row) => `${row.map(pad).join('  ').trimEnd()}\n`).join('');
+  }
+}
+
+/** Formats a whole table. See `TableFormatter`. */
 export function formatTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
-  const cells = [headings, ...rows].map((row) =>
-    row.map((cell, column) => (headings[column] === 'TEXT' ? escapeUnprintable : escapeName)(cell)),
-  );
-  const widths = headings.map((_, column) => columnWidth(cells, column));
-  const lines = cells.map((row) => row.map((cell, column) => alignLeft(cell, widths[column] ?? 0)).join('  '));
-  return lines.map((line) => `${line.trimEnd()}\n`).join('');
+  return new TableFormatter(headings).format(rows);
 }
 
 /**

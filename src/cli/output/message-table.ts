@@ -1,0 +1,74 @@
+// The table that `peerster messages` prints. A log can be much larger than the memory, so the table is printed in
+// batches. A column is as wide as its widest cell up to the end of the current batch.
+
+import { MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
+import { OriginFormatter, originOf } from '../../text/origin.js';
+import { flushOutput, type Io } from '../io.js';
+import { formatMessage, formatText } from './format-message.js';
+import { formatTimeOfDay } from './format-values.js';
+import { TableFormatter } from './table.js';
+
+/** Limits on one batch. They keep its memory at a few megabytes, and most logs still fit in one batch. */
+const MAX_BATCH_ROWS = 10_000;
+const MAX_BATCH_PAYLOAD_BYTES = 4 * 1024 * 1024;
+
+/**
+ * Prints messages as a table. The TOPIC column starts with the first batch that has a topic. The headings are repeated
+ * only at that point.
+ *
+ * @param isPrivate Whether all messages are private. Those have a destination instead of an ID.
+ * @param emptyHint Printed to standard error if there are no messages, so that scripts receive empty output.
+ */
+export async function printMessageTable(
+  messages: AsyncIterable<NodeMessage>,
+  isPrivate: boolean,
+  emptyHint: string,
+  io: Pick<Io, 'out' | 'err' | 'onFlushed'>,
+): Promise<void> {
+  const origins = new OriginFormatter();
+  let table: TableFormatter | undefined;
+  let [hasTopics, isTruncated] = [false, false];
+  for await (const batch of toBatches(messages)) {
+    if (batch[0]?.kind === MessageKind.MESSAGE_KIND_TRUNCATED) {
+      io.out(formatMessage(batch.shift() as NodeMessage, origins));
+      isTruncated = true;
+    }
+    if (batch.length === 0) continue;
+    for (const message of batch) origins.add(originOf(message));
+    if (!hasTopics && batch.some(({ topic }) => topic !== '')) [hasTopics, table] = [true, undefined];
+    table ??= new TableFormatter([
+      'OFFSET',
+      'TIME',
+      'ORIGIN',
+      isPrivate ? 'TO' : 'ID',
+      'FROM',
+      ...(hasTopics ? ['TOPIC'] : []),
+      'TEXT',
+    ]);
+    const rows = batch.map((message) => [
+      String(message.offset),
+      formatTimeOfDay(message.acceptTime),
+      origins.format(originOf(message)),
+      isPrivate ? message.destination : String(message.id || '-'),
+      message.receivedFrom || '-',
+      ...(hasTopics ? [message.topic || '-'] : []),
+      formatText(message),
+    ]);
+    io.out(table.format(rows));
+    await flushOutput(io);
+  }
+  if (table === undefined) io.err(`${isTruncated ? 'no messages remain' : emptyHint}\n`);
+}
+
+async function* toBatches(messages: AsyncIterable<NodeMessage>): AsyncGenerator<NodeMessage[]> {
+  let batch: NodeMessage[] = [];
+  let payloadBytes = 0;
+  for await (const message of messages) {
+    batch.push(message);
+    payloadBytes += (message.data ?? message.text).length;
+    if (batch.length < MAX_BATCH_ROWS && payloadBytes < MAX_BATCH_PAYLOAD_BYTES) continue;
+    yield batch;
+    [batch, payloadBytes] = [[], 0];
+  }
+  yield batch;
+}
