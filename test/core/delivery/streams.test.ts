@@ -328,9 +328,9 @@ describe('the sender of a stream', () => {
   });
 
   test.each([
-    { count: 5_000, hasDisk: true, isOnDisk: true },
-    { count: 2_000, hasDisk: true, isOnDisk: false },
-    { count: 5_000, hasDisk: false, isOnDisk: false },
+    { count: 2_000, hasDisk: true, isOnDisk: true },
+    { count: 1_000, hasDisk: true, isOnDisk: false },
+    { count: 2_000, hasDisk: false, isOnDisk: false },
   ])('marks only old backfill in a durable log as on disk (%o)', ({ count, hasDisk, isOnDisk }) => {
     const node = new NodeHarness({
       peers: [a],

@@ -38,8 +38,8 @@ import { type Flight, rumorSize } from './sender.js';
 
 /** Maximum number of IDs in one span, so that a checkpoint has room for several spans. */
 const MAX_SPAN_IDS = MAX_CHECKPOINT_IDS / 4;
-/** Number of entries at the end of the log that are assumed to be in memory. */
-const RECENT_LOG_ENTRIES = 4_096;
+/** Number of entries that are assumed to be in memory: `MAX_TAIL_ENTRIES` of the log, less the page that last left. */
+const RECENT_LOG_ENTRIES = 1_024;
 /**
  * Number of bytes after which a foreground cursor yields to the next one. Short rumor batches would fragment the
  * neighbor's log.
