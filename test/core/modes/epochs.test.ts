@@ -133,6 +133,17 @@ describe('the order of epochs', () => {
     expect(joiners.map(({ node }) => node.log.end)).toEqual(joiners.map(() => epochCount * epochLength));
   });
 
+  test.each([
+    ['deferred', message(2, 1, after(1, 1))],
+    ['buffered', message(1, 3)],
+  ])('a gap does not release a %s message into the log of a node whose drain has ended', (_, waiting) => {
+    const node = createNode().receive(a, waiting);
+    node.node.drain();
+    node.node.endDrain();
+    node.node['broadcast'].skipOrigin(node.node['parts'].rumors.getOrAddOrigin(ann(1), a)!, 3, a);
+    expect(delivered(node.wait(1_000))).toEqual(['gap 1-2']);
+  });
+
   test('a node reports a gap if no neighbor has the previous epoch, and still delivers messages beyond its last ID', () => {
     const node = createNode().receive(a, message(1, 1), message(2, 1, after(1, 3)));
     answerPolls(node, ann(1), 1, 6);
