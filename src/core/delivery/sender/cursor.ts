@@ -1,5 +1,5 @@
 // A stream sends many origins to one neighbor, and each origin has its own losses and its own grant. A `Cursor` is the
-// state of one origin. See "Terms" in docs/design/sender.md, rumor-sequence.ts for an exchange, and log-order.ts for
+// state of one origin. See "The sender" in docs/reference/glossary.md, rumor-sequence.ts for an exchange, and log-order.ts for
 // "old" and "live" rumors and the "slice".
 //
 // Only the methods of `Cursor` assign its fields, and `RumorSequence` adds and removes its spans. The state has three

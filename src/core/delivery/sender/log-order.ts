@@ -1,7 +1,7 @@
 // Sending backfill origin by origin would read each page of the log once per origin, and a neighbor with a small log
 // would end up with the oldest messages. Backfill therefore goes out in the order of the log, one "slice" at a time. A
 // slice is a range of log positions that fits in the cache. Within a slice, an origin sends many rumors in a row,
-// because rumor batches are cheaper to acknowledge and to store. See "Terms" in docs/design/sender.md.
+// because rumor batches are cheaper to acknowledge and to store. See "The sender" in docs/reference/glossary.md.
 //
 // A rumor is "old" if it was in the log when the stream began, and "live" if it was appended later. Backfill can
 // contain both, for example if this node relays a transfer that it is still receiving. Only old rumors are ordered:

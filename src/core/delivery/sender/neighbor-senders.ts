@@ -1,4 +1,4 @@
-// The open senders of one node. See "Terms" in docs/design/sender.md.
+// The open senders of one node. See "The sender" in docs/reference/glossary.md.
 //
 // Senders are short-lived, because most neighbors are idle. A sender closes as soon as it records nothing useful (see
 // `Sender.isDisposable`). `prune` closes the other senders after an idle timeout.

@@ -1,4 +1,4 @@
-// The numbered packets of a sender, with one bounded queue per kind. See "Terms" in docs/design/sender.md.
+// The numbered packets of a sender, with one bounded queue per kind. See "The sender" in docs/reference/glossary.md.
 //
 // A packet gets its number when it first enters the sender's congestion window. Every checkpoint asks about all numbers
 // in flight, and its report lists the received ones (peers/received-packets.ts). A lost packet is sent again under the

@@ -1,4 +1,4 @@
-// The sender for a Peerster neighbor. Read sender.ts first, and keep "Terms" in docs/design/sender.md at hand.
+// The sender for a Peerster neighbor. Read sender.ts first, and keep "The sender" in docs/reference/glossary.md at hand.
 //
 // A single rumor should cost one datagram and its usual acknowledgment. A long transfer, however, needs congestion
 // control, and should come from only one of the neighbors that have the rumors. A rumor therefore takes one of two

@@ -1,12 +1,21 @@
 // A neighbor may be missing rumors of thousands of origins, while the window has room for a few. `RumorQueue` decides
-// which origin a `PeersterSender` sends next. The rumors stay in the log, so the queue has only ranges of IDs. See
-// "Terms" in docs/design/sender.md.
+// which origin a `PeersterSender` sends next. The rumors stay in the log, so the queue has only ranges of IDs.
+//
+// Terms (the others are under "The sender" in docs/reference/glossary.md):
+// - A *cursor* is one origin's state in the stream to this neighbor: the IDs to send, the lost IDs, and the *grant*,
+//   which is the neighbor's temporary permission to send them.
+// - A rumor is *old* if it was already in the log when the stream began, and *live* if it was appended later. The age
+//   of the message does not matter.
+// - *Backfill* is what the neighbor has missed, or what this node relays from another stream. It can be old or live.
+// - A *flight* is an origin's rumors that the sender has sent at once, without queuing them. A cursor of the kind
+//   `flight` has nothing queued. It exists so that a report can reveal the loss of those rumors.
+// - A cursor that may send stands in a line, and has a *turn* when it is first. It *yields* by going to the end of the
+//   line: after every turn in the background, and after a number of bytes in the foreground.
 //
 // New rumors go in the foreground, ahead of most backfill, which goes in the background (`CursorPriority` in
-// cursor.ts). Within each group, the cursors take turns. Old rumors are also sent in the order of the log, so that a
-// neighbor with a small log ends up with the newest ones. The queue therefore has a "slice", a range of log positions
-// that begins at the oldest unsent rumor (log-order.ts). An old rumor is "due", and may be sent, once the slice has
-// reached it.
+// cursor.ts). Old rumors are also sent in the order of the log, so that a neighbor with a small log ends up with the
+// newest ones. The queue therefore has a *slice*, a range of log positions that begins at the oldest unsent rumor
+// (log-order.ts). An old rumor is *due*, and may be sent, once the slice has reached it.
 //
 // A queued origin is in one of three states:
 //
@@ -92,7 +101,7 @@ export class RumorQueue {
     this.admitIfOvertaking(origin);
   }
 
-  /** Returns an origin's waiting range if the range begins with an old rumor. */
+  /** Returns an origin's waiting range if the range begins with an old rumor. Live rumors have the position `UNORDERED`. */
   private findOldRange(origin: Origin): WaitingRange | undefined {
     const range = this.waiting.get(origin);
     return range?.position === UNORDERED ? undefined : range;
@@ -152,7 +161,8 @@ export class RumorQueue {
     // The neighbor's next ID may be 10 while this node's is 2. If the cursor ended at 10 and the neighbor then lost its
     // data, this node would claim to be the supplier of IDs 2..9, which it does not have.
     const { from, to } = waiting ?? { from: nextId, to: Math.min(nextId, origin.nextId) };
-    // An empty cursor has the kind `flight` until `extend` queues rumors on it.
+    // A cursor without a waiting range has nothing queued, which is the kind `flight`. `Cursor.extend` changes the kind
+    // when it queues rumors.
     const cursor = new Cursor(origin, waiting === undefined ? 'flight' : 'backfill', from, to, this.parts.context.now);
     this.table.add(cursor);
     this.updateTurn(cursor);
@@ -177,7 +187,7 @@ export class RumorQueue {
   endOf(origin: Origin): number {
     const cursor = this.cursors.get(origin);
     if (cursor === undefined) return this.waiting.get(origin)?.to ?? 0;
-    // A cursor of the kind `flight` has no queued rumors. It only repairs rumors that were sent outside the stream.
+    // The `end` of a `flight` cursor refers to rumors that were sent at once. They were never queued.
     return cursor.kind === 'flight' || cursor.isDone ? 0 : cursor.end;
   }
 
@@ -199,7 +209,7 @@ export class RumorQueue {
     (isForeground ? this.foreground : this.background).add(cursor);
   }
 
-  /** Takes away a cursor's turn. After the next `updateTurn`, the other cursors go first. */
+  /** Takes a cursor out of its line. If `updateTurn` follows, the cursor has yielded, because it returns at the end. */
   endTurn(cursor: Cursor): void {
     cursor.resetBytesSinceYield();
     this.foreground.delete(cursor);
@@ -249,14 +259,17 @@ export class RumorQueue {
   private moveSlice(): void {
     const { now } = this.parts.context;
     const unsent = [...this.cursors.values()].filter((cursor) => cursor.hasUnsent && cursor.priority === 'logOrder');
+    // Whether the neighbor is receiving old rumors from this sender, which makes this node the *supplier* of their origin.
     const isSupplying = unsent.some((cursor) => cursor.hasSent && !cursor.isPaused(now));
     const positions: number[] = [];
     for (const cursor of unsent) {
       if (!cursor.isPaused(now)) positions.push(cursor.position);
       // Suppose that the neighbor refuses Ann's old rumors because another node supplies them. If this sender went on
       // to Bob's recent rumors, Ann's would arrive last, and could evict Bob's from a small log. While Ann makes
-      // progress, the slice therefore moves only a limited distance past her position (`leadOver`). A sender that has
-      // begun to supply an origin does not wait, because no other node could take over until this sender had stalled.
+      // progress, the slice therefore moves only a limited distance past her position (`leadOver`).
+      //
+      // That wait does not apply if this sender already supplies Bob's rumors. The neighbor accepts an origin from one
+      // supplier at a time, so it would get nothing of Bob's until it had noticed that this sender had stalled.
       else if (!isSupplying && now - cursor.progressAt < 2 * this.sender.ackTimeout)
         positions.push(this.order.leadOver(cursor.position));
     }

@@ -1,7 +1,7 @@
 // A neighbor may be missing more rumors than the window has room for, some get lost on the way, and other nodes may be
 // sending the same rumors. `RumorSequence` is the stream of a `PeersterSender`. It sends queued rumors as the window
-// and the neighbor's grants allow, and resends the IDs that a report lists as missing. See "Terms" in
-// docs/design/sender.md. In this exchange, the node has Ann's IDs 1..100, and the neighbor has sent an empty Status:
+// and the neighbor's grants allow, and resends the IDs that a report lists as missing. See "The sender" in
+// docs/reference/glossary.md. In this exchange, the node has Ann's IDs 1..100, and the neighbor has sent an empty Status:
 //
 //   node      checkpoint  next_id 101             The cursor states its end, and asks for a grant.
 //   neighbor  report      next_id 41              It grants Ann, and has received 1..40 from another node by now.

@@ -1,4 +1,4 @@
-// The window of a `PeersterSender`, which its rumors and numbered packets share. See "Terms" in docs/design/sender.md.
+// The window of a `PeersterSender`, which its rumors and numbered packets share. See "The sender" in docs/reference/glossary.md.
 
 import { CongestionController } from '../../peers/congestion.js';
 import type { SendSnapshot } from '../../peers/queue-limit.js';

@@ -1,6 +1,7 @@
 // A rumor that is sent over UDP can be lost, and a burst of rumors can overflow the path. A sender therefore remembers
 // which rumors are in flight to its neighbor, and limits their amount to a window. This file is the base class of both
-// kinds of sender. "Terms" in docs/design/sender.md defines the words, and gives an order of reading for the directory.
+// kinds of sender. "The sender" in docs/reference/glossary.md defines the words, and docs/design/sender.md gives an order
+// of reading for the directory.
 //
 // A rumor that finds room in the window is sent at once (`trySend`). It stays in its origin's `Flight` until a Status,
 // a tree entry or a report acknowledges it (`onStatus`), or until `ackTimeout` has passed (`expire`). The dissemination
