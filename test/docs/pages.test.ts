@@ -8,37 +8,19 @@ import { listPages } from '../../docs/.vitepress/sidebar.mjs';
 import { formatCommandHints } from '../../src/cli/network/up.js';
 import { escapeMarkup } from '../../src/testbed/report/format.js';
 import { ROOT } from '../architecture/sources.js';
+import { anchorsOf, withoutCodeBlocks } from './markdown.js';
 
-const DIRECTORIES = [
-  '.',
-  'clients',
-  'clients/go',
-  'clients/grpcurl',
-  'clients/python',
-  'clients/typescript',
-  'src/web',
-];
-const PAGES: readonly string[] = [
-  ...DIRECTORIES.flatMap((directory) =>
-    readdirSync(join(ROOT, directory))
-      .filter((name) => name.endsWith('.md'))
-      .map((name) => join(directory, name)),
+/** The pages outside docs: those at the top level, and the READMEs and tours next to the code. */
+const OTHER_PAGES = [
+  ...readdirSync(ROOT).filter((name) => name.endsWith('.md')),
+  ...['clients', 'scripts', 'src', 'test'].flatMap((directory) =>
+    readdirSync(join(ROOT, directory), { recursive: true, encoding: 'utf8' })
+      .filter((path) => /(^|\/)[A-Z]+\.md$/.test(path) && !/(^|\/)(\.|node_modules)/.test(path))
+      .map((path) => join(directory, path)),
   ),
-  ...listPages().map((page) => join('docs', page)),
 ];
+const PAGES: readonly string[] = [...OTHER_PAGES, ...listPages().map((page) => join('docs', page))];
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
-const withoutCodeBlocks = (page: string) => page.replaceAll(/^ *(```|~~~).*?^ *\1$/gms, '');
-
-/** Returns the explicit anchors of a page and those that GitHub derives from its headings. */
-function anchorsOf(page: string): readonly string[] {
-  const slugs = [...withoutCodeBlocks(page).matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) =>
-    heading
-      .toLowerCase()
-      .replaceAll(/[^\p{L}\p{N} _-]/gu, '')
-      .replaceAll(' ', '-'),
-  );
-  return [...slugs, ...[...page.matchAll(/<a id="([^"]+)">/g)].map(([, id = '']) => id)];
-}
 
 describe.each(PAGES)('%s', (path) => {
   const page = read(path);
