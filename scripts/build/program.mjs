@@ -8,7 +8,6 @@ import { createHash } from 'node:crypto';
 import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { build } from 'esbuild';
-import { toIndexMap } from './source-map.mjs';
 
 /**
  * @param {string} dist Output directory.
@@ -55,8 +54,9 @@ async function compileBundle(name, entry, dist, options) {
     external: ['esbuild'],
     // A vm.Script cannot use import(), so external packages are loaded with require().
     supported: { 'dynamic-import': false },
-    // Adding the CommonJS wrapper at run time would copy the whole source in every process.
-    banner: { js: '(function (require, module, exports) {' },
+    // Adding the CommonJS wrapper at run time would copy the whole source in every process. The function is both the
+    // value of the script and, if Node.js loads the file as a module, its export.
+    banner: { js: '(typeof module === "object" ? module : {}).exports = (function (require, module, exports) {' },
     footer: { js: '})' },
   });
   // Put a content hash in the bundle's file name so that a stale code cache or source map is never used. V8 itself
@@ -107,7 +107,7 @@ function escapeNonAscii(code) {
  * @param {number} [mode]
  */
 function writeOutput(path, { code, map }, mode) {
-  writeAtomically(`${path}.map`, toIndexMap(map));
+  writeAtomically(`${path}.map`, map);
   writeAtomically(path, `${code}//# sourceMappingURL=${basename(path)}.map\n`, mode);
 }
 

@@ -11,8 +11,21 @@ import { CodeCache } from './code-cache.js';
 const SERVER_COMMANDS = new Set(['node', 'network serve']);
 const HELP_FLAG = /^--?h(elp)?$/;
 
+/** The function that wraps the code of a bundle, with the parameters of a CommonJS module. */
+type BundleFunction = (require: NodeJS.Require, module: object, exports: object) => void;
+
 /** Evaluates the bundle as a CommonJS module, runs a command line and returns its exit status. */
 export function runBundle(path: string, argv: readonly string[], io: Io): Promise<number> {
+  const requireFromBundle = createRequire(path);
+  // With --enable-source-maps, Node.js maps the stack frames of modules, but not those of a `vm.Script`.
+  const evaluate: BundleFunction = process.sourceMapsEnabled ? requireFromBundle(path) : loadWithCache(path, argv, io);
+  const bundle = { exports: {} as { main: typeof main } };
+  evaluate(requireFromBundle, bundle, bundle.exports);
+  return bundle.exports.main(argv, io);
+}
+
+/** Compiles a bundle with the cache of a command. If the command has no usable cache, arranges for one to be saved. */
+function loadWithCache(path: string, argv: readonly string[], io: Io): BundleFunction {
   const command = argv.slice(0, argv[0] === 'network' ? 2 : 1).join(' ');
   const onError = ({ message }: Error): void => {
     if (io.env.PEERSTER_DEBUG !== undefined) io.err(`peerster: cannot use the code cache: ${message}\n`);
@@ -29,9 +42,7 @@ export function runBundle(path: string, argv: readonly string[], io: Io): Promis
     // to later runs, so it is not saved.
     else if (!argv.some((argument) => HELP_FLAG.test(argument))) onSuccessfulExit(save);
   }
-  const bundle = { exports: {} as { main: typeof main } };
-  script.runInThisContext()(createRequire(path), bundle, bundle.exports);
-  return bundle.exports.main(argv, io);
+  return script.runInThisContext();
 }
 
 function compile(path: string, cachedData: Buffer | undefined): Script {

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { tryPrintHelpOrVersion } from '../help.js';
 import { ignoreStraySignals, systemIo } from '../io.js';
-import { installStackTraceMapping } from './stack-traces.js';
 
 /** File names of the main bundle and the node's bundle, defined by scripts/build/program.mjs. */
 declare const PEERSTER_MAIN_BUNDLE: string;
@@ -13,7 +12,6 @@ declare const PEERSTER_NODE_BUNDLE: string;
 
 const argv = process.argv.slice(2);
 const bundlePath = join(__dirname, argv[0] === 'node' ? PEERSTER_NODE_BUNDLE : PEERSTER_MAIN_BUNDLE);
-installStackTraceMapping(__filename, bundlePath);
 
 // Node's default handler would print a long line of generated code above the stack trace.
 process.on('uncaughtException', (error: unknown) => {

@@ -3,9 +3,12 @@
 // V8 compiles a function on its first call, and a code cache contains only compiled functions. A node saves its cache
 // before it reports readiness, and it must not publish anything itself. Two temporary nodes therefore exchange messages
 // first. They pass their datagrams in memory, store nothing, and share no state with the real node.
+//
+// With the warm-up, two new nodes need 19 ms of CPU time for their first message instead of 30 ms (Node.js 20, medians of
+// 11 interleaved starts). The `new-cluster` benchmark includes this cost in its time to the first delivery.
 
 import { once } from 'node:events';
-import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
+import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
 import { serveNode } from '../../api/serve-node.js';
 import { SendMessageRequest, WatchRumorsRequest } from '../../gen/peerster/v1/node.js';
 import { openUdpNode } from '../../node/udp/open-udp-node.js';
@@ -60,10 +63,6 @@ export async function warmUp(stop: AbortSignal): Promise<void> {
       const send = call(senderSession, 'SendMessage', SendMessageRequest.encode(request).finish());
       await Promise.all([once(watch, 'data', { signal }), once(send, 'close', { signal })]);
     }
-    // Closing the server would fail the watch, and the stack trace of that error would load the source map. The
-    // response to one more call shows that the server has seen the cancellation.
-    watch.close(constants.NGHTTP2_CANCEL);
-    await once(call(receiverSession, 'GetNode', new Uint8Array()), 'close', { signal });
   } finally {
     await Promise.all(cleanups.reverse().map((cleanUp) => cleanUp()));
   }

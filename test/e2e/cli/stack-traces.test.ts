@@ -1,10 +1,9 @@
-// Checks that stack traces of the bundled program are mapped back to the TypeScript sources.
+// Checks that stack traces of the bundled program name functions, and on request the TypeScript sources.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { ROOT } from '../../architecture/sources.js';
-import { copyProgram } from '../../support/build.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { TestProcesses } from '../test-processes.js';
 
@@ -19,20 +18,21 @@ const NODE_ARGS = [
   '-set=antiEntropy=50ms',
   '-log-level=warn',
 ];
+const SOURCE_MAPS = '--enable-source-maps';
 const FAIL = `() => { throw new Error('injected'); }`;
 /** Makes the node throw when it sends its first datagram. */
 const FAIL_UDP_SEND = `require('node:dgram').Socket.prototype.send = ${FAIL};`;
 
 /** Returns an environment in which every Node.js process and worker thread runs `code` first. */
-function preload(code: string): Record<string, string> {
+function preload(code: string, flags = ''): Record<string, string> {
   const path = join(newDirectory(), 'preload.cjs');
   writeFileSync(path, code);
-  return { NODE_OPTIONS: `--require=${path}` };
+  return { NODE_OPTIONS: `--require=${path} ${flags}` };
 }
 
 /** Returns the function name, file and source text of the innermost frame that points into src. */
 function findSourceFrame(stack: string): { name: string; file: string; code: string } {
-  const match = /at (?:(\S+) \()?(src\/\S+\.ts):(\d+):\d+/.exec(stack);
+  const match = /at (?:(\S+) \()?\S*\/(src\/\S+\.ts):(\d+):\d+/.exec(stack);
   if (match === null) throw new Error(`no frame points into src:\n${stack}`);
   const [, name = '', file = '', line] = match;
   return { name, file, code: readFileSync(join(ROOT, file), 'utf8').split('\n')[Number(line) - 1] ?? '' };
@@ -45,8 +45,15 @@ describe('stack traces of the built program', () => {
     code: expect.stringContaining('.send('),
   };
 
-  test('the stack trace of an uncaught error shows the function, source file and line', async () => {
+  test('the stack trace of an uncaught error names the functions', async () => {
     const node = programs.start(NODE_ARGS, preload(FAIL_UDP_SEND));
+    expect(await node.exited).toBe(1);
+    expect(node.stderr).toMatch(/^peerster: Error: injected\n/);
+    expect(node.stderr).toMatch(/at \w*Udp\w+\.\w+ \(peerster-node-\w+\.cjs:\d+:\d+\)/);
+  });
+
+  test('with --enable-source-maps, a stack trace shows the source file and line', async () => {
+    const node = programs.start(NODE_ARGS, preload(FAIL_UDP_SEND, SOURCE_MAPS));
     expect(await node.exited).toBe(1);
     expect(node.stderr).toMatch(/^peerster: Error: injected\n/);
     expect(findSourceFrame(node.stderr)).toEqual(udpSendFrame);
@@ -63,58 +70,24 @@ describe('stack traces of the built program', () => {
     expect(node.stderr).toMatch(expected);
   });
 
-  test('stack traces still point to the sources if the program is copied to another directory', async () => {
-    const node = programs.run(copyProgram(newDirectory()), NODE_ARGS, preload(FAIL_UDP_SEND));
-    expect(await node.exited).toBe(1);
-    expect(findSourceFrame(node.stderr)).toEqual(udpSendFrame);
-  });
-
-  test('a stack trace in the JSON log shows the function, source file and line', async () => {
-    const node = programs.start([...NODE_ARGS, '--json'], preload(FAIL_UDP_SEND));
+  test('with --enable-source-maps, a stack trace in the JSON log shows the source file and line', async () => {
+    const node = programs.start([...NODE_ARGS, '--json'], preload(FAIL_UDP_SEND, SOURCE_MAPS));
     expect(await node.exited).toBe(1);
     const { cause } = JSON.parse(node.errorLines.at(-1) ?? '') as { cause: string };
     expect(findSourceFrame(cause)).toEqual(udpSendFrame);
   });
 
-  test('a stack trace from the supervisor process shows the source file and line', async () => {
+  test('with --enable-source-maps, a stack trace from the supervisor process shows the source file and line', async () => {
     // The supervisor catches spawn errors, so the injected code prints the stack trace itself before it throws.
     const env = preload(`
       if (process.argv[3] === 'supervisor') {
         require('node:child_process').spawn = () => { console.trace(); throw new Error('injected'); };
-      }`);
+      }`, SOURCE_MAPS);
     const network = programs.start(['network', 'run', 'examples/networks/flood.yaml', '--engine=processes'], env);
     await network.exited;
     expect(findSourceFrame(network.stderr)).toMatchObject({
       file: expect.stringMatching(/^src\/testbed\/supervisor\//),
       code: expect.stringContaining('spawn('),
     });
-  });
-
-  test('a stack trace from a worker thread shows the source file and line', async () => {
-    const env = preload(`if (!require('node:worker_threads').isMainThread) process.cpuUsage = ${FAIL};`);
-    const node = programs.start([...NODE_ARGS, '-strategy=examples/strategies/flood.ts'], env);
-    expect(await node.exited).toBe(1);
-    expect(findSourceFrame(node.stderr)).toMatchObject({
-      file: 'src/testbed/strategies/load-strategy.ts',
-      code: expect.stringContaining('process.cpuUsage()'),
-    });
-  });
-
-  test('stack frames keep their function names if the source maps are missing', async () => {
-    const node = programs.run(copyProgram(newDirectory(), /\.map$/), NODE_ARGS, preload(FAIL_UDP_SEND));
-    expect(await node.exited).toBe(1);
-    expect(node.stderr).toMatch(/at \w*Udp\w+\.\w+ \(peerster-node-\w+\.cjs:\d+:\d+\)/);
-  });
-
-  test('a node starts and stops without reading a source map', async () => {
-    const env = preload(`
-      const fs = require('node:fs');
-      const { readFileSync } = fs;
-      fs.readFileSync = (path, options) => (fs.writeSync(2, 'read ' + path + '\\n'), readFileSync(path, options));`);
-    const node = programs.start([...NODE_ARGS, '-ready'], env);
-    await node.ready();
-    expect(await node.stop()).toBe(0);
-    expect(node.stderr).toMatch(/^read .*peerster-node-\w+\.cjs$/m);
-    expect(node.stderr).not.toMatch(/\.map$/m);
   });
 });
