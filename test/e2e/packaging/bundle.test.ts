@@ -18,10 +18,10 @@ function findBundle(name: 'main' | 'node'): string {
 
 /** Returns the source files of a bundle, relative to the repository root. */
 function listSources(name: 'main' | 'node'): string[] {
-  const { sections } = JSON.parse(readFileSync(`${findBundle(name)}.map`, 'utf8')) as {
-    sections: { map: { sources: string[] } }[];
+  const { sources } = JSON.parse(readFileSync(`${findBundle(name)}.map`, 'utf8')) as {
+    sources: string[];
   };
-  return [...new Set(sections.flatMap(({ map }) => map.sources))].map((path) => path.replace(/^\.\.\//, ''));
+  return sources.map((path) => path.replace(/^\.\.\//, ''));
 }
 
 test.for(['main', 'node'] as const)('the %s bundle contains only ASCII, because it is read as Latin-1', (name) => {
@@ -31,7 +31,7 @@ test.for(['main', 'node'] as const)('the %s bundle contains only ASCII, because 
 // A node needs a few modules of the testbed for custom strategies, the parsing of settings and --allow-attach.
 test.for([
   /^src\/coursework\//,
-  /^src\/testbed\/(checker|external|recording|runner|server)\//,
+  /^src\/testbed\/(builds|checker|launchers|recording|runner|server)\//,
   /^src\/testbed\/engines\/(emulated|local|processes)\//,
   /^src\/testbed\/report\/(?!terminal\/width)/,
   /^src\/cli\/(network|node-client)\//,
