@@ -30,12 +30,6 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'failures.relay.catch-up.peerster': { atMost: 3_000 },
   'failures.freeze.catch-up.peerster': { atMost: 4_000 },
 
-  // If V8 ignores the flag, these ratios are about 1.
-  'collections.node-20.ratio': { atMost: 0.7 },
-  'collections.node-22.ratio': { atMost: 0.7 },
-  'collections.node-24.ratio': { atMost: 0.7 },
-  'collections.node-26.ratio': { atMost: 0.7 },
-
   // These two guards detect a delivery that waits for a timer.
   'latency.tree.bare-ratio': { atMost: 6 },
   'latency.mongering.bare-ratio': { atMost: 40 },

@@ -1,5 +1,4 @@
 import type { Measurement } from '../harness/measurement.js';
-import { collections } from './collections.js';
 import { emulated } from './emulated.js';
 import { loopEvents, loopSeeds } from './event-loop.js';
 import { failures } from './failures.js';
@@ -23,7 +22,6 @@ export const MEASUREMENTS: readonly Measurement[] = [
   failures,
   jetstream,
   latency,
-  collections,
   files,
   stalled,
   log,

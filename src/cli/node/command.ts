@@ -37,7 +37,6 @@ import { commanderCommand } from '../parser/commander-command.js';
 import { exitStatusOf } from '../run-command.js';
 import { findWebUiFile } from '../web-files.js';
 import { createNodeParser, type NodeArguments, type NodeOutputFormat, parseNodeArguments } from './flags.js';
-import { adaptHeapGrowth } from './heap-growth.js';
 import { warmUp } from './warm-up.js';
 
 /** The `peerster node` command, which runs until it receives a stop signal or a Shutdown call. */
@@ -231,7 +230,6 @@ class NodeRunner {
     if (options.settings.routeRumorInterval !== 0) await Promise.race([node.ready().catch(() => {}), ended]);
     this.outputs.beforeReady?.();
     this.announce(node, server, metrics);
-    adaptHeapGrowth();
     if (attachable === undefined) return;
     this.options = {
       ...options,

@@ -79,10 +79,13 @@ describe('stack traces of the built program', () => {
 
   test('with --enable-source-maps, a stack trace from the supervisor process shows the source file and line', async () => {
     // The supervisor catches spawn errors, so the injected code prints the stack trace itself before it throws.
-    const env = preload(`
+    const env = preload(
+      `
       if (process.argv[3] === 'supervisor') {
         require('node:child_process').spawn = () => { console.trace(); throw new Error('injected'); };
-      }`, SOURCE_MAPS);
+      }`,
+      SOURCE_MAPS,
+    );
     const network = programs.start(['network', 'run', 'examples/networks/flood.yaml', '--engine=processes'], env);
     await network.exited;
     expect(findSourceFrame(network.stderr)).toMatchObject({
