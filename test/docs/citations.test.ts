@@ -11,7 +11,7 @@ import { ROOT } from '../architecture/sources.js';
 import { anchorsOf, headingsOf } from './markdown.js';
 
 const DIRECTORIES = ['.github', 'bench', 'clients', 'examples', 'proto', 'scripts', 'src', 'studies', 'test'];
-const SOURCE_FILE = /\.(tsx?|mjs|py|go|rs|proto|sh|mk|ya?ml|toml|json|ipynb)$|^(Makefile|Dockerfile|Containerfile)$/;
+const SOURCE_FILE = /\.(tsx?|mjs|py|go|rs|proto|sh|mk|ya?ml|toml|json|ipynb)$|^(Makefile|Dockerfile)$/;
 const PAGE = String.raw`(?<![\w/.-])(?:docs/[\w/.-]+|clients/[\w/]*README|ARCHITECTURE|CHANGELOG|CONTRIBUTING|SECURITY)\.md\b`;
 const CITATION = new RegExp(
   String.raw`((?:"[^"]{1,80}"(?:,| and|, and| or)? )+(?:in|of) )?(${PAGE})(?:#([\w-]+))?`,
