@@ -8,15 +8,10 @@
 import { Argument, Option, Command as Parser } from 'commander';
 import type { ServerConnection } from '../../clients/typescript/src/connect.js';
 import { splitShellWords } from '../testbed/scenario/programs/commands.js';
+import { parseUiAddress, readCredentials } from './connection/options.js';
 import { COMMANDS } from './help.js';
 import type { Command, Io } from './io.js';
-import {
-  commanderCommand,
-  findOption,
-  parseUiAddress,
-  readCredentials,
-  readEnvVar,
-} from './parser/commander-command.js';
+import { commanderCommand, findOption, readEnvVar } from './parser/commander-command.js';
 
 const EXAMPLES = `
 Examples:

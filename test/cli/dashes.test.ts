@@ -2,9 +2,11 @@
 
 import { Command as Parser } from 'commander';
 import { expect, test } from 'vitest';
+import { addressOption } from '../../src/cli/connection/options.js';
 import { main } from '../../src/cli/main.js';
 import { clusterOptions } from '../../src/cli/network/options.js';
-import { addressOption, commanderCommand, hostParser } from '../../src/cli/parser/commander-command.js';
+import { commanderCommand } from '../../src/cli/parser/commander-command.js';
+import { hostParser } from '../../src/cli/parser/values.js';
 import { FakeIo, run } from './fake-io.js';
 
 /** Runs a command that has one subcommand, and returns the options and arguments that the subcommand received. */

@@ -11,7 +11,7 @@ import {
 } from '../../src/cli/coursework/client.js';
 import { UsageError } from '../../src/cli/io.js';
 import { createNodeParser } from '../../src/cli/node/flags.js';
-import { integerParser } from '../../src/cli/parser/commander-command.js';
+import { integerParser } from '../../src/cli/parser/values.js';
 import { FakeIo, run } from './fake-io.js';
 import { parseFlags, parseNodeFlags } from './support/parse-flags.js';
 

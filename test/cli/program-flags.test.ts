@@ -3,14 +3,14 @@
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseProfile, parseRequirements } from '../../src/cli/coursework/conform.js';
-import { parseCommandWords } from '../../src/cli/external-programs.js';
 import { UsageError } from '../../src/cli/io.js';
+import { parseCommandWords } from '../../src/cli/programs/external-programs.js';
 import {
   formatProgramFlags,
   type ProgramFlags,
   programFromFlags,
   resolveProgramAssignments,
-} from '../../src/cli/network/options.js';
+} from '../../src/cli/programs/options.js';
 import { selectRequirements } from '../../src/coursework/conformance/checks/all.js';
 import { parseClientCommand, parseNodeCommand } from '../../src/testbed/scenario/programs/commands.js';
 import type { ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';

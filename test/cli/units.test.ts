@@ -5,7 +5,7 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { parseRetention } from '../../src/cli/node/flags.js';
-import { parseDelayRange, parseDurationMs, parseTimeLimit } from '../../src/cli/parser/commander-command.js';
+import { parseDelayRange, parseDurationMs, parseTimeLimit } from '../../src/cli/parser/values.js';
 import { PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import { DEFAULT_SETTINGS, SETTING_DEFINITIONS, SETTING_NAMES } from '../../src/core/protocol/settings.js';
 import { isLinkAttribute } from '../../src/testbed/network-file/graphs/named-graph.js';

@@ -8,18 +8,11 @@ import { ChannelCredentials, Client, Metadata, type ServiceError, status } from 
 import { Option } from 'commander';
 import { remoteAccessHint } from '../../../clients/typescript/src/hosts.js';
 import * as api from '../../gen/peerster/v1/node.js';
+import { addCredentialOptions, type CredentialFlags, readCredentials } from '../connection/options.js';
 import { ExitError, type Io } from '../io.js';
-import {
-  addCredentialOptions,
-  type CredentialFlags,
-  commanderCommand,
-  hostParser,
-  integerParser,
-  optionalIntegerParser,
-  readCredentials,
-  withAlias,
-} from '../parser/commander-command.js';
+import { commanderCommand, withAlias } from '../parser/commander-command.js';
 import { ShortHelpParser } from '../parser/short-help.js';
+import { hostParser, integerParser, optionalIntegerParser } from '../parser/values.js';
 
 interface ClientFlags extends CredentialFlags {
   readonly uiPort: number;

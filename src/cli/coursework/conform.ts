@@ -45,6 +45,11 @@ import {
   type ProgramInterface,
   UNSUPPORTED_COURSE_MESSAGE,
 } from '../../testbed/scenario/programs/external-program.js';
+import { allowsColor, ExitError, INVALID_STATUS, type Io, UsageError, withUsageErrors, writeOutput } from '../io.js';
+import { ProgressLine } from '../output/format-values.js';
+import { commanderCommand } from '../parser/commander-command.js';
+import { ShortHelpParser } from '../parser/short-help.js';
+import { integerParser } from '../parser/values.js';
 import {
   applyAndPrintRecipes,
   BUILD_HELP,
@@ -54,11 +59,8 @@ import {
   rerunIsolated,
   resolveAutoBuild,
   resolveProgramFiles,
-} from '../external-programs.js';
-import { allowsColor, ExitError, INVALID_STATUS, type Io, UsageError, withUsageErrors, writeOutput } from '../io.js';
-import { ProgressLine } from '../output/format-values.js';
-import { commanderCommand, integerParser, interfaceOption } from '../parser/commander-command.js';
-import { ShortHelpParser } from '../parser/short-help.js';
+} from '../programs/external-programs.js';
+import { interfaceOption } from '../programs/interface-option.js';
 
 const COMMON_OPTIONS = ['--directory', '--build', '--client', '--profile', '--only', '--interface', '--verbose'];
 

@@ -18,10 +18,11 @@ import { inTemporaryDirectory, replaceFile } from '../../system/partial-files.js
 import { whenAborted } from '../../system/when-aborted.js';
 import { roundToMilliseconds } from '../../testbed/network-file/schema/units.js';
 import { VERSION } from '../../version.js';
-import { type LogFormatter, runAsDaemon } from '../daemon.js';
 import type { Io } from '../io.js';
-import { commanderCommand, integerParser, parseFraction, withAlias } from '../parser/commander-command.js';
-import { findWebUiFile } from '../web-files.js';
+import { commanderCommand, withAlias } from '../parser/commander-command.js';
+import { integerParser, parseFraction } from '../parser/values.js';
+import { type LogFormatter, runAsDaemon } from '../serving/daemon.js';
+import { findWebUiFile } from '../serving/web-files.js';
 
 const EXAMPLES = `
 The course's integration tests run the program at PEER_BIN_PATH with the argument

@@ -56,10 +56,12 @@ import type { InputLimitName } from '../../text/input-limits.js';
 import { alignLeft, truncate } from '../../text/width.js';
 import { unreadableInput } from '../input.js';
 import { type Command, ExitError, type Io, UsageError } from '../io.js';
-import { programFromFlags } from '../network/options.js';
 import { formatMinutes, ProgressLine } from '../output/format-values.js';
-import { collectValues, commanderCommand, integerParser, interfaceOption } from '../parser/commander-command.js';
+import { collectValues, commanderCommand } from '../parser/commander-command.js';
 import { ShortHelpParser } from '../parser/short-help.js';
+import { integerParser } from '../parser/values.js';
+import { interfaceOption } from '../programs/interface-option.js';
+import { programFromFlags } from '../programs/options.js';
 
 const COMMON_OPTIONS = [
   '--homework',

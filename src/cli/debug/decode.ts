@@ -13,7 +13,8 @@ import { type Explanation, explain } from '../../wire/explain.js';
 import { formatExplanation } from '../../wire/explain-text.js';
 import { openStandardInput, readLines } from '../input.js';
 import { flushOutput, type Io, UsageError } from '../io.js';
-import { commanderCommand, integerParser } from '../parser/commander-command.js';
+import { commanderCommand } from '../parser/commander-command.js';
+import { integerParser } from '../parser/values.js';
 
 interface DecodeFlags {
   readonly pcap?: string;

@@ -9,22 +9,16 @@ import { PLATFORMS, type Platform } from '../../testbed/deploy/rendered-network.
 import { ENGINE_KINDS } from '../../testbed/scenario/scenario-node.js';
 import { INPUT_LIMITS } from '../../text/input-limits.js';
 import { type Command, checkNotEmpty, type Io, UsageError } from '../io.js';
-import {
-  commanderCommand,
-  hostParser,
-  integerParser,
-  parseTimeLimit,
-  selectOutputFormat,
-} from '../parser/commander-command.js';
+import { commanderCommand, selectOutputFormat } from '../parser/commander-command.js';
 import { ShortHelpParser } from '../parser/short-help.js';
+import { hostParser, integerParser, parseTimeLimit } from '../parser/values.js';
+import { addProgramOptions, EXTERNAL_NODE_OPTIONS } from '../programs/options.js';
 import { networkClientParsers } from './client/parsers.js';
 import {
-  addProgramOptions,
   attachOption,
   clusterOptions,
   DEFAULT_PORTS,
   delayOption,
-  EXTERNAL_NODE_OPTIONS,
   firstSeedOption,
   lossOption,
   overrideOption,

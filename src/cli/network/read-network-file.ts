@@ -50,10 +50,10 @@ import {
 } from '../../testbed/scenario/strategy-reference.js';
 import { findStrategy } from '../../testbed/strategies/find-strategy.js';
 import { decodeText } from '../../text/utf8.js';
-import { resolveAutoBuild } from '../external-programs.js';
 import { readInput, unreadableInput } from '../input.js';
 import { type Io, UsageError, withUsageErrors } from '../io.js';
-import { formatProgramFlags, type ProgramFlags, resolveProgramAssignments } from './options.js';
+import { resolveAutoBuild } from '../programs/external-programs.js';
+import { formatProgramFlags, type ProgramFlags, resolveProgramAssignments } from '../programs/options.js';
 
 /**
  * Parses a network file and applies all options except --strategy and --compare, which `loadVariants` applies.

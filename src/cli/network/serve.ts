@@ -14,13 +14,13 @@ import type { ProgramPolicy } from '../../testbed/launchers/api/program-messages
 import { hasCredentialPath } from '../../testbed/scenario/attached-node.js';
 import { NETWORK_PORT_LABELS, type NetworkServer, serveNetworks } from '../../testbed/server/serve-networks.js';
 import { ShrinkSupport } from '../../testbed/server/shrink-support.js';
-import { type Daemon, type LogFormatter, runAsDaemon } from '../daemon.js';
-import { applyAndPrintRecipes, resolveAutoBuild } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
 import { logProcessErrorsAsJson } from '../output/process-errors.js';
-import { findWebUiFile } from '../web-files.js';
-import { type ProgramFlags, resolveProgramAssignments } from './options.js';
+import { applyAndPrintRecipes, resolveAutoBuild } from '../programs/external-programs.js';
+import { type ProgramFlags, resolveProgramAssignments } from '../programs/options.js';
+import { type Daemon, type LogFormatter, runAsDaemon } from '../serving/daemon.js';
+import { findWebUiFile } from '../serving/web-files.js';
 import { readNodeList } from './read-network-file.js';
 import { formatShrinkPrefix } from './shrink-test/command-line.js';
 

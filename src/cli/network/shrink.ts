@@ -14,10 +14,10 @@ import type { Task } from '../../testbed/runner/workers/worker-process.js';
 import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { formatCount } from '../../text/format.js';
-import { applyAndPrintRecipes } from '../external-programs.js';
 import { ErrorWithHint, type Io, UsageError, writeOutput } from '../io.js';
-import { parseDurationMs } from '../parser/commander-command.js';
-import type { ProgramFlags } from './options.js';
+import { parseDurationMs } from '../parser/values.js';
+import { applyAndPrintRecipes } from '../programs/external-programs.js';
+import type { ProgramFlags } from '../programs/options.js';
 import type { RunFlags } from './read-network-file.js';
 import {
   formatScenarioFlags,

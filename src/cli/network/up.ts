@@ -30,11 +30,12 @@ import { makeTopology } from '../../testbed/scenario/topology/registry.js';
 import { type NetworkServer, serveNetworks } from '../../testbed/server/serve-networks.js';
 import { formatPercent } from '../../text/format.js';
 import { displayWidth } from '../../text/width.js';
-import { applyAndPrintRecipes, resolveAutoBuild } from '../external-programs.js';
 import { allowsColor, type Io, UsageError, withUsageErrors } from '../io.js';
 import { programName } from '../output/format-values.js';
-import { findWebUiFile } from '../web-files.js';
-import { type ClusterFlags, DEFAULT_PORTS, type ProgramFlags, resolveProgramAssignments } from './options.js';
+import { applyAndPrintRecipes, resolveAutoBuild } from '../programs/external-programs.js';
+import { type ProgramFlags, resolveProgramAssignments } from '../programs/options.js';
+import { findWebUiFile } from '../serving/web-files.js';
+import { type ClusterFlags, DEFAULT_PORTS } from './options.js';
 import { readAttachedNodes } from './read-network-file.js';
 import { chooseApiPort, chooseFirstUiPort, type PortChoice } from './up-ports.js';
 

@@ -24,7 +24,8 @@ import { checkInputLimit } from '../../text/input-limits.js';
 import { openStandardInput } from '../input.js';
 import { flushOutput, type Io, UsageError } from '../io.js';
 import { formatJsonMessage, formatProgressBar, ProgressLine, printList } from '../output/format-values.js';
-import { collectValues, commanderCommand, integerParser } from '../parser/commander-command.js';
+import { collectValues, commanderCommand } from '../parser/commander-command.js';
+import { integerParser } from '../parser/values.js';
 import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
 
 const LIST_EXAMPLES = ['peerster files', 'peerster files --json | jq -r .metahash'];

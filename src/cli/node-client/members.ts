@@ -17,8 +17,9 @@ import { escapeName } from '../../text/escape-name.js';
 import { formatCount } from '../../text/format.js';
 import { flushOutput, type Io, UsageError } from '../io.js';
 import { formatAge, formatJsonMessage, formatTags, formatTimeOfDay, printList } from '../output/format-values.js';
-import { collectValues, commanderCommand, parseTimeLimit } from '../parser/commander-command.js';
-import { parseTags } from '../tags.js';
+import { collectValues, commanderCommand } from '../parser/commander-command.js';
+import { parseTags } from '../parser/tags.js';
+import { parseTimeLimit } from '../parser/values.js';
 import {
   JSON_OPTION,
   type NodeClientFlags,

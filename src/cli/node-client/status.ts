@@ -17,11 +17,12 @@ import {
 import { escapeName } from '../../text/escape-name.js';
 import { formatBytes, formatCount, formatNumber } from '../../text/format.js';
 import { OriginFormatter, originOf } from '../../text/origin.js';
+import { parseUiAddress } from '../connection/options.js';
+import { isUnanswered } from '../connection/unanswered-call.js';
 import { ExitError, type Io, UsageError } from '../io.js';
 import { formatMinutes, formatTags } from '../output/format-values.js';
 import { formatTable } from '../output/table.js';
-import { commanderCommand, parseUiAddress } from '../parser/commander-command.js';
-import { isUnanswered } from '../unanswered-call.js';
+import { commanderCommand } from '../parser/commander-command.js';
 import { type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
 
 /** Maximum number of version vector entries in the text output. The JSON output has all entries. */

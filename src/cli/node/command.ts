@@ -29,13 +29,13 @@ import type { AttachableServer } from '../../testbed/engines/attached/node/attac
 import { parseStrategyReference } from '../../testbed/scenario/strategy-reference.js';
 import { findStrategy } from '../../testbed/strategies/find-strategy.js';
 import { VERSION } from '../../version.js';
-import { Daemon, type LogFormatter } from '../daemon.js';
 import { ExitError, type Io, UsageError } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
 import { logProcessErrorsAsJson } from '../output/process-errors.js';
 import { commanderCommand } from '../parser/commander-command.js';
 import { exitStatusOf } from '../run-command.js';
-import { findWebUiFile } from '../web-files.js';
+import { Daemon, type LogFormatter } from '../serving/daemon.js';
+import { findWebUiFile } from '../serving/web-files.js';
 import { createNodeParser, type NodeArguments, type NodeOutputFormat, parseNodeArguments } from './flags.js';
 import { warmUp } from './warm-up.js';
 

@@ -23,17 +23,10 @@ import { roundToMilliseconds } from '../../testbed/network-file/schema/units.js'
 import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../text/units.js';
 import { UsageError, withUsageErrors } from '../io.js';
-import {
-  collectValues,
-  hostParser,
-  integerParser,
-  isAliasUsed,
-  optionalIntegerParser,
-  selectOutputFormat,
-  withAlias,
-} from '../parser/commander-command.js';
+import { collectValues, isAliasUsed, selectOutputFormat, withAlias } from '../parser/commander-command.js';
 import { ShortHelpParser } from '../parser/short-help.js';
-import { parseTags } from '../tags.js';
+import { parseTags } from '../parser/tags.js';
+import { hostParser, integerParser, optionalIntegerParser } from '../parser/values.js';
 
 /** The options by help heading, in display order. */
 const OPTION_GROUPS = {

@@ -14,7 +14,8 @@ import {
 import { CertificateDirectory } from '../../api/tls/certificate-directory.js';
 import { type Io, UsageError } from '../io.js';
 import { printList } from '../output/format-values.js';
-import { commanderCommand, integerParser } from '../parser/commander-command.js';
+import { commanderCommand } from '../parser/commander-command.js';
+import { integerParser } from '../parser/values.js';
 
 const EXAMPLES = `
 Examples:

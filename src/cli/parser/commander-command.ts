@@ -4,20 +4,14 @@
 // The adapter writes all output through `Io`, formats errors as one line, and reads options from environment variables.
 // It also rewrites the syntax of Go's flag package, which the EPFL course (CS-438) uses, to the syntax of commander.
 
-import { isIPv4 } from 'node:net';
-import { CommanderError, Help, InvalidArgumentError, Option, type Command as Parser } from 'commander';
-import type { Credentials } from '../../../clients/typescript/src/credentials.js';
-import { formatAddress } from '../../core/protocol/address.js';
-import { PeersterError } from '../../core/protocol/errors.js';
+import type { Command as Parser } from 'commander';
+import { CommanderError, Help, InvalidArgumentError, Option } from 'commander';
 import { suggestSpelling } from '../../core/protocol/spelling.js';
 import { escapeUnprintable } from '../../node/logging/line-formatter.js';
-import { parseAddress } from '../../system/address.js';
-import { parseText } from '../../testbed/network-file/schema/scalars.js';
-import { duration, fraction, linkDelayRange } from '../../testbed/network-file/schema/units.js';
-import type { DelayRange } from '../../testbed/scenario/faults/fault.js';
-import type { ProgramInterface } from '../../testbed/scenario/programs/external-program.js';
-import { DURATION_UNITS, parseQuantity } from '../../text/units.js';
-import { type Command, checkNotEmpty, checkPathValue, type Io, UsageError } from '../io.js';
+import { duration, fraction } from '../../testbed/network-file/schema/units.js';
+import { isUiAddress } from '../connection/options.js';
+import type { Command, Io } from '../io.js';
+import { checkNotEmpty, checkPathValue, UsageError } from '../io.js';
 import { fullHelpCommandLine, ShortHelpParser } from './short-help.js';
 
 /**
@@ -570,166 +564,7 @@ function fullName(parser: Parser): string {
   return parser.parent === null ? parser.name() : `${fullName(parser.parent)} ${parser.name()}`;
 }
 
-/** The options that specify the credentials to present to a server. */
-export interface CredentialFlags {
-  readonly tls?: string | undefined;
-  readonly tokenFile?: string | undefined;
-}
-
-export function addCredentialOptions(parser: Parser): Parser {
-  return parser
-    .addOption(
-      new ConnectionOption(
-        '--tls <dir>',
-        'connect over TLS with the certificates in this directory (see docs/guides/secure-api.md)',
-      ),
-    )
-    .addOption(new ConnectionOption('--token-file <file>', 'authenticate with the bearer token in this file'));
-}
-
-/**
- * Reads the credentials that the options specify. Unset options become empty strings, which stops the client library
- * from reading the environment variables again.
- *
- * @throws INVALID_CREDENTIALS if the token file cannot be read.
- */
-export async function readCredentials({ tls = '', tokenFile = '' }: CredentialFlags): Promise<Credentials> {
-  if (tokenFile === '') return { tls, token: '' };
-  const { readToken } = await import('../../../clients/typescript/src/credentials.js');
-  return { tls, token: readToken(tokenFile) };
-}
-
 /** Collects the values of a repeatable option into an array. */
 export function collectValues(text: string, previous: readonly string[] = []): readonly string[] {
   return [...previous, text];
-}
-
-/** Returns a value parser that accepts a non-negative integer between `min` and `max`, inclusive. */
-export function integerParser(min: number, max: number): (text: string) => number {
-  return (text) => {
-    const value = Number(text);
-    if (/^\d+$/.test(text) && value >= min && value <= max) return value;
-    throw new InvalidArgumentError(`must be an integer between ${min} and ${max}`);
-  };
-}
-
-/** Returns a value parser that accepts an integer between 0 and `max`, or an empty value, which it returns unchanged. */
-export function optionalIntegerParser(max: number): (text: string) => number | '' {
-  return (text) => (text === '' ? '' : integerParser(0, max)(text));
-}
-
-/** Parses a decimal number, which may be negative or have an exponent. Throws a usage error that names `label`. */
-export function readNumber(text: string, label: string): number {
-  if (/^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(text)) return Number(text);
-  throw new UsageError(`invalid ${label} value "${text}": must be a number, for example 100 or 2.5`);
-}
-
-/** Parses a fraction between 0 and 1, written as a decimal or a percentage. */
-export function parseFraction(text: string): number {
-  const value = parseText(fraction, text);
-  if (value === undefined) throw new InvalidArgumentError('must be a fraction between 0 and 1, for example 0.2 or 20%');
-  return value;
-}
-
-/** Parses a delay or a range of delays. The unit defaults to milliseconds. */
-export function parseDelayRange(text: string): DelayRange {
-  const range = linkDelayRange.parse(/\d$/.test(text) ? `${text} ms` : text);
-  if (range === undefined)
-    throw new InvalidArgumentError('must be a delay or an ascending range in milliseconds, for example 50 or 100-300');
-  return range;
-}
-
-/** Parses a time limit of up to one day and returns it in seconds. A bare number is a number of seconds. */
-export function parseTimeLimit(text: string): number {
-  const ms = parseQuantity(text, DURATION_UNITS, 's');
-  if (ms !== undefined && ms > 0 && ms <= 86_400_000) return ms / 1_000;
-  throw new InvalidArgumentError('must be greater than 0 and at most one day, for example 30 (seconds) or 2min');
-}
-
-/**
- * Parses a duration with a unit, such as 500ms or 2s, and returns it in milliseconds.
- *
- * @param label Name of the option or argument, for the error message.
- * @throws UsageError if the duration is invalid.
- */
-export function parseDurationMs(text: string, label: string): number {
-  const ms = parseText(duration, text);
-  if (ms === undefined) throw new UsageError(`invalid ${label} value "${text}": must be ${duration.title}`);
-  return ms;
-}
-
-/** Returns a value parser for a host name or IP address whose port is set by the option `portFlag`. */
-export function hostParser(portFlag: string): (text: string) => string {
-  return (text) => {
-    const port = /^(?:\w+:\/\/)?(?:\[.*\]:|[^:]*:)?(\d+)\/?$/.exec(text)?.[1];
-    if (port === undefined && !text.includes('/')) return text;
-    throw new InvalidArgumentError(
-      `must be only a host name or IP address; set the port with ${portFlag}=${port ?? 'PORT'}`,
-    );
-  };
-}
-
-/** Creates the --address option for a command that calls a node or a network server. */
-export function addressOption(description: string, port: number): ConnectionOption {
-  return new ConnectionOption('-a, --address <host:port>', `${description}; the host defaults to 127.0.0.1`)
-    .default(`127.0.0.1:${port}`)
-    .argParser((text) => parseUiAddress(text, port));
-}
-
-/**
- * Parses the address of a gRPC API, given as HOST:PORT or as a port on 127.0.0.1.
- *
- * @param usualPort The port in the example of an error message.
- * @throws InvalidArgumentError if the address is invalid.
- */
-export function parseUiAddress(text: string, usualPort = 10_000): string {
-  if (!/:|^\d+$/.test(text)) {
-    const isHost = isIPv4(text) || /^([a-z\d-]+\.)*[a-z][a-z\d-]*$/i.test(text);
-    throw new InvalidArgumentError(`must be HOST:PORT, for example ${isHost ? text : '127.0.0.1'}:${usualPort}`);
-  }
-  try {
-    const address = parseAddress(text.replace(/^:?(?=\d+$)/, '127.0.0.1:'), 'bind');
-    if (address.port > 0) return formatAddress(address);
-  } catch (error) {
-    if (error instanceof PeersterError) throw new InvalidArgumentError(error.message);
-    throw error;
-  }
-  throw new InvalidArgumentError('the port must not be 0');
-}
-
-function isUiAddress(text: string): boolean {
-  try {
-    return parseUiAddress(text) !== '';
-  } catch {
-    return false;
-  }
-}
-
-/** Hints that are appended to the error for an unsupported --interface value, by interface name. */
-const INTERFACE_HINTS: ReadonlyMap<string, string> = new Map([
-  [
-    'stdio',
-    '. Nodes built with gossipnode also support sockets, so you can omit this option. To test other stdio nodes, use "peerster conform" (see docs/reference/stdio-protocol.md)',
-  ],
-  [
-    'maelstrom',
-    '; to run a Maelstrom node, use "peerster network run FILE --node COMMAND --interface maelstrom" (see docs/guides/maelstrom.md)',
-  ],
-  [
-    'http',
-    '; to grade HTTP nodes, use "peerster grade --profile 2021" without this option (see docs/guides/epfl-course-2021.md)',
-  ],
-]);
-
-/**
- * Creates an --interface option that accepts only the `supported` interfaces. For other interfaces, the error suggests
- * which command to use instead.
- */
-export function interfaceOption(description: string, ...supported: readonly ProgramInterface[]): Option {
-  return new Option('--interface <name>', description).argParser((name) => {
-    if (supported.some((each) => each === name)) return name;
-    throw new InvalidArgumentError(
-      `this command supports only ${supported.join(' or ')}${INTERFACE_HINTS.get(name) ?? ''}`,
-    );
-  });
 }

@@ -23,11 +23,12 @@ import { toAttachedMessage } from '../../../testbed/server/network-messages.js';
 import { escapeName } from '../../../text/escape-name.js';
 import { formatCount, formatNumber, formatPercent } from '../../../text/format.js';
 import { OriginFormatter, originOf } from '../../../text/origin.js';
+import { type CredentialFlags, readCredentials } from '../../connection/options.js';
+import { describeUnanswered, isUnanswered } from '../../connection/unanswered-call.js';
 import { ErrorWithHint, flushOutput, type Io, UsageError } from '../../io.js';
 import { formatJsonMessage, printList } from '../../output/format-values.js';
 import { formatTable } from '../../output/table.js';
-import { type CredentialFlags, parseDurationMs, readCredentials, readNumber } from '../../parser/commander-command.js';
-import { describeUnanswered, isUnanswered } from '../../unanswered-call.js';
+import { parseDurationMs, readNumber } from '../../parser/values.js';
 import type { ClusterFlags } from '../options.js';
 import { parseScenario, readAttachedNodes, readNetworkText } from '../read-network-file.js';
 

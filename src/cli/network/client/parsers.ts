@@ -5,16 +5,13 @@ import { Option, Command as Parser } from 'commander';
 import { FAULT_NAMES } from '../../../testbed/scenario/faults/fault.js';
 import { ENGINE_KINDS } from '../../../testbed/scenario/scenario-node.js';
 import { INPUT_LIMITS } from '../../../text/input-limits.js';
+import { addCredentialOptions, addressOption } from '../../connection/options.js';
 import type { Io } from '../../io.js';
-import {
-  addCredentialOptions,
-  addressOption,
-  ConnectionOption,
-  integerParser,
-  readNumber,
-} from '../../parser/commander-command.js';
+import { ConnectionOption } from '../../parser/commander-command.js';
 import { ShortHelpParser } from '../../parser/short-help.js';
-import { attachOption, clusterOptions, DEFAULT_PORTS, GENERAL_OPTIONS, strategyOption } from '../options.js';
+import { integerParser, readNumber } from '../../parser/values.js';
+import { GENERAL_OPTIONS } from '../../programs/options.js';
+import { attachOption, clusterOptions, DEFAULT_PORTS, strategyOption } from '../options.js';
 import type { NetworkClientFlags, NetworkCommandHandler } from './commands.js';
 
 /** The definition of a subcommand that calls a network server. */

@@ -34,14 +34,14 @@ import { compileModule } from '../../../testbed/strategies/compile.js';
 import { formatCount, formatNumber } from '../../../text/format.js';
 import { decodeText } from '../../../text/utf8.js';
 import { encodeReplay } from '../../../web/network/replay.js';
+import { ErrorWithHint, ExitError, INVALID_STATUS, type Io, UsageError, writeOutput } from '../../io.js';
 import {
   applyAndPrintRecipes,
   checkSandboxAvailable,
   readIsolationPayload,
   rerunIsolated,
-} from '../../external-programs.js';
-import { ErrorWithHint, ExitError, INVALID_STATUS, type Io, UsageError, writeOutput } from '../../io.js';
-import { findPlaygroundUrl } from '../../web-files.js';
+} from '../../programs/external-programs.js';
+import { findPlaygroundUrl } from '../../serving/web-files.js';
 import {
   formatCommand,
   formatRunCommand,

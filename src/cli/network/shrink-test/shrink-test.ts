@@ -9,7 +9,7 @@ import { MAX_TIMER_DELAY_MS } from '../../../system/system-clock.js';
 import { FAULTS_VARIABLE } from '../../../testbed/server/fault-selection.js';
 import { formatCount } from '../../../text/format.js';
 import { type Io, UsageError, writeOutput } from '../../io.js';
-import { parseDurationMs } from '../../parser/commander-command.js';
+import { parseDurationMs } from '../../parser/values.js';
 import { joinCommand } from './command-line.js';
 import { checkFirstRun, type FailedRun, FaultSearch } from './fault-search.js';
 import { readSourceLine } from './test-failure.js';

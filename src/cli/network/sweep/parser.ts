@@ -7,8 +7,9 @@ import { fraction } from '../../../testbed/network-file/schema/units.js';
 import type { SweepShard } from '../../../testbed/runner/sweep/sweep-directory.js';
 import { INPUT_LIMITS } from '../../../text/input-limits.js';
 import type { Io } from '../../io.js';
-import { collectValues, integerParser } from '../../parser/commander-command.js';
+import { collectValues } from '../../parser/commander-command.js';
 import { ShortHelpParser } from '../../parser/short-help.js';
+import { integerParser } from '../../parser/values.js';
 import { firstSeedOption } from '../options.js';
 import type { SweepFlags } from './sweep.js';
 

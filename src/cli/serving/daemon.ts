@@ -1,10 +1,10 @@
 // The standard streams, limit monitor and shutdown deadline of a command that runs until it is stopped. See "Run a node
 // as a service" in docs/guides/monitoring.md. The signal handlers are in io.ts.
 
-import { LimitMonitor } from '../node/limit-monitor.js';
-import type { LogFields } from '../node/logging/log-options.js';
-import { LineWriter } from '../system/line-writer.js';
-import type { Io } from './io.js';
+import { LimitMonitor } from '../../node/limit-monitor.js';
+import type { LogFields } from '../../node/logging/log-options.js';
+import { LineWriter } from '../../system/line-writer.js';
+import type { Io } from '../io.js';
 
 /**
  * Maximum duration of a shutdown, unless a node may drain for longer. The value is below the 30 s after which

@@ -3,11 +3,11 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { relative, resolve, sep } from 'node:path';
-import { applyRecipe } from '../testbed/builds/build-program.js';
-import { quoteShellWord, splitShellWords } from '../testbed/scenario/programs/commands.js';
-import type { ExternalProgram, ProgramAssignment } from '../testbed/scenario/programs/external-program.js';
-import { runIsolated, sandboxUnavailableReason } from '../testbed/supervisor/isolated-run.js';
-import { ExitError, type Io, UsageError } from './io.js';
+import { applyRecipe } from '../../testbed/builds/build-program.js';
+import { quoteShellWord, splitShellWords } from '../../testbed/scenario/programs/commands.js';
+import type { ExternalProgram, ProgramAssignment } from '../../testbed/scenario/programs/external-program.js';
+import { runIsolated, sandboxUnavailableReason } from '../../testbed/supervisor/isolated-run.js';
+import { ExitError, type Io, UsageError } from '../io.js';
 
 /**
  * Environment variable that marks a process as isolated. Its value is the JSON payload that was passed to
@@ -68,7 +68,7 @@ export const BUILD_HELP =
 export async function resolveAutoBuild(programs: readonly ProgramAssignment[]): Promise<readonly ProgramAssignment[]> {
   const isAuto = ({ build }: ExternalProgram) => build.join() === 'auto';
   if (!programs.some(({ program }) => isAuto(program))) return programs;
-  const { prepare } = await import('../coursework/grader/grading-queue.js');
+  const { prepare } = await import('../../coursework/grader/grading-queue.js');
   return programs.map(({ nodes, program }) => ({
     nodes,
     program: isAuto(program) ? prepare({ ...program, build: [] }).program : program,

@@ -1,6 +1,6 @@
 // The syntax of tags, which `peerster node`, `peerster members` and `peerster tags` share.
 
-import { UsageError } from './io.js';
+import { UsageError } from '../io.js';
 
 /**
  * Parses `KEY=VALUE` pairs. Each command-line value is exactly one tag, so a tag's value can contain any text.

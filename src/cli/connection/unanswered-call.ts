@@ -1,7 +1,7 @@
 // Recognizes and describes a call that the server has not answered.
 
 import { Status } from 'nice-grpc';
-import { PeersterError } from '../../clients/typescript/src/errors.js';
+import { PeersterError } from '../../../clients/typescript/src/errors.js';
 
 /** Reports whether a call got no response. An error with a reason is a response, for example from a draining node. */
 export function isUnanswered(error: unknown): boolean {

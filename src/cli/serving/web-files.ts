@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { findBuiltProgram } from '../testbed/supervisor/built-program.js';
+import { findBuiltProgram } from '../../testbed/supervisor/built-program.js';
 
 /**
  * Returns the path of the web UI's HTML file, which is built next to the program. If the program has not been built,
