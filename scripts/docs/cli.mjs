@@ -37,6 +37,30 @@ const GENERATED =
 const COMMAND_LIST = /^([A-Z][a-z ]* c|C)ommands:\n/;
 const FLAG_LIST = /^([A-Z][\w ]* )?options( \[.*\])?:\n {2}-/i;
 
+/** The rules that all commands share. src/cli/parser implements them. */
+const RULES = `## Options and variables
+
+Every option accepts one or two dashes, and can also be set with an environment variable, for example
+\`PEERSTER_NETWORK_UP_NODES\`. The variables of \`node\` and \`client\` omit the command, as in \`PEERSTER_UI_PORT\`. A command's
+full help lists the variables commonly used in deployments. Empty variables are ignored.
+
+For a list option such as \`--public-url\`, separate the values in the variable with commas. For a repeatable option such as
+\`--set\`, the variable holds a single value, except that the variable of \`--tag\` holds a comma-separated list.
+
+Two variables for tests have no option. \`PEERSTER_DEFAULT_SEED\` replaces the randomly chosen seed of a network.
+\`PEERSTER_EXIT_ON_STDIN_CLOSE=1\` stops a node or a server when its standard input closes, even with \`--ignore-env\`.
+
+## Precedence
+
+- A second value for an option is an error, unless the option is repeatable. The last value wins instead for directories,
+  for most numbers and durations, and for all single-valued options of \`node\`, \`client\`, \`course\` and \`network serve\`.
+  Each command's reference ends with a list of these options.
+- The command line overrides a variable that sets the same value, even through \`--set\`, or that can never be used with one
+  of its arguments.
+- The command is refused instead if that variable asks for a private message, a sandbox or encryption, or if the conflict
+  depends on values or files.
+- With \`--ignore-env\`, a node reads only \`--output\` and \`--log-level\` from the environment.`;
+
 const blocksOf = (help) => help.trimEnd().split(/\n{2,}/);
 const titleOf = (block) => block.slice(0, block.indexOf('\n')).replace(/( \[.*\])?:$/, '');
 const anchorOf = (command) => ['peerster', ...command].join('-');
@@ -143,6 +167,7 @@ export async function cliReference() {
     `${GENERATED}\n# Command-line reference`,
     'See [how to install the `peerster` command](../getting-started/installation.md).',
     ...blocks.flatMap((block) => formatBlock([], block, ([name]) => pageByCommand.get(name))),
+    RULES,
   ]);
   return Object.fromEntries([...pages].map(([page, text]) => [`docs/reference/${page}`, `${text.join('\n\n')}\n`]));
 }

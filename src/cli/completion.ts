@@ -5,13 +5,15 @@
 //
 // The @bomb.sh/tab library (0.0.23) cannot replace this module. It does not complete file names, does not wait for
 // asynchronous candidates, and passes candidates to the shell unescaped.
-import { Argument, Option, Command as Parser } from 'commander';
+
 import type { ServerConnection } from '../../clients/typescript/src/connect.js';
 import { splitShellWords } from '../testbed/scenario/programs/commands.js';
 import { parseUiAddress, readCredentials } from './connection/options.js';
 import { COMMANDS } from './help.js';
 import type { Command, Io } from './io.js';
-import { commanderCommand, findOption, readEnvVar } from './parser/commander-command.js';
+import { commanderCommand } from './parser/commander-command.js';
+import { Argument, Option, Parser } from './parser/declarations.js';
+import { readEnvVar } from './parser/environment.js';
 
 const EXAMPLES = `
 Examples:
@@ -133,7 +135,7 @@ function filterByPrefix(prefix: string, candidates: readonly Candidate[]): reado
 async function listCandidates(context: CursorContext, prefix: string, io: Io): Promise<readonly Candidate[]> {
   const { parser, allowsOption, value } = context;
   const [, name = ''] = /^(--?[^=]+)=/.exec(prefix) ?? [];
-  const option = allowsOption ? findOption(parser, name) : undefined;
+  const option = allowsOption ? parser.findOption(name) : undefined;
   if (option?.required === true)
     return (await listValues(option, context, io)).map((each) => ({ word: `${name}=${each}`, description: '' }));
   const help = parser.createHelp();
@@ -150,26 +152,13 @@ async function listCandidates(context: CursorContext, prefix: string, io: Io): P
 }
 
 /** Returns the long and short names of an option, including their dashes. */
-function getOptionNames({ long, short }: Option): readonly string[] {
+function getOptionNames({ long, short }: Pick<Option, 'long' | 'short'>): readonly string[] {
   return [long, short].filter((name) => name !== undefined);
 }
 
-/** Functions that load the possible values for an option or argument, keyed by its placeholder, such as `<fault>`. */
-const VALUE_LOADERS: Readonly<Record<string, () => Promise<readonly string[]>>> = {
-  condition: async () => ['converged', 'rumor'],
-  fault: async () => (await import('../testbed/scenario/faults/fault.js')).FAULT_NAMES,
-  topology: async () => Object.keys((await import('../testbed/scenario/topology/registry.js')).TOPOLOGY_GENERATORS),
-  strategy: async () => Object.keys((await import('../core/dissemination/built-in-strategies.js')).BUILT_IN_STRATEGIES),
-  strategies: async () => ['tree,mongering'],
-  method: async () => (await import('./debug/call.js')).listMethods().map(({ name }) => name),
-};
-
 async function listValues(value: Option | Argument, context: CursorContext, io: Io): Promise<readonly string[]> {
-  if (value.argChoices !== undefined) return value.argChoices;
-  const kind = 'flags' in value ? (/<([\w-]+)/.exec(value.flags)?.[1] ?? '') : value.name();
-  if (kind === 'network') return fetchServerNames('networks', context, io);
-  if (kind === 'node' || kind === 'nodes' || kind === 'groups') return fetchServerNames('nodes', context, io);
-  return Object.hasOwn(VALUE_LOADERS, kind) ? ((await VALUE_LOADERS[kind]?.()) ?? []) : [];
+  const { completions = () => value.argChoices ?? [] } = value.rules;
+  return typeof completions === 'string' ? fetchServerNames(completions, context, io) : completions();
 }
 
 /** Maximum time to wait for a server after the user presses Tab. */
@@ -187,7 +176,7 @@ async function fetchServerNames(
   { env }: Io,
 ): Promise<readonly string[]> {
   const valueOf = (option: string, variable: string) => optionValues.get(option) ?? readEnvVar(env, variable);
-  const address: unknown = valueOf('--address', 'PEERSTER_ADDRESS') ?? findOption(parser, '--address')?.defaultValue;
+  const address: unknown = valueOf('--address', 'PEERSTER_ADDRESS') ?? parser.findOption('--address')?.defaultValue;
   if (typeof address !== 'string') return [];
   const { connectToServer } = await import('../../clients/typescript/src/connect.js');
   const options = { signal: AbortSignal.timeout(SERVER_TIMEOUT_MS) };
@@ -241,8 +230,8 @@ function parseCursorContext(command: Parser, words: readonly string[]): CursorCo
   let pendingOption: Option | undefined; // An option whose value is the next word.
   for (const word of words) {
     const [name = '', value] = word.split(/=(.*)/s);
-    const option = isAfterDoubleDash ? undefined : findOption(parser, name);
-    const subcommand = parser.commands.find((each) => each.name() === word);
+    const option = isAfterDoubleDash ? undefined : parser.findOption(name);
+    const subcommand = parser.findSubcommand(word);
     if (pendingOption !== undefined) {
       optionValues.set(pendingOption.long as string, word);
       pendingOption = undefined;

@@ -74,20 +74,6 @@ Runs and controls nodes that gossip over UDP and serve a gRPC API.
 
 ${formatCommandGroups()}
 
-Examples:
-  peerster node --name=alice --ui-port=10000 --gossip-addr=127.0.0.1:5000
-  peerster node --name=bob --ui-port=10001 --gossip-addr=127.0.0.1:5001 \\
-    --peers=127.0.0.1:5000
-  peerster send "hello"
-  peerster watch --address 127.0.0.1:10001 --from-beginning
-  peerster network up
-
-Run "peerster COMMAND --help" for examples and common options, or
-"peerster help COMMAND" for all options. Every option accepts one or two dashes.
-A second value for an option is an error, unless the option is repeatable. The
-last value wins instead for directories, for most numbers and durations, and for
-all single-valued options of node, client, course and network serve.
-
 The network, conform and grade commands are experimental (see CHANGELOG.md).
 
 Environment variables:
@@ -96,24 +82,19 @@ Environment variables:
   PEERSTER_NODE     node to select on a network server
   PEERSTER_TLS      directory that contains the client's TLS certificates
 
-Every option can also be set with an environment variable, for example
-PEERSTER_NETWORK_UP_NODES. The variables of node and client omit the command, as
-in PEERSTER_UI_PORT. A command's full help lists the variables commonly used
-in deployments. The command line overrides a variable that sets the same value,
-even through --set, or that can never be used with one of its arguments. The
-command is refused instead if that variable asks for a private message, a
-sandbox or encryption, or if the conflict depends on values or files.
-Empty variables are ignored.
-For a list option such as --public-url, separate the values with commas. For a
-repeatable option such as --set, the variable holds a single value, except
-that the variable of --tag holds a comma-separated list. With --ignore-env, a
-node reads only --output and --log-level from the environment.
-
-Two variables for tests have no option. PEERSTER_DEFAULT_SEED replaces the
-randomly chosen seed of a network. PEERSTER_EXIT_ON_STDIN_CLOSE=1 stops a node
-or a server when its standard input closes, even with --ignore-env.
-
 Exit status: 0 success, 1 failure, 2 usage error.
+
+Run "peerster COMMAND --help" for examples and common options, or
+"peerster help COMMAND" for all options. See docs/reference/cli.md for the
+variables of other options and for the rules of precedence.
+
+Examples:
+  peerster node --name=alice --ui-port=10000 --gossip-addr=127.0.0.1:5000
+  peerster node --name=bob --ui-port=10001 --gossip-addr=127.0.0.1:5001 \\
+    --peers=127.0.0.1:5000
+  peerster send "hello"
+  peerster watch --address 127.0.0.1:10001 --from-beginning
+  peerster network up
 `;
 
 /** Maps words that users are likely to try as commands to the commands that they mean. */

@@ -6,10 +6,9 @@
 
 import { closeSync, fstatSync, type Stats, writeFileSync, writeSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import type * as tty from 'node:tty';
-import type { Command as Parser } from 'commander';
 import { PeersterError } from '../core/protocol/errors.js';
 import { setBlocking } from '../system/line-writer.js';
+import type { Parser } from './parser/declarations.js';
 
 /** The environment variables, standard streams and stop signal of a command. Tests substitute a fake. */
 export interface Io {

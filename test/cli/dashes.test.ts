@@ -1,11 +1,11 @@
 // Tests that the commands built on commander accept options with one or two dashes.
 
-import { Command as Parser } from 'commander';
 import { expect, test } from 'vitest';
 import { addressOption } from '../../src/cli/connection/options.js';
 import { main } from '../../src/cli/main.js';
 import { clusterOptions } from '../../src/cli/network/options.js';
 import { commanderCommand } from '../../src/cli/parser/commander-command.js';
+import { Option, Parser } from '../../src/cli/parser/declarations.js';
 import { hostParser } from '../../src/cli/parser/values.js';
 import { FakeIo, run } from './fake-io.js';
 
@@ -19,7 +19,7 @@ async function parse(line: string, env: Record<string, string> = {}): Promise<un
       .addOption(addressOption('address', 1))
       .option('--all')
       .option('--no-wait')
-      .option('--text <text>')
+      .addOption(new Option('--text <text>').text())
       .option('--state <state...>')
       .action((words: string[], _, sub: Parser) => {
         received = { words, ...sub.opts() };

@@ -2,9 +2,10 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Command as Parser } from 'commander';
 import { expect, test } from 'vitest';
 import { LOADERS } from '../../src/cli/main.js';
+import type { Parser } from '../../src/cli/parser/declarations.js';
+import { formatRules } from '../../src/cli/parser/help-layout.js';
 import { ROOT } from '../architecture/sources.js';
 import { FakeIo, run } from './fake-io.js';
 
@@ -40,7 +41,8 @@ test.each(commands)('"%s --help" is short, and the full help and the reference o
   expect(short).toContain(`Usage: peerster ${name} `);
   const excerpt = new RegExp(`\nExamples:\n  peerster .*\nCommon options:\n.*"peerster help ${name}"`, 's');
   const matchesExcerpt: unknown = expect.stringMatching(excerpt);
-  expect(short).toEqual(countLines(full) > MAX_HELP_LINES ? matchesExcerpt : full);
+  const withoutRules = full.replace(formatRules(parser), '');
+  expect(short).toEqual(countLines(withoutRules) > MAX_HELP_LINES ? matchesExcerpt : withoutRules);
 
   const unwrap = (text: string): string => text.replaceAll(/\s+/g, ' ');
   const section = REFERENCE.split(/^## /m).find((each) => each.startsWith(`\`peerster ${name}\``));

@@ -1,13 +1,13 @@
 // The options that select a server and the credentials for it.
 
 import { isIPv4 } from 'node:net';
-import type { Command as Parser } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import type { Credentials } from '../../../clients/typescript/src/credentials.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { parseAddress } from '../../system/address.js';
-import { ConnectionOption } from '../parser/commander-command.js';
+import type { Parser } from '../parser/declarations.js';
+import { ConnectionOption } from '../parser/declarations.js';
 
 /** The options that specify the credentials to present to a server. */
 export interface CredentialFlags {
@@ -21,9 +21,11 @@ export function addCredentialOptions(parser: Parser): Parser {
       new ConnectionOption(
         '--tls <dir>',
         'connect over TLS with the certificates in this directory (see docs/guides/secure-api.md)',
-      ),
+      )
+        .path()
+        .overridable(),
     )
-    .addOption(new ConnectionOption('--token-file <file>', 'authenticate with the bearer token in this file'));
+    .addOption(new ConnectionOption('--token-file <file>', 'authenticate with the bearer token in this file').path());
 }
 
 /**
@@ -38,11 +40,15 @@ export async function readCredentials({ tls = '', tokenFile = '' }: CredentialFl
   return { tls, token: readToken(tokenFile) };
 }
 
+/** The options with which servers set the address of their API. Commands that call a server take --address instead. */
+const ADDRESS_SYNONYMS = /^--?(ui-?)?(port|addr|host)$/i;
+
 /** Creates the --address option for a command that calls a node or a network server. */
 export function addressOption(description: string, port: number): ConnectionOption {
   return new ConnectionOption('-a, --address <host:port>', `${description}; the host defaults to 127.0.0.1`)
     .default(`127.0.0.1:${port}`)
-    .argParser((text) => parseUiAddress(text, port));
+    .argParser((text) => parseUiAddress(text, port))
+    .suggestFor((word) => (word.startsWith('-') ? ADDRESS_SYNONYMS.test(word) : isUiAddress(word)));
 }
 
 /**
@@ -66,7 +72,7 @@ export function parseUiAddress(text: string, usualPort = 10_000): string {
   throw new InvalidArgumentError('the port must not be 0');
 }
 
-export function isUiAddress(text: string): boolean {
+function isUiAddress(text: string): boolean {
   try {
     return parseUiAddress(text) !== '';
   } catch {

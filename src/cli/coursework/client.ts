@@ -5,12 +5,12 @@
 // library.
 
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
-import { Option } from 'commander';
 import { remoteAccessHint } from '../../../clients/typescript/src/hosts.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { addCredentialOptions, type CredentialFlags, readCredentials } from '../connection/options.js';
 import { ExitError, type Io } from '../io.js';
-import { commanderCommand, withAlias } from '../parser/commander-command.js';
+import { commanderCommand } from '../parser/commander-command.js';
+import { Option } from '../parser/declarations.js';
 import { ShortHelpParser } from '../parser/short-help.js';
 import { hostParser, integerParser, optionalIntegerParser } from '../parser/values.js';
 
@@ -75,14 +75,16 @@ function warn(message: string, flags: ClientFlags, io: Io): void {
 }
 
 const OPTIONS = [
-  withAlias('-UIPort', new Option('--ui-port <port>', "the node's UIPort"))
+  new Option('--ui-port <port>', "the node's UIPort")
+    .alias('-UIPort')
     .argParser(integerParser(1, 65_535))
     .default(10_000),
-  withAlias('-UIAddr', new Option('--ui-addr <address>', "the node's host name or IP address"))
+  new Option('--ui-addr <address>', "the node's host name or IP address")
+    .alias('-UIAddr')
     .argParser(hostParser('--ui-port'))
     .default('127.0.0.1'),
-  new Option('--msg <text>', 'message to publish, or to send privately with --dest'),
-  withAlias('-Dest', new Option('--dest <name>', 'recipient of a private message, or the node to download from')),
+  new Option('--msg <text>', 'message to publish, or to send privately with --dest').text(),
+  new Option('--dest <name>', 'recipient of a private message, or the node to download from').alias('-Dest'),
   new Option('--file <name>', 'name of the file to share from _SharedFiles, or of the file to create with --request'),
   new Option('--index <name>', 'share this file from _SharedFiles; same as --file without --request'),
   new Option('--request <hash>', 'download the file with this metahash (64 hex digits)'),
@@ -122,7 +124,11 @@ client would. With --strict, it exits with status 1.`;
 
 /** The `peerster client` command, which sends one request to a node and exits. */
 export const clientCommand = commanderCommand((io) => {
-  const parser = new ShortHelpParser('peerster client', COMMON_OPTIONS).description(
+  const parser = new ShortHelpParser('peerster client', COMMON_OPTIONS, {
+    lastValueWins: true,
+    acceptsEmptyValues: true,
+    sharesVariables: true,
+  }).description(
     'Sends one message or command to a node and exits. This command is compatible with the client from the EPFL course (CS-438), and every option also works with one dash.',
   );
   for (const option of OPTIONS) parser.addOption(option);

@@ -5,7 +5,7 @@
 
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { InvalidArgumentError, Option } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import { selectRequirements } from '../../coursework/conformance/checks/all.js';
 import {
   type CourseProfile,
@@ -48,6 +48,7 @@ import {
 import { allowsColor, ExitError, INVALID_STATUS, type Io, UsageError, withUsageErrors, writeOutput } from '../io.js';
 import { ProgressLine } from '../output/format-values.js';
 import { commanderCommand } from '../parser/commander-command.js';
+import { Argument, Option } from '../parser/declarations.js';
 import { ShortHelpParser } from '../parser/short-help.js';
 import { integerParser } from '../parser/values.js';
 import {
@@ -100,19 +101,27 @@ export const conformCommand = commanderCommand((io: Io) =>
       'Check a node against the numbered requirements in docs/reference/protocol.md. Scripted peers exchange datagrams with the node and verify what it sends and prints. Each requirement is reported as passed, failed (with the expected and actual datagrams) or not tested. ' +
         'Requirements that are not part of the course produce warnings, which do not affect the exit status.',
     )
-    .argument(
-      '[command...]',
-      'command that starts the node, given after -- (default: detected from the files in --directory)',
+    .addArgument(
+      new Argument(
+        '[command...]',
+        'command that starts the node, given after -- (default: detected from the files in --directory)',
+      ).mayContainDashes('command'),
     )
     .option(
       '--client <command>',
       "command that runs the node's client (default: peerster client, which only works with peerster node)",
     )
-    .option('--directory <dir>', 'program directory; each node and its client run in a separate copy of it')
+    .addOption(
+      new Option('--directory <dir>', 'program directory; each node and its client run in a separate copy of it')
+        .path()
+        .overridable(),
+    )
     .option('--build <command>', BUILD_HELP)
-    .option(
-      '--sandbox',
-      'run the node and client in a sandbox, with access only to the loopback interface and a copy of the program directory (Linux only)',
+    .addOption(
+      new Option(
+        '--sandbox',
+        'run the node and client in a sandbox, with access only to the loopback interface and a copy of the program directory (Linux only)',
+      ).protective(),
     )
     .addOption(
       new Option(
@@ -127,18 +136,23 @@ export const conformCommand = commanderCommand((io: Io) =>
       'check only these requirements, specification sections or guide chapters, for example G5,M,rumors',
       parseRequirements,
     )
-    .option(
-      '--attempts <number>',
-      'number of failed attempts before a requirement is reported as failed',
-      integerParser(1, 20),
-      DEFAULT_ATTEMPTS,
+    .addOption(
+      new Option('--attempts <number>', 'number of failed attempts before a requirement is reported as failed')
+        .argParser(integerParser(1, 20))
+        .default(DEFAULT_ATTEMPTS)
+        .overridable(),
     )
-    .option('--jobs <number>', 'number of checks to run in parallel', integerParser(1, 64), 6)
+    .addOption(
+      new Option('--jobs <number>', 'number of checks to run in parallel')
+        .argParser(integerParser(1, 64))
+        .default(6)
+        .overridable(),
+    )
     .addOption(interfaceOption(INTERFACE_HELP, 'sockets', 'stdio'))
     .option('--strict', 'treat warnings as failures')
     .option('--verbose', 'list every requirement and show the evidence for every failure')
     .option('--json', 'print the results as JSON instead of text')
-    .option('--junit <file>', 'write the results as JUnit XML')
+    .addOption(new Option('--junit <file>', 'write the results as JUnit XML').path())
     .addHelpText('after', EXAMPLES)
     .action((command: string[], flags: ConformFlags) => conform(command, { ...flags, command }, io)),
 );

@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { InvalidArgumentError, Option, Command as Parser } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import { describeBindError, openPort, UI_PORT_LABELS } from '../../api/server/bind.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
@@ -19,7 +19,8 @@ import { whenAborted } from '../../system/when-aborted.js';
 import { roundToMilliseconds } from '../../testbed/network-file/schema/units.js';
 import { VERSION } from '../../version.js';
 import type { Io } from '../io.js';
-import { commanderCommand, withAlias } from '../parser/commander-command.js';
+import { commanderCommand } from '../parser/commander-command.js';
+import { Option, Parser } from '../parser/declarations.js';
 import { integerParser, parseFraction } from '../parser/values.js';
 import { type LogFormatter, runAsDaemon } from '../serving/daemon.js';
 import { findWebUiFile } from '../serving/web-files.js';
@@ -40,7 +41,7 @@ class CourseOption extends Option {
   constructor(flags: string, description: string) {
     super(flags, description);
     const alias = `--${this.attributeName()}`;
-    if (alias !== this.long) withAlias(alias, this);
+    if (alias !== this.long) this.alias(alias);
   }
 
   override attributeName(): string {
@@ -55,7 +56,7 @@ export const courseCommand = commanderCommand((io: Io) =>
       "Run a reference node for the EPFL course (CS-438, 2021 and later). Like the course's own program, it sends JSON over UDP and is controlled over HTTP.",
     )
     .addCommand(
-      new Parser('start')
+      new Parser('start', { lastValueWins: true })
         .description('Start a node and run it until interrupted.')
         .addOption(new CourseOption('--node-addr <address>', 'UDP address to listen on').default('127.0.0.1:0'))
         .addOption(new CourseOption('--proxy-addr <address>', 'address of the HTTP control API').default('127.0.0.1:0'))
@@ -92,7 +93,7 @@ export const courseCommand = commanderCommand((io: Io) =>
           new CourseOption(
             '--storage-folder <dir>',
             'directory in which to store file chunks and names (default: in memory)',
-          ),
+          ).path(),
         )
         .addOption(
           new CourseOption('--chunk-size <bytes>', 'size of a file chunk, in bytes')

@@ -7,7 +7,6 @@
 import { setMaxListeners } from 'node:events';
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
-import { Option } from 'commander';
 import { suggestSpelling } from '../../core/protocol/spelling.js';
 import { type ClassSubmissions, findSubmissions } from '../../coursework/grader/find-submissions.js';
 import {
@@ -57,7 +56,8 @@ import { alignLeft, truncate } from '../../text/width.js';
 import { unreadableInput } from '../input.js';
 import { type Command, ExitError, type Io, UsageError } from '../io.js';
 import { formatMinutes, ProgressLine } from '../output/format-values.js';
-import { collectValues, commanderCommand } from '../parser/commander-command.js';
+import { commanderCommand } from '../parser/commander-command.js';
+import { Argument, Option } from '../parser/declarations.js';
 import { ShortHelpParser } from '../parser/short-help.js';
 import { integerParser } from '../parser/values.js';
 import { interfaceOption } from '../programs/interface-option.js';
@@ -105,10 +105,14 @@ const gradeSubmissions = commanderCommand((io: Io) =>
     .description(
       'Grade student submissions. Builds each submission, runs it in test networks, checks it against the protocol, and writes grades.csv and HTML reports for the class and for each student.',
     )
-    .argument('<dir...>', 'directories or archives that contain submissions')
-    .option(
-      '--grading <file>',
-      'grading file that defines the networks, checks and points (default: 100 points, divided according to --profile and --homework)',
+    .addArgument(new Argument('<dir...>', 'directories or archives that contain submissions').nonEmpty())
+    .addOption(
+      new Option(
+        '--grading <file>',
+        'grading file that defines the networks, checks and points (default: 100 points, divided according to --profile and --homework)',
+      )
+        .path()
+        .excludes('--profile', '--homework'),
     )
     .addOption(
       new Option(
@@ -120,16 +124,28 @@ const gradeSubmissions = commanderCommand((io: Io) =>
       new Option(
         '--homework <number>',
         'homework number; requirements from later assignments are not checked (default: 3)',
-      ).choices(['1', '2', '3']),
+      )
+        .overridable()
+        .choices(['1', '2', '3']),
     )
-    .option('--moodle-worksheet <file>', 'grading worksheet downloaded from Moodle, to fill in as moodle/grades.csv')
-    .option('--output-dir <dir>', 'directory for grades and reports', 'grades')
-    .option(
-      '--jobs <number>',
-      'number of submissions to grade in parallel (default: based on available CPUs and memory)',
-      integerParser(1, 1_000),
+    .addOption(
+      new Option(
+        '--moodle-worksheet <file>',
+        'grading worksheet downloaded from Moodle, to fill in as moodle/grades.csv',
+      ).path(),
     )
-    .option('--regrade <name>', 'regrade this student even if the submission is unchanged (repeatable)', collectValues)
+    .addOption(
+      new Option('--output-dir <dir>', 'directory for grades and reports').default('grades').path().overridable(),
+    )
+    .addOption(
+      new Option(
+        '--jobs <number>',
+        'number of submissions to grade in parallel (default: based on available CPUs and memory)',
+      )
+        .argParser(integerParser(1, 1_000))
+        .overridable(),
+    )
+    .addOption(new Option('--regrade <name>', 'regrade this student even if the submission is unchanged').repeatable())
     .option('--build <command>', 'shell command that builds each submission (default: detected automatically)')
     .option(
       '--node <command>',
@@ -140,9 +156,11 @@ const gradeSubmissions = commanderCommand((io: Io) =>
       "command that runs the client, such as ./client/client; the course's flags are appended if it has no placeholders",
     )
     .addOption(interfaceOption('', 'sockets').hideHelp())
-    .option(
-      '--no-sandbox',
-      "allow grading if no sandbox is available; submissions then run with your user's permissions",
+    .addOption(
+      new Option(
+        '--no-sandbox',
+        "allow grading if no sandbox is available; submissions then run with your user's permissions",
+      ).protective(),
     )
     .addHelpText('after', EXAMPLES)
     .action((paths: string[], flags: GradeFlags) => grade(paths, flags, io)),

@@ -1,5 +1,6 @@
 // `peerster call`: calls any gRPC method with a JSON request, using the service descriptors that are built into the
 // program.
+
 import { type DescMessage, type DescMethod, fromBinary, type Message, toBinary, toJson } from '@bufbuild/protobuf';
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { loadFileDescriptorSetFromBuffer, type MethodDefinition, type ServiceDefinition } from '@grpc/proto-loader';
@@ -16,8 +17,9 @@ import { DURATION_UNITS, parseQuantity } from '../../text/units.js';
 import { readCredentials } from '../connection/options.js';
 import { readArgument } from '../input.js';
 import { flushOutput, type Io, UsageError, withUsageErrors } from '../io.js';
-import { type NodeClientFlags, nodeClientParser } from '../node-client/node-client-parser.js';
+import { type NodeClientFlags, networkOption, nodeClientParser } from '../node-client/node-client-parser.js';
 import { commanderCommand } from '../parser/commander-command.js';
+import { Argument, Option } from '../parser/declarations.js';
 
 interface CallFlags extends NodeClientFlags {
   readonly timeout?: string;
@@ -38,14 +40,19 @@ export const callCommand = commanderCommand((io) =>
     'call',
     'Calls a gRPC method and prints each response as a line of JSON. Lists all methods if no method is specified.',
     EXAMPLES,
+    networkOption(), // The methods of NetworkService need no node.
   )
-    .argument('[method]', 'method name, prefixed with the service name if ambiguous')
+    .addArgument(
+      new Argument('[method]', 'method name, prefixed with the service name if ambiguous').completes(() =>
+        listMethods().map(({ name }) => name),
+      ),
+    )
     .argument(
       '[json]',
       'request in proto3 JSON (one per line for client-streaming methods); use - for standard input',
       '{}',
     )
-    .option('--timeout <seconds>', 'call timeout, in seconds or with a unit such as 500ms')
+    .addOption(new Option('--timeout <seconds>', 'call timeout, in seconds or with a unit such as 500ms').overridable())
     .action(async (method: string | undefined, json: string, flags: CallFlags) => {
       if (method === undefined) io.out(listMethods().map(formatMethod).join(''));
       else await callMethod(findMethod(method), await readArgument(json, io, 'the request', 'jsonRequests'), flags, io);

@@ -4,7 +4,6 @@
 // does not reassemble IP fragments. The payloads are decoded by src/wire/explain.ts.
 
 import { createReadStream } from 'node:fs';
-import { Option, Command as Parser } from 'commander';
 import type { Dialect } from '../../core/protocol/packet.js';
 import { describeReadError } from '../../system/read-bounded.js';
 import { formatCount } from '../../text/format.js';
@@ -14,6 +13,7 @@ import { formatExplanation } from '../../wire/explain-text.js';
 import { openStandardInput, readLines } from '../input.js';
 import { flushOutput, type Io, UsageError } from '../io.js';
 import { commanderCommand } from '../parser/commander-command.js';
+import { Argument, Option, Parser } from '../parser/declarations.js';
 import { integerParser } from '../parser/values.js';
 
 interface DecodeFlags {
@@ -40,9 +40,17 @@ Examples:
 export const decodeCommand = commanderCommand((io) =>
   new Parser('peerster decode')
     .description('Decodes datagrams from hex arguments, hex lines on standard input, or a packet capture.')
-    .argument('[hex...]', 'hex-encoded datagrams (default: read standard input, unless --pcap is set)')
-    .option('--pcap <file>', 'read a capture in classic pcap format; use - for standard input')
-    .option('--port <number>', 'decode only captured datagrams sent to or from this port', integerParser(1, 65_535))
+    .addArgument(
+      new Argument('[hex...]', 'hex-encoded datagrams (default: read standard input, unless --pcap is set)').excludes(
+        '--pcap',
+      ),
+    )
+    .addOption(new Option('--pcap <file>', 'read a capture in classic pcap format; use - for standard input').path())
+    .addOption(
+      new Option('--port <number>', 'decode only captured datagrams sent to or from this port')
+        .argParser(integerParser(1, 65_535))
+        .overridable(),
+    )
     .addOption(
       new Option(
         '--dialect <dialect>',

@@ -1,7 +1,7 @@
 // `peerster network`: the options and help of its subcommands. Each subcommand loads its implementation on demand, so
 // that help and shell completion stay fast.
 
-import { Argument, InvalidArgumentError, Option, Command as Parser } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
 import { MAX_CONNECTION_LIMIT } from '../../api/server/bind.js';
 import { LIMITS } from '../../core/protocol/limits.js';
@@ -9,10 +9,12 @@ import { PLATFORMS, type Platform } from '../../testbed/deploy/rendered-network.
 import { ENGINE_KINDS } from '../../testbed/scenario/scenario-node.js';
 import { INPUT_LIMITS } from '../../text/input-limits.js';
 import { type Command, checkNotEmpty, type Io, UsageError } from '../io.js';
-import { commanderCommand, selectOutputFormat } from '../parser/commander-command.js';
+import { commanderCommand } from '../parser/commander-command.js';
+import { Argument, Option, Parser } from '../parser/declarations.js';
 import { ShortHelpParser } from '../parser/short-help.js';
 import { hostParser, integerParser, parseTimeLimit } from '../parser/values.js';
 import { addProgramOptions, EXTERNAL_NODE_OPTIONS } from '../programs/options.js';
+import { selectOutputFormat } from '../serving/output-format.js';
 import { networkClientParsers } from './client/parsers.js';
 import {
   attachOption,
@@ -20,6 +22,7 @@ import {
   DEFAULT_PORTS,
   delayOption,
   firstSeedOption,
+  listStrategies,
   lossOption,
   overrideOption,
   STRATEGY_HELP,
@@ -126,14 +129,17 @@ function upParser(io: Io): Parser {
       '--plain',
       'print plain text instead of the live display (automatic if NO_COLOR is set or output is not a terminal)',
     )
-    .option(
-      '--timeout <seconds>',
-      'time limit for a message to reach all nodes, in seconds or with a unit such as 2min',
-      parseTimeLimit,
-      30,
+    .addOption(
+      new Option(
+        '--timeout <seconds>',
+        'time limit for a message to reach all nodes, in seconds or with a unit such as 2min',
+      )
+        .argParser(parseTimeLimit)
+        .default(30)
+        .overridable(),
     )
     .optionsGroup('Network options:')
-    .option('--nodes <number>', 'number of nodes', parseNodeCount, 10)
+    .addOption(new Option('--nodes <number>', 'number of nodes').argParser(parseNodeCount).default(10).overridable())
     .addOption(topologyOption('ring'))
     .addOption(delayOption('100-300', '100-300; 0 with --once'))
     .addOption(lossOption())
@@ -148,20 +154,26 @@ function upParser(io: Io): Parser {
     .addOption(
       attachOption(
         'attach to the running nodes listed in this file; use --nodes to choose how many (see docs/guides/attached-nodes.md)',
-      ),
+      ).excludes('--engine', '--node', '--ui-port'),
     );
   for (const option of clusterOptions()) parser.addOption(option);
   parser
     .optionsGroup('Port options:')
-    .option(
-      '--port <port>',
-      `port for the network API and the web UI; 0 picks a free port (default: ${DEFAULT_PORTS.apiPort}, or a free port if it is in use)`,
-      integerParser(0, 65_535),
+    .addOption(
+      new Option(
+        '--port <port>',
+        `port for the network API and the web UI; 0 picks a free port (default: ${DEFAULT_PORTS.apiPort}, or a free port if it is in use)`,
+      )
+        .argParser(integerParser(0, 65_535))
+        .overridable(),
     )
-    .option(
-      '--ui-port <port>',
-      `first of the consecutive UIPorts to assign to the nodes, or 0 to pick free ports; requires the local engine (default: ${DEFAULT_PORTS.uiPort} if available)`,
-      integerParser(0, 65_535),
+    .addOption(
+      new Option(
+        '--ui-port <port>',
+        `first of the consecutive UIPorts to assign to the nodes, or 0 to pick free ports; requires the local engine (default: ${DEFAULT_PORTS.uiPort} if available)`,
+      )
+        .argParser(integerParser(0, 65_535))
+        .overridable(),
     );
   return addProgramOptions(parser)
     .addHelpText('after', UP_EXAMPLES)
@@ -183,12 +195,16 @@ Exit status: 0 after Ctrl-C; 1 if the port cannot be opened; 2 for a usage error
 /** Creates the parser for `peerster network serve`. */
 function serveParser(io: Io): Parser {
   const commonOptions = ['--port', '--host', '--tls', '--token-file', '--ready'];
-  const parser = new ShortHelpParser('serve', commonOptions)
+  const parser = new ShortHelpParser('serve', commonOptions, { lastValueWins: true, listsVariables: true })
     .summary('serve the API that creates and controls networks')
     .description(
       'Serves the NetworkService API and the NodeService API of every node on a single port. Clients in any language can create and control networks that run in virtual time, on real sockets or as separate processes. The program of --node runs only in networks that select its engine: emulated for a stdio node, and processes otherwise. Ctrl-C stops all networks.',
     )
-    .option('--port <port>', 'port to listen on; 0 picks a free port', integerParser(0, 65_535), DEFAULT_PORTS.apiPort)
+    .addOption(
+      new Option('--port <port>', 'port to listen on; 0 picks a free port')
+        .argParser(integerParser(0, 65_535))
+        .default(DEFAULT_PORTS.apiPort),
+    )
     .option('--host <address>', 'address to listen on', hostParser('--port'), '127.0.0.1')
     .option(
       '--public-url <url...>',
@@ -206,11 +222,15 @@ function serveParser(io: Io): Parser {
       LIMITS.apiConnections,
     )
     .optionsGroup('Security options:')
-    .option(
-      '--tls <dir>',
-      'enable TLS and require a client certificate from this directory (created if missing; see docs/guides/secure-api.md)',
+    .addOption(
+      new Option(
+        '--tls <dir>',
+        'enable TLS and require a client certificate from this directory (created if missing; see docs/guides/secure-api.md)',
+      ).path(),
     )
-    .option('--token-file <file>', 'accept bearer tokens listed in this file (created if missing)')
+    .addOption(
+      new Option('--token-file <file>', 'accept bearer tokens listed in this file (created if missing)').path(),
+    )
     .option('--insecure', 'allow a non-loopback --host without TLS (for test environments only)')
     .option(
       '--allow-programs',
@@ -316,24 +336,47 @@ function shrinkParser(io: Io): Parser {
     .description(
       'Reduces a failing run to a minimal reproduction and writes it as a new network file. Nodes, links, messages and steps are removed as long as the same assertion, requirement or invariant still fails. External stdio nodes are supported (see docs/reference/stdio-protocol.md). Given the replay command of a test in any language, finds the random faults that the failure needs (see docs/guides/test-suites.md).',
     )
-    // This argument is not named `file`, because an empty `file` argument is rejected, and a test's command can contain
-    // an empty word.
-    .argument('[target...]', 'network file, or - for standard input; after --, the replay command of a test')
-    .option(
-      '--seed <number>',
-      'seed of the failing run (default: from the network file, or 1)',
-      integerParser(0, Number.MAX_SAFE_INTEGER),
+    .addArgument(
+      new Argument(
+        '[target...]',
+        'network file, or - for standard input; after --, the replay command of a test',
+      ).mayContainDashes('command'),
     )
-    .option('--strategy <strategy>', `${STRATEGY_HELP} (default: from the network file)`)
+    .addOption(
+      new Option('--seed <number>', 'seed of the failing run (default: from the network file, or 1)')
+        .argParser(integerParser(0, Number.MAX_SAFE_INTEGER))
+        .overridable(),
+    )
+    .addOption(
+      new Option('--strategy <strategy>', `${STRATEGY_HELP} (default: from the network file)`)
+        .completes(listStrategies)
+        .excludes('--node'),
+    )
     .addOption(overrideOption())
     .option('--invariants', 'check invariants after every step of every node')
-    .option('--timeout <duration>', 'time limit for the search (default: 1min for a file, none for a test)')
-    .option('--max-runs <number>', 'maximum number of runs of a test (default: 200)', integerParser(1, 1_000_000))
+    .addOption(
+      new Option(
+        '--timeout <duration>',
+        'time limit for the search (default: 1min for a file, none for a test)',
+      ).overridable(),
+    )
+    .addOption(
+      new Option('--max-runs <number>', 'maximum number of runs of a test (default: 200)')
+        .argParser(integerParser(1, 1_000_000))
+        .overridable(),
+    )
     .optionsGroup('Output options:')
-    .option('--output <file>', 'path of the reduced network file; - for standard output (default: NAME-minimal.yaml)')
-    .option(
-      '--diagram <file>',
-      'write an SVG diagram of the events leading up to the first incorrect response from an external node, or of the shrunk run of a test',
+    .addOption(
+      new Option(
+        '--output <file>',
+        'path of the reduced network file; - for standard output (default: NAME-minimal.yaml)',
+      ).path(),
+    )
+    .addOption(
+      new Option(
+        '--diagram <file>',
+        'write an SVG diagram of the events leading up to the first incorrect response from an external node, or of the shrunk run of a test',
+      ).path(),
     );
   return addProgramOptions(parser)
     .addHelpText('after', SHRINK_EXAMPLES)
@@ -357,23 +400,31 @@ function renderParser(io: Io): Parser {
       'Generates manifests for the nodes in a network file without starting them. After you deploy the nodes, use "peerster network run --attach" to run the file against them.',
     )
     .addArgument(new Argument('<platform>', 'target platform').choices(PLATFORMS))
-    .argument('<file>', 'network file, or - for standard input')
-    .option(
-      '--output-dir <dir>',
-      'write the manifests and the node list to this directory (default: print the manifests to standard output)',
+    .addArgument(new Argument('<file>', 'network file, or - for standard input').nonEmpty())
+    .addOption(
+      new Option(
+        '--output-dir <dir>',
+        'write the manifests and the node list to this directory (default: print the manifests to standard output)',
+      )
+        .path()
+        .overridable(),
     )
     .addOption(overrideOption())
     .option('--image <image>', 'name of the container image built from examples/containers/Dockerfile', 'peerster')
-    .option(
-      '--port <number>',
-      'first local port to forward to the node APIs (default: 20001)',
-      integerParser(1, 65_535),
+    .addOption(
+      new Option('--port <number>', 'first local port to forward to the node APIs (default: 20001)')
+        .argParser(integerParser(1, 65_535))
+        .overridable()
+        .excludes('--tls'),
     )
     .addOption(
       new Option(
         '--tls <dir>',
         'expose the node APIs inside the cluster and require a client certificate from this directory (created if missing; kubernetes only)',
-      ).conflicts('insecure'),
+      )
+        .path()
+        .overridable()
+        .conflicts('--insecure'),
     )
     .option('--insecure', 'expose the node APIs without TLS or authentication (for test environments only)')
     .addHelpText('after', RENDER_EXAMPLES)
@@ -419,26 +470,38 @@ function createRunParser(io: Io): Parser {
       'Runs the workload and timeline of a network file, checks its assertions, and prints metrics next to their theoretical lower bounds. ' +
         'Emulated runs are deterministic: the same seed reproduces the same run.',
     )
-    .argument('<file>', 'network file, or - for standard input')
+    .addArgument(new Argument('<file>', 'network file, or - for standard input').nonEmpty())
     .addOption(firstSeedOption())
-    .option(
-      '--runs <number>',
-      'number of runs; emulated runs use all CPU cores',
-      integerParser(1, INPUT_LIMITS.runs.max),
-      1,
+    .addOption(
+      new Option('--runs <number>', 'number of runs; emulated runs use all CPU cores')
+        .argParser(integerParser(1, INPUT_LIMITS.runs.max))
+        .default(1)
+        .overridable(),
     )
-    .option(
-      '--repeat <number>',
-      'repeat the run this many times with the same seed and print the pass rate with its 95% confidence interval (local and processes engines)',
-      integerParser(1, INPUT_LIMITS.runs.max),
+    .addOption(
+      new Option(
+        '--repeat <number>',
+        'repeat the run this many times with the same seed and print the pass rate with its 95% confidence interval (local and processes engines)',
+      )
+        .argParser(integerParser(1, INPUT_LIMITS.runs.max))
+        .overridable()
+        .excludes('--runs'),
     )
     .option('--invariants', 'check invariants after every step of every node (emulated engine only)')
     .optionsGroup('Network options:')
-    .option('--strategy <strategy>', `${STRATEGY_HELP} (default: from the network file)`)
-    .option(
-      '--compare <strategies>',
-      'run each of these dissemination strategies with the same seeds and compare the results, for example tree,mongering,./my-strategy.ts',
-      parseStrategies,
+    .addOption(
+      new Option('--strategy <strategy>', `${STRATEGY_HELP} (default: from the network file)`)
+        .completes(listStrategies)
+        .excludes('--node'),
+    )
+    .addOption(
+      new Option(
+        '--compare <strategies>',
+        'run each of these dissemination strategies with the same seeds and compare the results, for example tree,mongering,./my-strategy.ts',
+      )
+        .argParser(parseStrategies)
+        .completes(() => ['tree,mongering'])
+        .excludes('--strategy', '--node'),
     )
     .addOption(overrideOption())
     .addOption(
@@ -447,25 +510,39 @@ function createRunParser(io: Io): Parser {
     .addOption(
       attachOption(
         'attach to the running nodes listed in this file; implies --engine attached (see docs/guides/attached-nodes.md)',
-      ),
+      ).excludes('--engine', '--node', '--custom-metrics'),
     )
     .optionsGroup('Output options:')
     .option('--json', 'print the full reports as JSON instead of text')
-    .option('--junit <file>', 'write the results as JUnit XML')
-    .option('--html <file>', 'write the report as an HTML page with charts')
-    .option(
-      '--deliveries <file>',
-      'write the deliveries as CSV, one row per publication and per delivery; a comment on the first line records the version and the settings',
+    .addOption(new Option('--junit <file>', 'write the results as JUnit XML').path())
+    .addOption(new Option('--html <file>', 'write the report as an HTML page with charts').path())
+    .addOption(
+      new Option(
+        '--deliveries <file>',
+        'write the deliveries as CSV, one row per publication and per delivery; a comment on the first line records the version and the settings',
+      ).path(),
     )
-    .option('--custom-metrics <file>', 'write periodic per-node samples of the custom strategy metrics to a CSV file')
-    .option('--pcap <dir>', 'write packet captures of the datagrams sent and received on all links')
+    .addOption(
+      new Option(
+        '--custom-metrics <file>',
+        'write periodic per-node samples of the custom strategy metrics to a CSV file',
+      ).path(),
+    )
+    .addOption(
+      new Option('--pcap <dir>', 'write packet captures of the datagrams sent and received on all links')
+        .path()
+        .overridable(),
+    )
     .option('--digest', 'print a SHA-256 digest of all packets and events in each run (emulated engine only)');
   return addProgramOptions(parser)
     .addOption(
       new Option(
         '--sandbox',
         'build and run external programs in a sandbox with access only to a copy of their directory and the loopback interface (Linux only)',
-      ).helpGroup(EXTERNAL_NODE_OPTIONS),
+      )
+        .protective()
+        .excludes('--in-place')
+        .helpGroup(EXTERNAL_NODE_OPTIONS),
     )
     .addHelpText('after', RUN_EXAMPLES)
     .action(async (file: string, flags: RunFlags) =>
@@ -485,7 +562,7 @@ function createCheckParser(io: Io): Parser {
   return new Parser('check')
     .summary('validate a network file')
     .description('Validates a network file and reports every error with its line number. Does not start any nodes.')
-    .argument('<file>', 'network file, or - for standard input')
+    .addArgument(new Argument('<file>', 'network file, or - for standard input').nonEmpty())
     .addHelpText('after', '\nExit status: 0 if the file is valid, 2 if it is invalid.')
     .action(async (file: string) => (await import('./run/run-file.js')).checkNetworkFile(file, io));
 }

@@ -1,7 +1,8 @@
 // The hidden `peerster network worker` command, which executes simulations for a `WorkerPool` in its parent process.
-import { Command as Parser } from 'commander';
+
 import type { Task } from '../../testbed/runner/workers/worker-process.js';
 import { UsageError } from '../io.js';
+import { Parser } from '../parser/declarations.js';
 
 /** Loaders by task name. */
 const TASKS = {

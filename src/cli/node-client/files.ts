@@ -5,7 +5,6 @@ import { access, chmod, constants, realpath, rm, stat } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { Option } from 'commander';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { findEquivalentName } from '../../core/protocol/names.js';
@@ -24,7 +23,8 @@ import { checkInputLimit } from '../../text/input-limits.js';
 import { openStandardInput } from '../input.js';
 import { flushOutput, type Io, UsageError } from '../io.js';
 import { formatJsonMessage, formatProgressBar, ProgressLine, printList } from '../output/format-values.js';
-import { collectValues, commanderCommand } from '../parser/commander-command.js';
+import { commanderCommand } from '../parser/commander-command.js';
+import { Argument, Option } from '../parser/declarations.js';
 import { integerParser } from '../parser/values.js';
 import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
 
@@ -74,10 +74,10 @@ export const shareCommand = commanderCommand((io) =>
     'Shares a file and prints its metahash. Other nodes can search for the file by name and download it by metahash.',
     SHARE_EXAMPLES,
   )
-    .argument('<file>', 'local file to share, or - for standard input')
+    .addArgument(new Argument('<file>', 'local file to share, or - for standard input').nonEmpty())
     .option(...JSON_OPTION)
     .option('--as <name>', 'name under which to share the file (default: the file name)')
-    .addOption(new Option('--shared', "treat <file> as a path in the node's shared directory").conflicts('as'))
+    .addOption(new Option('--shared', "treat <file> as a path in the node's shared directory").conflicts('--as'))
     .action((file: string, flags: ShareFlags) => shareFile(file, flags, io)),
 );
 
@@ -128,7 +128,12 @@ export const unshareCommand = commanderCommand((io) =>
     'Deletes a shared or downloaded file from a node and frees the chunks that no other file uses. The original file and the copy in the downloads directory are kept.',
     UNSHARE_EXAMPLES,
   )
-    .argument('<file>', "the file's name at the node, or a metahash to delete all files with that content")
+    .addArgument(
+      new Argument(
+        '<file>',
+        "the file's name at the node, or a metahash to delete all files with that content",
+      ).nonEmpty(),
+    )
     .action((file: string, flags: NodeClientFlags) => unshareFile(file, flags, io)),
 );
 
@@ -177,14 +182,22 @@ export const downloadCommand = commanderCommand((io) =>
     .argument('<metahash>', "the file's metahash (64 hex digits)")
     .option(...JSON_OPTION)
     .option('--as <name>', 'name to save the file as (default: the metahash)')
-    .option(
-      '--from <node>',
-      'download only from this node; can be repeated (default: any node found by a search)',
-      collectValues,
-      [],
+    .addOption(
+      new Option('--from <node>', 'download only from this node')
+        .repeatable()
+        .default([], 'any node found by a search')
+        .completes('nodes'),
     )
-    .option('--output <file>', 'also write the download to this local file; use - for standard output')
-    .option('--cancel', 'cancel a running download; the chunks received so far are kept')
+    .addOption(
+      new Option('--output <file>', 'also write the download to this local file; use - for standard output').path(),
+    )
+    .addOption(
+      new Option('--cancel', 'cancel a running download; the chunks received so far are kept').excludes(
+        '--as',
+        '--from',
+        '--output',
+      ),
+    )
     .action((metahash: string, flags: DownloadFlags) => runDownload(metahash, flags, io)),
 );
 
@@ -281,10 +294,13 @@ export const searchCommand = commanderCommand((io) =>
   )
     .argument('<keyword...>', 'substring to look for in file names; * is a wildcard')
     .option(...JSON_OPTION)
-    .option(
-      '--budget <n>',
-      'maximum number of nodes to search (default: widen the search until it has two full matches or has reached every node)',
-      integerParser(0, Number.MAX_SAFE_INTEGER),
+    .addOption(
+      new Option(
+        '--budget <n>',
+        'maximum number of nodes to search (default: widen the search until it has two full matches or has reached every node)',
+      )
+        .argParser(integerParser(0, Number.MAX_SAFE_INTEGER))
+        .overridable(),
     )
     .action((keywords: string[], flags: SearchFlags) => search(keywords, flags, io)),
 );

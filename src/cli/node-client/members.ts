@@ -1,6 +1,5 @@
 // The commands for cluster membership: `peerster members`, `peerster join`, `peerster force-leave` and `peerster tags`.
 
-import { Argument, Option, type Command as Parser } from 'commander';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { enumToString, stringToEnum } from '../../api/messages/enums.js';
 import { toMemberPredicate } from '../../api/messages/member-messages.js';
@@ -17,7 +16,9 @@ import { escapeName } from '../../text/escape-name.js';
 import { formatCount } from '../../text/format.js';
 import { flushOutput, type Io, UsageError } from '../io.js';
 import { formatAge, formatJsonMessage, formatTags, formatTimeOfDay, printList } from '../output/format-values.js';
-import { collectValues, commanderCommand } from '../parser/commander-command.js';
+import { commanderCommand } from '../parser/commander-command.js';
+import type { Parser } from '../parser/declarations.js';
+import { Argument, Option } from '../parser/declarations.js';
 import { parseTags } from '../parser/tags.js';
 import { parseTimeLimit } from '../parser/values.js';
 import {
@@ -50,7 +51,7 @@ export const membersCommand = commanderCommand((io) =>
   )
     .option(...JSON_OPTION)
     .addOption(new Option('--state <state...>', 'show only members in one of these states').choices(MEMBER_STATES))
-    .option('--tag <key=value>', 'show only members with this tag (repeatable)', collectValues)
+    .addOption(new Option('--tag <key=value>', 'show only members with this tag').repeatable())
     .option('--watch', 'after the list, print each change until you press Ctrl-C; reconnects automatically')
     .action((flags: MembersFlags, command: Parser) => {
       const source = command.getOptionValueSource('tag') === 'env' ? 'env' : 'cli';
@@ -135,10 +136,13 @@ export const joinCommand = commanderCommand((io) =>
   )
     .argument('<seed...>', 'gossip address (HOST:PORT) of a member')
     .option(...JSON_OPTION)
-    .option(
-      '--timeout <duration>',
-      'maximum time to wait for a response (default: 10s or three failure detection times, whichever is longer)',
-      parseTimeLimit,
+    .addOption(
+      new Option(
+        '--timeout <duration>',
+        'maximum time to wait for a response (default: 10s or three failure detection times, whichever is longer)',
+      )
+        .argParser(parseTimeLimit)
+        .overridable(),
     )
     .action(async (seedAddresses: string[], flags: NodeClientFlags & { readonly timeout?: number }) => {
       const options = flags.timeout === undefined ? {} : { timeout: flags.timeout * 1_000 };

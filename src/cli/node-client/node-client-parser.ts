@@ -1,6 +1,5 @@
 // The connection options and error handling shared by the commands that call a single node.
 
-import { Command as Parser } from 'commander';
 import { Status } from 'nice-grpc';
 import { isUnreachable, PeersterError } from '../../../clients/typescript/src/errors.js';
 import { remoteAccessHint } from '../../../clients/typescript/src/hosts.js';
@@ -9,7 +8,7 @@ import type { WatchOptions } from '../../../clients/typescript/src/watch.js';
 import { addCredentialOptions, addressOption, type CredentialFlags, readCredentials } from '../connection/options.js';
 import { describeUnanswered, isUnanswered } from '../connection/unanswered-call.js';
 import type { Io } from '../io.js';
-import { ConnectionOption } from '../parser/commander-command.js';
+import { ConnectionOption, Parser } from '../parser/declarations.js';
 
 /** The options that identify a node: its address and, on a network server, its name and network. */
 interface ConnectionFlags extends CredentialFlags {
@@ -22,13 +21,34 @@ export interface NodeClientFlags extends ConnectionFlags {
   readonly json?: boolean;
 }
 
+export function networkOption(): ConnectionOption {
+  return new ConnectionOption('--network <network>', 'network to select if the server has more than one').completes(
+    'networks',
+  );
+}
+
+/** Without --node, the call would go to whichever node has the address. */
+const NODE_NETWORK_OPTION = networkOption().requires(
+  '--node',
+  '--network requires --node, and the --address of a network server',
+);
+
 /** Creates the parser for a command that calls a node, including the connection and credential options. */
-export function nodeClientParser(name: string, description: string, examples: readonly string[]): Parser {
+export function nodeClientParser(
+  name: string,
+  description: string,
+  examples: readonly string[],
+  network = NODE_NETWORK_OPTION,
+): Parser {
   const parser = new Parser(`peerster ${name}`)
     .description(description)
     .addOption(addressOption("address of the node's gRPC API", 10_000))
-    .addOption(new ConnectionOption('--node <node>', 'node to select if --address points to a network server'))
-    .addOption(new ConnectionOption('--network <network>', 'network to select if the server has more than one'));
+    .addOption(
+      new ConnectionOption('--node <node>', 'node to select if --address points to a network server').completes(
+        'nodes',
+      ),
+    )
+    .addOption(network);
   return addCredentialOptions(parser).addHelpText(
     'after',
     `\nExamples:\n${examples.map((example) => `  ${example}`).join('\n')}`,

@@ -1,6 +1,5 @@
 // `peerster status`: a summary of one node's configuration, state and traffic, or one row for each of several nodes.
 
-import type { Command as Parser } from 'commander';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { enumToString } from '../../api/messages/enums.js';
@@ -23,6 +22,7 @@ import { ExitError, type Io, UsageError } from '../io.js';
 import { formatMinutes, formatTags } from '../output/format-values.js';
 import { formatTable } from '../output/table.js';
 import { commanderCommand } from '../parser/commander-command.js';
+import type { Parser } from '../parser/declarations.js';
 import { type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
 
 /** Maximum number of version vector entries in the text output. The JSON output has all entries. */

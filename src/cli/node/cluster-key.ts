@@ -1,7 +1,7 @@
-import { Command as Parser } from 'commander';
 import { createClusterKeyFile } from '../../node/cluster-key-file.js';
 import type { Io } from '../io.js';
 import { commanderCommand } from '../parser/commander-command.js';
+import { Argument, Parser } from '../parser/declarations.js';
 
 const NOTES = `
 Copy the file to every node over a secure channel:
@@ -20,7 +20,7 @@ export const clusterKeyCommand = commanderCommand((io) =>
       new Parser('create')
         .summary('create a file with a new key')
         .description('Creates a file with a random key that only its owner can read. Never overwrites a file.')
-        .argument('<file>', 'path of the new key file')
+        .addArgument(new Argument('<file>', 'path of the new key file').nonEmpty())
         .addHelpText('after', NOTES)
         .action((path: string) => create(path, io)),
     )

@@ -4,10 +4,10 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { InvalidArgumentError, Option, type Command as Parser } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
 import { type BindOptions, MAX_CONNECTION_LIMIT, parseOrigins } from '../../api/server/bind.js';
-import { defaultStrategy, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
+import { BUILT_IN_STRATEGIES, defaultStrategy, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { toModeOptions } from '../../core/protocol/node-mode.js';
 import { SETTING_NAMES, type Settings, type SettingValue } from '../../core/protocol/settings.js';
@@ -23,10 +23,12 @@ import { roundToMilliseconds } from '../../testbed/network-file/schema/units.js'
 import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../text/units.js';
 import { UsageError, withUsageErrors } from '../io.js';
-import { collectValues, isAliasUsed, selectOutputFormat, withAlias } from '../parser/commander-command.js';
+import type { Parser } from '../parser/declarations.js';
+import { Option } from '../parser/declarations.js';
 import { ShortHelpParser } from '../parser/short-help.js';
 import { parseTags } from '../parser/tags.js';
 import { hostParser, integerParser, optionalIntegerParser } from '../parser/values.js';
+import { selectOutputFormat } from '../serving/output-format.js';
 
 /** The options by help heading, in display order. */
 const OPTION_GROUPS = {
@@ -35,35 +37,40 @@ const OPTION_GROUPS = {
       '--name <name>',
       'name of the node, used as the origin of its messages (default: node-PORT-HASH, or a random name if the gossip port is 0)',
     ),
-    withAlias(
-      '-gossipAddr',
-      new Option(
-        '--gossip-addr <ip:port>',
-        'UDP address to listen on for gossip; use 0.0.0.0:5000 if peers run on other machines; port 0 picks a free port; the alias also implies --course',
-      ),
-    ).default('127.0.0.1:5000'),
+    new Option(
+      '--gossip-addr <ip:port>',
+      'UDP address to listen on for gossip; use 0.0.0.0:5000 if peers run on other machines; port 0 picks a free port; the alias also implies --course',
+    )
+      .alias('-gossipAddr')
+      .default('127.0.0.1:5000'),
     new Option(
       '--advertise <host:port>',
       'gossip address at which other machines reach this node, if different from --gossip-addr; needed behind NAT or a container bridge',
     ),
     new Option(
       '--peers <ip:port,…>',
-      'comma-separated list of initial peers; can be repeated; a host name stands for all of its addresses',
-    ).argParser(collectValues),
+      'comma-separated list of initial peers; a host name stands for all of its addresses',
+    ).repeatable(),
   ],
   'Cluster options:': [
     new Option(
       '--join <host:port,…>',
-      'join a cluster through these seed nodes and choose neighbors automatically; can be repeated; a host name stands for all of its addresses, which may include this node (see docs/guides/run-a-cluster.md)',
-    ).argParser(collectValues),
+      'join a cluster through these seed nodes and choose neighbors automatically; a host name stands for all of its addresses, which may include this node (see docs/guides/run-a-cluster.md)',
+    )
+      .excludes('--no-membership')
+      .repeatable(),
     new Option(
       '--cluster-key <file>',
       'encrypt and authenticate all gossip with the keys in this file, which is reloaded when it changes; see "peerster cluster-key" (default: no encryption)',
-    ),
+    )
+      .path()
+      .protective(),
     new Option(
       '--tag <key=value>',
-      'tag that all members see in their member lists; can be repeated; the environment variable takes a comma-separated list',
-    ).argParser(collectValues),
+      'tag that all members see in their member lists; the environment variable takes a comma-separated list',
+    )
+      .excludes('--no-membership')
+      .repeatable(),
     new Option(
       '--membership',
       'keep a member list and detect failures (default: true with --join, and in a cluster without --peers)',
@@ -77,19 +84,20 @@ const OPTION_GROUPS = {
     new Option(
       '--course',
       "use the EPFL course's packets, mongering and printed lines; a restart can then lose messages (see docs/concepts/course-mode.md); implied by --simple, --set=extensions=false and, unless a cluster option is given, the spelling -gossipAddr",
-    ),
+    ).excludes('--join', '--membership', '--cluster', '--cluster-key', '--tag'),
     new Option(
       '--strategy <strategy>',
       'dissemination strategy: mongering, tree, simple, or the path to a custom strategy such as ./my-strategy.ts; see docs/guides/custom-strategies.md (default: tree, or mongering with --course)',
-    ),
-    new Option('--simple', 'broadcast every message to all peers, without rumor mongering; same as --strategy=simple'),
-    withAlias(
-      '-antiEntropy',
-      new Option(
-        '--anti-entropy <seconds>',
-        'interval between Status packets sent to a random peer; 0 disables anti-entropy',
-      ),
+    ).completes(() => Object.keys(BUILT_IN_STRATEGIES)),
+    new Option(
+      '--simple',
+      'broadcast every message to all peers, without rumor mongering; same as --strategy=simple',
+    ).excludes('--no-course', '--join', '--membership', '--cluster', '--cluster-key', '--tag', '--strategy'),
+    new Option(
+      '--anti-entropy <seconds>',
+      'interval between Status packets sent to a random peer; 0 disables anti-entropy',
     )
+      .alias('-antiEntropy')
       .argParser(parseIntervalMs)
       .default(1_000, '1'),
     new Option(
@@ -100,23 +108,24 @@ const OPTION_GROUPS = {
       .default(0),
     new Option(
       '--set <name=value,…>',
-      'override protocol settings, for example ackTimeout=500ms; can be repeated; takes precedence over --anti-entropy and --rtimer (see docs/reference/settings.md)',
-    ).argParser(collectValues),
+      'override protocol settings, for example ackTimeout=500ms; takes precedence over --anti-entropy and --rtimer (see docs/reference/settings.md)',
+    ).repeatable(),
   ],
   'API and web UI options:': [
-    withAlias('-UIPort', new Option('--ui-port <port>', 'TCP port for the gRPC API; 0 picks a free port'))
+    new Option('--ui-port <port>', 'TCP port for the gRPC API; 0 picks a free port')
+      .alias('-UIPort')
       .argParser(integerParser(0, 65_535))
       .default(10_000),
-    withAlias('-UIAddr', new Option('--ui-addr <address>', 'bind address for UIPort and GUIPort'))
+    new Option('--ui-addr <address>', 'bind address for UIPort and GUIPort')
+      .alias('-UIAddr')
       .argParser(hostParser('--ui-port'))
       .default('127.0.0.1'),
-    withAlias(
-      '-GUIPort',
-      new Option(
-        '--gui-port <port>',
-        'TCP port for the web UI and the JSON API; can be the same as UIPort; 0 picks a free port (default: disabled)',
-      ),
-    ).argParser(optionalIntegerParser(65_535)),
+    new Option(
+      '--gui-port <port>',
+      'TCP port for the web UI and the JSON API; can be the same as UIPort; 0 picks a free port (default: disabled)',
+    )
+      .alias('-GUIPort')
+      .argParser(optionalIntegerParser(65_535)),
     new Option(
       '--max-connections <number>',
       'maximum number of connections to UIPort and GUIPort with a call in progress, such as a watch; further callers receive RESOURCE_EXHAUSTED',
@@ -126,12 +135,17 @@ const OPTION_GROUPS = {
     new Option(
       '--public-url <url,…>',
       'public URLs of the web UI if GUIPort is behind a proxy, for example https://lab.example.org (see docs/guides/secure-api.md)',
-    ).argParser(collectValues),
+    ).repeatable(),
+    // PEERSTER_TLS and PEERSTER_TOKEN_FILE hold a client's credentials, so a node must not read them.
     new Option(
       '--tls <dir>',
       'serve UIPort and GUIPort over mutual TLS with the certificates in this directory (created if missing; see docs/guides/secure-api.md)',
-    ),
-    new Option('--token-file <file>', 'accept the bearer tokens listed in this file (created if missing)'),
+    )
+      .path()
+      .variable('PEERSTER_NODE_TLS'),
+    new Option('--token-file <file>', 'accept the bearer tokens listed in this file (created if missing)')
+      .path()
+      .variable('PEERSTER_NODE_TOKEN_FILE'),
     new Option(
       '--insecure',
       'allow UIPort and GUIPort to listen on a non-loopback address without TLS; use only in test environments',
@@ -141,7 +155,7 @@ const OPTION_GROUPS = {
     new Option(
       '--data <dir>',
       'persist the log, peers and files in this directory across restarts (default: no persistence)',
-    ),
+    ).path(),
     new Option(
       '--sync <mode>',
       'log sync mode: "always" syncs each message to disk before acknowledging it; "interval" syncs periodically, so a machine crash can lose the last 100 ms',
@@ -162,8 +176,8 @@ const OPTION_GROUPS = {
     ),
   ],
   'File sharing options:': [
-    new Option('--shared <dir>', 'directory containing the files that can be shared').default('_SharedFiles'),
-    new Option('--downloads <dir>', 'directory for downloaded files').default('_Downloads'),
+    new Option('--shared <dir>', 'directory containing the files that can be shared').path().default('_SharedFiles'),
+    new Option('--downloads <dir>', 'directory for downloaded files').path().default('_Downloads'),
   ],
   'Output and monitoring options:': [
     new Option(
@@ -196,7 +210,7 @@ const OPTION_GROUPS = {
     new Option(
       '--ignore-env',
       "read no option from the environment, except --output and --log-level; isolates a test's node from the user's shell",
-    ),
+    ).disablesVariablesExcept('--output', '--log-level'),
     new Option(
       '--allow-attach',
       'allow "peerster network run --attach" to control this node and inject faults into its links; use only in test environments (see docs/guides/attached-nodes.md)',
@@ -239,7 +253,12 @@ take and that are not on disk.`;
 
 /** Creates the parser of `peerster node`, without an action. */
 export function createNodeParser(): Parser {
-  const parser = new ShortHelpParser('peerster node', COMMON_OPTIONS)
+  const parser = new ShortHelpParser('peerster node', COMMON_OPTIONS, {
+    lastValueWins: true,
+    acceptsEmptyValues: true,
+    sharesVariables: true,
+    listsVariables: true,
+  })
     .description(DESCRIPTION)
     .addHelpText('after', NOTES);
   for (const [heading, options] of Object.entries(OPTION_GROUPS))
@@ -369,7 +388,7 @@ export function parseNodeArguments(parser: Parser): NodeArguments {
   // The course's scripts need the course mode but do not pass --course. They are recognized by `-gossipAddr`, the
   // course's spelling of the option, which they all use.
   const isCourseScript =
-    isAliasUsed(parser, '-gossipAddr') && findClusterName(requested) === undefined && !requested.membership;
+    parser.usedAliases.has('-gossipAddr') && findClusterName(requested) === undefined && !requested.membership;
   const course = readBoolean(parser, 'course') ?? (isCourseScript || undefined);
   const changes = parseSettings(flags.set);
   const overridesSet = (name: keyof NodeFlags) => isOnCommandLine(parser, name) && !isOnCommandLine(parser, 'set');

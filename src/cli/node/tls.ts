@@ -1,7 +1,7 @@
 // `peerster tls`: issues, lists and renews the TLS certificates of servers and their clients.
+
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { Option, Command as Parser } from 'commander';
 import { getSubjectField } from '../../api/access/certificate-subject.js';
 import { ACCESS_SCOPES } from '../../api/access/scope.js';
 import {
@@ -15,6 +15,7 @@ import { CertificateDirectory } from '../../api/tls/certificate-directory.js';
 import { type Io, UsageError } from '../io.js';
 import { printList } from '../output/format-values.js';
 import { commanderCommand } from '../parser/commander-command.js';
+import { Argument, Option, Parser } from '../parser/declarations.js';
 import { integerParser } from '../parser/values.js';
 
 const EXAMPLES = `
@@ -27,7 +28,7 @@ Examples:
 
 See docs/guides/secure-api.md for more about remote access.`;
 
-const DIRECTORY = ['<dir>', "the server's certificate directory, as passed to --tls"] as const;
+const DIRECTORY = new Argument('<dir>', "the server's certificate directory, as passed to --tls").nonEmpty();
 
 /** The `peerster tls` command and its subcommands. */
 export const tlsCommand = commanderCommand((io) =>
@@ -47,7 +48,7 @@ function clientParser(io: Io): Parser {
     .description(
       'Creates a directory with the certificates that a client needs to connect to the server, or renews the client certificate in that directory.',
     )
-    .argument(...DIRECTORY)
+    .addArgument(DIRECTORY)
     .option('--name <name>', 'name of the client (required)', '')
     .addOption(
       new Option('--scope <scope>', 'permission level: read-only access, read and write access, or full access')
@@ -55,7 +56,11 @@ function clientParser(io: Io): Parser {
         .default('write'),
     )
     .addOption(daysOption(VALIDITY_DAYS.client))
-    .option('--output-dir <dir>', 'directory to write the certificates to (default: the client name)')
+    .addOption(
+      new Option('--output-dir <dir>', 'directory to write the certificates to (default: the client name)')
+        .path()
+        .overridable(),
+    )
     .action((directory, flags) => issueClientCertificate(directory, flags, io));
 }
 
@@ -63,7 +68,7 @@ function showParser(io: Io): Parser {
   return new Parser('show')
     .summary('list the certificates in a directory')
     .description('Lists the certificates in a directory with their subjects and expiration dates.')
-    .argument('<dir>', 'certificate directory of a server or client')
+    .addArgument(new Argument('<dir>', 'certificate directory of a server or client').nonEmpty())
     .action((directory) => showCertificates(directory, io));
 }
 
@@ -73,7 +78,7 @@ function renewParser(io: Io): Parser {
     .description(
       "Renews the server's certificate. A running server reloads it within seconds, and existing client certificates remain valid.",
     )
-    .argument(...DIRECTORY)
+    .addArgument(DIRECTORY)
     .option('--host <name...>', 'additional host names or IP addresses to include in the certificate')
     .addOption(daysOption(VALIDITY_DAYS.server))
     .action((directory, flags) => renewCertificate(directory, flags, io));
@@ -81,6 +86,7 @@ function renewParser(io: Io): Parser {
 
 function daysOption(defaultDays: number): Option {
   return new Option('--days <n>', 'validity period in days; 0 issues an expired certificate')
+    .overridable()
     .default(defaultDays)
     .argParser(integerParser(0, VALIDITY_DAYS.authority));
 }

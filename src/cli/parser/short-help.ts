@@ -1,7 +1,8 @@
 // The two levels of help for commands whose full help exceeds 50 lines. `--help` prints the examples and the common
 // options, and `peerster help COMMAND` prints everything.
 
-import { type AddHelpTextPosition, Command as Parser } from 'commander';
+import type { AddHelpTextPosition } from 'commander';
+import { type CommandRules, Parser } from './declarations.js';
 
 /** A parser whose `--help` option prints an excerpt of the full help. */
 export class ShortHelpParser extends Parser {
@@ -11,8 +12,9 @@ export class ShortHelpParser extends Parser {
   constructor(
     name: string,
     private readonly commonOptions: readonly string[],
+    rules?: CommandRules,
   ) {
-    super(name);
+    super(name, rules);
   }
 
   /** Adds text to the full help. The short help includes only the text's "Examples:" paragraph. */
@@ -37,7 +39,7 @@ export class ShortHelpParser extends Parser {
     help.prepareContext({ helpWidth });
     const args = help.visibleArguments(this).map((each) => [each.name(), help.argumentDescription(each)] as const);
     const options = this.commonOptions.map((name) => {
-      const option = this.options.find(({ long }) => long === name);
+      const option = this.findOption(name);
       if (option === undefined) throw new Error(`the common option ${name} is not defined`);
       return [option.flags, help.optionDescription(option)] as const;
     });

@@ -1,7 +1,8 @@
 // The --interface option of the commands that support only some kinds of external nodes.
 
-import { InvalidArgumentError, Option } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import type { ProgramInterface } from '../../testbed/scenario/programs/external-program.js';
+import { Option } from '../parser/declarations.js';
 
 /** Hints that are appended to the error for an unsupported --interface value, by interface name. */
 const INTERFACE_HINTS: ReadonlyMap<string, string> = new Map([

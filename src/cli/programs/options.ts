@@ -2,8 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { Command as Parser } from 'commander';
-import { InvalidArgumentError, Option } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import {
   formatOptions,
   quoteShellWord,
@@ -18,6 +17,8 @@ import type {
 import { DEFAULT_PROGRAM, PROGRAM_INTERFACES } from '../../testbed/scenario/programs/external-program.js';
 import { findProgramProblems } from '../../testbed/scenario/programs/program-check.js';
 import { UsageError, withUsageErrors } from '../io.js';
+import type { Parser } from '../parser/declarations.js';
+import { Option } from '../parser/declarations.js';
 import { BUILD_HELP, isPath, resolveProgramFiles } from './external-programs.js';
 
 /**
@@ -54,9 +55,13 @@ export function addProgramOptions(parser: Parser): Parser {
       'command that runs the client of the external node, for example ./client/client; placeholders work as in --node; unused for stdio nodes',
     )
     .option('--build <command>', BUILD_HELP)
-    .option(
-      '--directory <dir>',
-      'directory of the external program; each node runs in its own copy, and the commands for course submissions are detected automatically (see docs/guides/external-nodes.md)',
+    .addOption(
+      new Option(
+        '--directory <dir>',
+        'directory of the external program; each node runs in its own copy, and the commands for course submissions are detected automatically (see docs/guides/external-nodes.md)',
+      )
+        .path()
+        .overridable(),
     )
     .option('--in-place', 'run all nodes in the program directory instead of in separate copies')
     .option(

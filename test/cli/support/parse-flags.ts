@@ -1,7 +1,9 @@
-import { CommanderError, type Command as Parser } from 'commander';
+import { CommanderError } from 'commander';
 import { UsageError } from '../../../src/cli/io.js';
 import { createNodeParser, type NodeArguments, parseNodeArguments } from '../../../src/cli/node/flags.js';
 import { adaptParser } from '../../../src/cli/parser/commander-command.js';
+import type { Parser } from '../../../src/cli/parser/declarations.js';
+import { formatSyntaxError } from '../../../src/cli/parser/syntax-errors.js';
 import { FakeIo } from '../fake-io.js';
 
 /**
@@ -16,7 +18,9 @@ export function parseFlags(parser: Parser, argv: readonly string[], env: Record<
       .action(() => {})
       .parse(argv, { from: 'user' });
   } catch (error) {
-    throw error instanceof CommanderError && error.exitCode !== 0 ? new UsageError(io.stderr) : error;
+    const line =
+      error instanceof CommanderError && error.exitCode === 0 ? undefined : formatSyntaxError(parser, argv, error);
+    throw line === undefined ? error : new UsageError(line);
   }
 }
 

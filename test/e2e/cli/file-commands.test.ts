@@ -128,7 +128,7 @@ describe('file commands', () => {
     const failing = [
       [['share', join(directory, 'nothing')], 1, /ENOENT/],
       [['share', '--shared', 'nothing'], 1, /: no such file/],
-      [['share', '--shared', 'film', '--as', 'other'], 2, /cannot be used with option '--as/],
+      [['share', '--shared', 'film', '--as', 'other'], 2, /--shared cannot be used with --as/],
       [['share', '-'], 2, /add --as NAME/],
       [['download', hash, '--cancel', '--output', 'copy'], 2, /--cancel cannot be combined with/],
       [['unshare', 'nothing'], 1, /has no file named nothing/],

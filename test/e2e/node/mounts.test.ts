@@ -14,10 +14,10 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Command as Parser } from 'commander';
 import { afterAll, assert, describe, expect, test } from 'vitest';
 import { LOADERS } from '../../../src/cli/main.js';
-import { ConnectionOption } from '../../../src/cli/parser/commander-command.js';
+import type { Parser } from '../../../src/cli/parser/declarations.js';
+import { ConnectionOption } from '../../../src/cli/parser/declarations.js';
 import { splitShellWords } from '../../../src/testbed/scenario/programs/commands.js';
 import { ROOT, sourcesIn } from '../../architecture/sources.js';
 import { FakeIo } from '../../cli/fake-io.js';

@@ -1,17 +1,16 @@
 // The arguments, options and help of the `peerster network` subcommands that call a network server. The handlers are in
 // commands.ts, which is loaded only when one of these commands runs.
 
-import { Option, Command as Parser } from 'commander';
 import { FAULT_NAMES } from '../../../testbed/scenario/faults/fault.js';
 import { ENGINE_KINDS } from '../../../testbed/scenario/scenario-node.js';
 import { INPUT_LIMITS } from '../../../text/input-limits.js';
 import { addCredentialOptions, addressOption } from '../../connection/options.js';
 import type { Io } from '../../io.js';
-import { ConnectionOption } from '../../parser/commander-command.js';
+import { Argument, ConnectionOption, Option, Parser } from '../../parser/declarations.js';
 import { ShortHelpParser } from '../../parser/short-help.js';
 import { integerParser, readNumber } from '../../parser/values.js';
 import { GENERAL_OPTIONS } from '../../programs/options.js';
-import { attachOption, clusterOptions, DEFAULT_PORTS, strategyOption } from '../options.js';
+import { attachOption, clusterOptions, DEFAULT_PORTS, listTopologies, strategyOption } from '../options.js';
 import type { NetworkClientFlags, NetworkCommandHandler } from './commands.js';
 
 /** The definition of a subcommand that calls a network server. */
@@ -20,11 +19,12 @@ interface CommandDefinition {
   /** Heading under which `peerster network --help` lists the command. */
   readonly group: string;
   readonly summary: string;
-  /** Positional arguments in commander syntax, each with its description. */
-  readonly args?: readonly (readonly [form: string, description: string])[];
+  readonly args?: readonly Argument[];
   readonly options?: readonly Option[];
   /** The options that `--help` lists if the full help is too long (see `ShortHelpParser`). */
   readonly commonOptions?: readonly string[];
+  /** Replaces the usual --network option, or omits it. */
+  readonly network?: Option | false;
   readonly examples: readonly string[];
   readonly loadHandler: () => Promise<NetworkCommandHandler<never>>;
 }
@@ -33,15 +33,24 @@ const MANAGEMENT = 'Management commands:';
 const INSPECTION = 'Inspection commands:';
 const FAULT_INJECTION = 'Fault injection commands:';
 
-const NODES_ARGUMENT = [['<nodes...>', 'node names, ranges (n3..n7) or patterns (n*); "*" selects all nodes']] as const;
+const NODES_ARGUMENT = [
+  new Argument('<nodes...>', 'node names, ranges (n3..n7) or patterns (n*); "*" selects all nodes').completes('nodes'),
+] as const;
 const LINK_ARGUMENTS = [
-  ['<node>', 'node at one end of the link'],
-  ['<peer>', 'node at the other end'],
+  new Argument('<node>', 'node at one end of the link').completes('nodes'),
+  new Argument('<peer>', 'node at the other end'),
 ] as const;
 const FAULT_OPTIONS = [
   new Option('--id <name>', 'fault ID, for use with the heal command'),
-  new Option('--for <duration>', 'heal the fault automatically after this duration, for example 5s'),
+  new Option('--for <duration>', 'heal the fault automatically after this duration, for example 5s').overridable(),
 ] as const;
+
+function networkNameOption(): Option {
+  return new ConnectionOption(
+    '--network <network>',
+    'network name; required if the server has more than one network',
+  ).completes('networks');
+}
 
 const loadCommands = () => import('./commands.js');
 
@@ -51,29 +60,36 @@ const COMMANDS: readonly CommandDefinition[] = [
     name: 'create',
     group: MANAGEMENT,
     summary: 'create a network (use --network to name it)',
-    args: [['[file]', 'network file, or - for standard input; omit when using --topology, --join or --radio-range']],
+    args: [
+      new Argument(
+        '[file]',
+        'network file, or - for standard input; omit when using --topology, --join or --radio-range',
+      )
+        .nonEmpty()
+        .excludes('--topology', '--nodes', '--join', '--membership', '--storage'),
+    ],
     options: [
       new Option(
         '--topology <topology>',
         'network topology, for example ring or regular:4 (see "peerster help network up" for the list)',
-      ),
-      new Option('--nodes <number>', 'number of nodes (default: 10)').argParser(
-        integerParser(1, INPUT_LIMITS.emulatedNodes.max),
-      ),
+      ).completes(listTopologies),
+      new Option('--nodes <number>', 'number of nodes (default: 10)')
+        .overridable()
+        .argParser(integerParser(1, INPUT_LIMITS.emulatedNodes.max)),
       new Option(
         '--radio-range <distance>',
         'link the nodes that the move command has placed while they are at most this far apart; without --topology, the network starts without links',
       )
         .argParser((text) => readNumber(text, '--radio-range'))
-        .conflicts('join'),
+        .conflicts('--join'),
       new Option('--engine <name>', 'engine that runs the nodes').choices(ENGINE_KINDS),
       new Option('--storage', 'persist messages across node restarts'),
       attachOption(
         'attach to the running nodes listed in this file; the server must be able to reach them (see docs/guides/attached-nodes.md)',
-      ),
-      new Option('--seed <number>', 'random seed (default: from the network file, or chosen at random)').argParser(
-        integerParser(0, Number.MAX_SAFE_INTEGER),
-      ),
+      ).excludes('--engine'),
+      new Option('--seed <number>', 'random seed (default: from the network file, or chosen at random)')
+        .overridable()
+        .argParser(integerParser(0, Number.MAX_SAFE_INTEGER)),
       strategyOption(
         '; custom strategies require a server started with --allow-strategies (default: from the network file, or tree)',
       ),
@@ -83,6 +99,8 @@ const COMMANDS: readonly CommandDefinition[] = [
       ),
       ...clusterOptions(),
     ],
+    // PEERSTER_NETWORK selects an existing network, so it must not name a new one.
+    network: networkNameOption().variable(false),
     commonOptions: ['--topology', '--nodes', '--engine', '--seed', '--join', '--network', '--address'],
     examples: [
       'create examples/networks/broadcast.yaml --seed 7',
@@ -96,6 +114,7 @@ const COMMANDS: readonly CommandDefinition[] = [
     name: 'list',
     group: MANAGEMENT,
     summary: 'list networks',
+    network: false,
     examples: ['list', 'list --json | jq -r .name'],
     loadHandler: async () => (await loadCommands()).list,
   },
@@ -111,7 +130,11 @@ const COMMANDS: readonly CommandDefinition[] = [
     name: 'delete',
     group: MANAGEMENT,
     summary: 'delete a network and all its nodes',
-    args: [['[network]', 'network to delete; required if the server has more than one']],
+    args: [
+      new Argument('[network]', 'network to delete; required if the server has more than one')
+        .nonEmpty()
+        .completes('networks'),
+    ],
     examples: ['delete', 'delete net2'],
     loadHandler: async () => (await loadCommands()).remove,
   },
@@ -119,7 +142,7 @@ const COMMANDS: readonly CommandDefinition[] = [
     name: 'advance',
     group: MANAGEMENT,
     summary: 'run a network for a given duration',
-    args: [['<duration>', 'duration with a unit, for example 500ms or 2s']],
+    args: [new Argument('<duration>', 'duration with a unit, for example 500ms or 2s')],
     examples: ['advance 2s'],
     loadHandler: async () => (await loadCommands()).advance,
   },
@@ -128,17 +151,19 @@ const COMMANDS: readonly CommandDefinition[] = [
     group: MANAGEMENT,
     summary: 'run a network until a condition is met',
     args: [
-      [
+      new Argument(
         '<condition...>',
         'condition to wait for: "converged" (every node has every rumor) or "rumor ORIGIN ID" (the rumor has been delivered; ORIGIN is NAME or NAME@EPOCH)',
-      ],
+      ).completes(() => ['converged', 'rumor']),
     ],
     options: [
       new Option(
         '--timeout <duration>',
         'timeout, measured in network time; exit with status 1 if the condition is not met in time',
-      ).default('1min'),
-      new Option('--at <nodes>', 'nodes that must have the rumor (default: all running nodes)'),
+      )
+        .overridable()
+        .default('1min'),
+      new Option('--at <nodes>', 'nodes that must have the rumor (default: all running nodes)').completes('nodes'),
     ],
     examples: ['run-until converged', 'run-until rumor n1 1 --at n7,n8 --timeout 10s'],
     loadHandler: async () => (await loadCommands()).runUntil,
@@ -147,8 +172,10 @@ const COMMANDS: readonly CommandDefinition[] = [
     name: 'add',
     group: MANAGEMENT,
     summary: 'add nodes to a network',
-    args: [['[names...]', 'names of the new nodes (default: one node with a generated name, such as n11)']],
-    options: [new Option('--neighbors <nodes>', 'link each new node to these nodes, for example n1,n2')],
+    args: [new Argument('[names...]', 'names of the new nodes (default: one node with a generated name, such as n11)')],
+    options: [
+      new Option('--neighbors <nodes>', 'link each new node to these nodes, for example n1,n2').completes('nodes'),
+    ],
     examples: ['add late --neighbors n1,n2', 'add ann bob'],
     loadHandler: async () => (await loadCommands()).add,
   },
@@ -181,9 +208,9 @@ const COMMANDS: readonly CommandDefinition[] = [
     group: MANAGEMENT,
     summary: 'move a node in a network that has a radio range',
     args: [
-      ['<node>', 'node to move'],
-      ['<x>', 'first coordinate of the destination, in the unit of --radio-range'],
-      ['<y>', 'second coordinate of the destination'],
+      new Argument('<node>', 'node to move').completes('nodes'),
+      new Argument('<x>', 'first coordinate of the destination, in the unit of --radio-range'),
+      new Argument('<y>', 'second coordinate of the destination'),
     ],
     options: [
       new Option(
@@ -199,10 +226,13 @@ const COMMANDS: readonly CommandDefinition[] = [
     group: INSPECTION,
     summary: 'stream node and link events until interrupted',
     options: [
-      new Option('--node <nodes>', 'show only events from these nodes, for example n1,n2'),
+      new Option('--node <nodes>', 'show only events from these nodes, for example n1,n2').completes('nodes'),
       new Option('--kind <kinds>', 'show only these event kinds: packet, accepted, node, link, member or fault'),
       new Option('--from-beginning', 'start from the oldest retained event'),
-      new Option('--aggregate <duration>', 'print totals per interval instead of individual events, for example 1s'),
+      new Option(
+        '--aggregate <duration>',
+        'print totals per interval instead of individual events, for example 1s',
+      ).overridable(),
     ],
     examples: ['watch --kind accepted,fault', 'watch --aggregate 1s'],
     loadHandler: async () => (await loadCommands()).watch,
@@ -212,10 +242,10 @@ const COMMANDS: readonly CommandDefinition[] = [
     group: INSPECTION,
     summary: 'explain why messages or downloads have not arrived',
     args: [
-      [
+      new Argument(
         '[subject...]',
         'what to explain: "ORIGIN ID NODE" for a rumor, "private [ORIGIN [DESTINATION]]" or "download NODE [METAHASH]" (default: everything that has not arrived)',
-      ],
+      ),
     ],
     examples: ['explain', 'explain n1 1 n7', 'explain private n1 n7', 'explain download n7'],
     loadHandler: async () => (await loadCommands()).explain,
@@ -232,19 +262,23 @@ const COMMANDS: readonly CommandDefinition[] = [
     group: FAULT_INJECTION,
     summary: 'inject a fault, such as packet loss or delay',
     args: [
-      ['<fault>', `${FAULT_NAMES.slice(0, -1).join(', ')} or ${FAULT_NAMES.at(-1)}`],
-      [
+      new Argument('<fault>', `${FAULT_NAMES.slice(0, -1).join(', ')} or ${FAULT_NAMES.at(-1)}`).completes(
+        () => FAULT_NAMES,
+      ),
+      new Argument(
         '[value]',
         'fault parameters in network file syntax (see docs/reference/network-file.md), for example 20%, 20-80ms, "{ goodToBad: 3%, badToGood: 20% }"',
-      ],
+      ),
     ],
     options: [
       new Option(
         '--on <nodes>',
         'affect only the links of these nodes (a,b or n*), or the links that match a selector such as "{ between: [a, b] }"',
-      ),
-      new Option('--into <nodes>', 'affect only datagrams sent to these nodes'),
-      new Option('--out-of <nodes>', 'affect only datagrams sent by these nodes'),
+      )
+        .completes('nodes')
+        .excludes('--into', '--out-of'),
+      new Option('--into <nodes>', 'affect only datagrams sent to these nodes').completes('nodes').excludes('--out-of'),
+      new Option('--out-of <nodes>', 'affect only datagrams sent by these nodes').completes('nodes'),
       ...FAULT_OPTIONS,
     ],
     examples: [
@@ -260,10 +294,10 @@ const COMMANDS: readonly CommandDefinition[] = [
     group: FAULT_INJECTION,
     summary: 'partition a network into groups of nodes',
     args: [
-      [
+      new Argument(
         '<groups...>',
         'groups of nodes to isolate from each other, each written as a,b or n1..n5; the remaining nodes form one more group',
-      ],
+      ).completes('nodes'),
     ],
     options: [
       new Option('--one-way', 'block traffic in one direction only, from each group to the groups listed after it'),
@@ -276,7 +310,7 @@ const COMMANDS: readonly CommandDefinition[] = [
     name: 'heal',
     group: FAULT_INJECTION,
     summary: 'remove active faults and partitions',
-    args: [['[ids...]', 'IDs of the faults to heal (default: all)']],
+    args: [new Argument('[ids...]', 'IDs of the faults to heal (default: all)')],
     examples: ['heal', 'heal deaf'],
     loadHandler: async () => (await loadCommands()).heal,
   },
@@ -325,7 +359,17 @@ export function networkClientParsers(io: Io): Parser[] {
 }
 
 function toParser(
-  { name, group, summary, args = [], options = [], commonOptions, examples, loadHandler }: CommandDefinition,
+  {
+    name,
+    group,
+    summary,
+    args = [],
+    options = [],
+    commonOptions,
+    network = networkNameOption(),
+    examples,
+    loadHandler,
+  }: CommandDefinition,
   io: Io,
 ): Parser {
   const parser = (commonOptions === undefined ? new Parser(name) : new ShortHelpParser(name, commonOptions))
@@ -335,16 +379,13 @@ function toParser(
       `${summary.charAt(0).toUpperCase()}${summary.slice(1)}. Requires a server started by "peerster network serve" or "peerster network up".`,
     )
     .addHelpText('after', `\nExamples:\n${examples.map((example) => `  peerster network ${example}`).join('\n')}`);
-  for (const [form, description] of args) parser.argument(form, description);
+  for (const argument of args) parser.addArgument(argument);
   for (const option of options) parser.addOption(option);
   parser
     .option('--json', 'print the response as JSON')
     .optionsGroup('Connection options:')
     .addOption(addressOption('server address', DEFAULT_PORTS.apiPort));
-  if (name !== 'list')
-    parser.addOption(
-      new ConnectionOption('--network <network>', 'network name; required if the server has more than one network'),
-    );
+  if (network !== false) parser.addOption(network);
   addCredentialOptions(parser).optionsGroup(GENERAL_OPTIONS);
   return parser.action(async (...given: unknown[]) => {
     const { callServer } = await loadCommands();

@@ -1,13 +1,13 @@
 // The options and help of `peerster network sweep`. The implementation in sweep.ts is loaded only when the command
 // runs.
 
-import { InvalidArgumentError, Option, Command as Parser } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import { parseText } from '../../../testbed/network-file/schema/scalars.js';
 import { fraction } from '../../../testbed/network-file/schema/units.js';
 import type { SweepShard } from '../../../testbed/runner/sweep/sweep-directory.js';
 import { INPUT_LIMITS } from '../../../text/input-limits.js';
 import type { Io } from '../../io.js';
-import { collectValues } from '../../parser/commander-command.js';
+import { Argument, Option, Parser } from '../../parser/declarations.js';
 import { ShortHelpParser } from '../../parser/short-help.js';
 import { integerParser } from '../../parser/values.js';
 import { firstSeedOption } from '../options.js';
@@ -47,16 +47,16 @@ export function createSweepParser(io: Io): Parser {
       'Runs a network file for every combination of parameter values, using the same seeds for each combination and all CPU cores. ' +
         'Writes a table with one row per run.',
     )
-    .argument('<file>', 'network file, or - for standard input')
-    .option(
-      '--vary <name=values>',
-      'parameter to vary and its values, for example loss=0,5% (repeatable)',
-      collectValues,
+    .addArgument(new Argument('<file>', 'network file, or - for standard input').nonEmpty())
+    .addOption(
+      new Option('--vary <name=values>', 'parameter to vary and its values, for example loss=0,5%')
+        .repeatable()
+        .setsOptions(),
     )
-    .option(
-      '--runs <number>',
-      'number of runs per combination (default: 10, or up to 1000 with --until)',
-      integerParser(1, INPUT_LIMITS.sweepRuns.max),
+    .addOption(
+      new Option('--runs <number>', 'number of runs per combination (default: 10, or up to 1000 with --until)')
+        .argParser(integerParser(1, INPUT_LIMITS.sweepRuns.max))
+        .overridable(),
     )
     .option(
       '--until <ci=fraction>',
@@ -64,12 +64,12 @@ export function createSweepParser(io: Io): Parser {
       parsePrecision,
     )
     .addOption(firstSeedOption())
-    .option('--output-dir <dir>', 'directory for the results', 'sweep')
+    .addOption(new Option('--output-dir <dir>', 'directory for the results').default('sweep').path().overridable())
     .option('--shard <index/count>', 'run only this shard of the sweep, for example 3/20', parseShard)
-    .option(
-      '--jobs <number>',
-      'number of parallel runs (default: one per CPU core, or fewer if memory is short)',
-      integerParser(1, 1_000),
+    .addOption(
+      new Option('--jobs <number>', 'number of parallel runs (default: one per CPU core, or fewer if memory is short)')
+        .argParser(integerParser(1, 1_000))
+        .overridable(),
     )
     .addOption(
       new Option(
@@ -88,7 +88,7 @@ function mergeParser(io: Io): Parser {
     .description(
       'Merges the results of all shards of a sweep into one table. If shards are missing, prints the commands that run them.',
     )
-    .argument('<dir>', 'output directory of the sweep')
+    .addArgument(new Argument('<dir>', 'output directory of the sweep').nonEmpty())
     .addHelpText(
       'after',
       '\nExit status: 0 if the table is complete, 1 if runs are missing, 2 if the shards belong to different sweeps.',
