@@ -23,8 +23,9 @@ export {
   type VersionVector,
 } from '../clients/typescript/src/index.js';
 export type { DownloadOptions, DownloadProgress, FileSummary, NodeFiles } from './api/embedded-files.js';
+export { EmbeddedNode, resolveSettings } from './api/embedded-node.js';
+export type { EmbeddedNodeOptions } from './api/embedded-options.js';
 export {
-  EmbeddedNode,
   type EmbeddedSendOptions,
   type EmbeddedWaitOptions,
   type EmbeddedWatchOptions,
@@ -32,10 +33,8 @@ export {
   type Message,
   type PeerSummary,
   type RouteSummary,
-  resolveSettings,
   type SearchOptions,
-} from './api/embedded-node.js';
-export type { EmbeddedNodeOptions } from './api/embedded-options.js';
+} from './api/embedded-types.js';
 export type {
   PerPeer,
   Strategy,

@@ -1,4 +1,4 @@
-import type { NetworkRun, SubmissionResult } from '../../src/coursework/grader/grade-class.js';
+import type { NetworkRun, SubmissionResult } from '../../src/coursework/grader/submission-result.js';
 import type { MachineReport } from '../../src/testbed/checker/machine/machine-monitor.js';
 import type { Outcome } from '../../src/testbed/checker/result.js';
 

@@ -9,14 +9,10 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { suggestSpelling } from '../../core/protocol/spelling.js';
 import { type ClassSubmissions, findSubmissions } from '../../coursework/grader/find-submissions.js';
-import {
-  type ClassGrades,
-  type Grade,
-  getFirstFailureTitle,
-  gradeClass,
-  type SubmissionResult,
-} from '../../coursework/grader/grade-class.js';
+import { type ClassGrades, type Grade, getFirstFailureTitle, gradeClass } from '../../coursework/grader/grade-class.js';
 import type { ReportedGrades } from '../../coursework/grader/grade-reports.js';
+import type { QueuedSubmission } from '../../coursework/grader/grade-submission.js';
+import { type GraderOptions, gradeSubmission } from '../../coursework/grader/grade-submission.js';
 import {
   belongsToStudent,
   type CommandOverrides,
@@ -26,17 +22,15 @@ import {
 } from '../../coursework/grader/grading-file.js';
 import {
   createUngradedResult,
-  type GraderOptions,
   GradingQueue,
   getDefaultJobCount,
-  gradeSubmission,
-  type QueuedSubmission,
   shouldRetry,
 } from '../../coursework/grader/grading-queue.js';
 import { fillWorksheet, type MoodleWorksheet, parseWorksheet } from '../../coursework/grader/moodle-worksheet.js';
 import { type InstructorOverlay, readOverlay } from '../../coursework/grader/overlay.js';
 import { hashGradingInputs, ResultStore } from '../../coursework/grader/result-store.js';
 import type { Submission } from '../../coursework/grader/submission.js';
+import { type SubmissionResult } from '../../coursework/grader/submission-result.js';
 import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { ensureDirectory } from '../../system/ensure-directory.js';
 import { makeTemporaryDirectory, requireExecutableTemporaryDirectory } from '../../system/partial-files.js';

@@ -68,7 +68,7 @@ export const BUILD_HELP =
 export async function resolveAutoBuild(programs: readonly ProgramAssignment[]): Promise<readonly ProgramAssignment[]> {
   const isAuto = ({ build }: ExternalProgram) => build.join() === 'auto';
   if (!programs.some(({ program }) => isAuto(program))) return programs;
-  const { prepare } = await import('../../coursework/grader/grading-queue.js');
+  const { prepare } = await import('../../coursework/grader/grade-submission.js');
   return programs.map(({ nodes, program }) => ({
     nodes,
     program: isAuto(program) ? prepare({ ...program, build: [] }).program : program,

@@ -11,6 +11,7 @@ import { splitFailureMessage } from '../../testbed/supervisor/process-handle.js'
 import { formatCount } from '../../text/format.js';
 import { VERSION } from '../../version.js';
 import { REQUIREMENTS } from './checks/all.js';
+import type { CheckEvidence, EvidenceEntry } from './evidence.js';
 import {
   GUIDE_CHAPTERS,
   isProgramFault,
@@ -19,13 +20,7 @@ import {
   type Requirement,
   sectionLink,
 } from './requirement.js';
-import type {
-  CheckEvidence,
-  ConformanceResult,
-  EvidenceEntry,
-  RequirementResult,
-  RequirementState,
-} from './run-conformance.js';
+import type { ConformanceResult, RequirementResult, RequirementState } from './run-conformance.js';
 
 /** The overall result of a conformance run. The outcomes have the same exit statuses as those of a network run. */
 interface ConformanceVerdict {

@@ -7,15 +7,10 @@ import { formatSeconds } from '../../testbed/checker/format.js';
 import { formatCsv, formatJunit, type JunitCase, type JunitSuite } from '../../testbed/report/exports.js';
 import { formatCount } from '../../text/format.js';
 import { displayWidth } from '../../text/width.js';
-import {
-  type ClassGrades,
-  formatFailureTitle,
-  formatPoints,
-  type Grade,
-  type GradeFailure,
-  getFirstFailureTitle,
-} from './grade-class.js';
+import { formatFailureTitle, type GradeFailure } from './feedback.js';
+import { type ClassGrades, type Grade, getFirstFailureTitle } from './grade-class.js';
 import type { MoodleImport } from './moodle-worksheet.js';
+import { formatPoints } from './network-scores.js';
 import { renderClassPage, renderStudentPage } from './pages.js';
 
 /** The grades of a class, with the filled-in Moodle worksheet if the instructor has supplied one. */

@@ -9,14 +9,14 @@ import { defaultEngineFor } from '../../testbed/scenario/programs/external-progr
 import { createHarnessOptions, getCourseProfile } from '../conformance/harness/harness.js';
 import { type ConformanceReport, createConformanceReport } from '../conformance/report.js';
 import { runConformance } from '../conformance/run-conformance.js';
-import type { NetworkResult, NetworkRun } from './grade-class.js';
+import type { NetworkResult, NetworkRun } from './submission-result.js';
 import {
   EMPTY_OBSERVATIONS,
   type GradingJob,
   readWorkerFile,
   type WorkerObservations,
   writeWorkerFile,
-} from './grading-queue.js';
+} from './worker-process.js';
 
 /** Runs the job that is stored in a worker's directory, and writes the observations to the same directory. */
 export async function runWorker(directory: string, signal: AbortSignal): Promise<void> {

@@ -19,19 +19,18 @@ import {
 } from '../../testbed/report/html/page.js';
 import { evidenceTable } from '../../testbed/report/html/sections.js';
 import { formatCount } from '../../text/format.js';
+import { formatCost, type GradeFailure } from './feedback.js';
 import {
   type ClassGrades,
-  formatCost,
-  formatPoints,
   type Grade,
-  type GradeFailure,
   getFirstFailureTitle,
-  joinIds,
   type RequirementStats,
   summarizeFailedRequirements,
 } from './grade-class.js';
 import type { GradingConfig } from './grading-file.js';
+import { formatPoints } from './network-scores.js';
 import { OVERLAY_ARCHIVE } from './overlay.js';
+import { joinIds } from './requirement-grades.js';
 
 /**
  * Renders the class overview as a self-contained HTML page.

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { ensureDurableDirectory } from '../../system/ensure-directory.js';
 import { replaceFile, WORLD_READABLE_MODE } from '../../system/partial-files.js';
 import { INPUT_LIMITS } from '../../text/input-limits.js';
-import type { SubmissionResult } from './grade-class.js';
 import { type GradingConfig, getCommandOverrides } from './grading-file.js';
 import type { Submission } from './submission.js';
+import type { SubmissionResult } from './submission-result.js';
 
 /**
  * Stores each submission's result as a JSON file in one directory. Writes are atomic, so a crash cannot leave a partial

@@ -1,6 +1,5 @@
-// Executes the scheduled activity of a run. `TimelineExecutor` applies timeline actions such as faults, crashes and
-// joins, and `WorkloadGenerator` publishes the messages of workloads. Both use the engine's clock, so they work in
-// virtual and real time.
+// Applies timeline actions such as faults, crashes and joins on the engine's clock, in virtual or real time.
+
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
@@ -9,7 +8,7 @@ import type { Time } from '../engines/time.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { threefry } from '../scenario/links/link-random.js';
 import { checkLinksCanChange } from '../scenario/membership.js';
-import { matchesPatterns, type NodePatterns } from '../scenario/node-patterns.js';
+import { type NodePatterns } from '../scenario/node-patterns.js';
 import { type InitialState, planTimelineIncrementally } from '../scenario/timeline/plan-timeline.js';
 import {
   changesLinks,
@@ -18,7 +17,6 @@ import {
   type TimelineEntry,
 } from '../scenario/timeline/timeline-entry.js';
 import { type Incremental, runToCompletion } from '../scenario/topology/incremental.js';
-import { createMessageText, publicationTimes, type Workload } from '../scenario/workload.js';
 
 export interface TimedCommand {
   /** Delay from the current time, in milliseconds, with microsecond precision. */
@@ -30,7 +28,7 @@ export interface TimedCommand {
 }
 
 /** Called when an action starts, with the node's index and the text if it publishes. Returns the callback for its end. */
-type ActionTracker = (publisher?: number, text?: string) => () => void;
+export type ActionTracker = (publisher?: number, text?: string) => () => void;
 
 /** Schedules timeline actions and applies them to an engine. */
 export class TimelineExecutor {
@@ -341,121 +339,12 @@ export function currentNetworkState(engine: Engine, faults: ActiveFaults, start 
 }
 
 /** Reports whether a publication has failed because its node is not running. */
-function isNodeDown(error: unknown): boolean {
+export function isNodeDown(error: unknown): boolean {
   return error instanceof PeersterError && (error.code === 'INVALID_STATE' || error.code === 'CLOSED');
 }
 
 function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
-}
-
-const FILES_UNSUPPORTED_MESSAGE =
-  'publishing files requires nodes that implement the EPFL course protocol of 2021 or later; remove "files" from the workload';
-
-/**
- * Publishes workload messages at their scheduled times. Each message and each sender's schedule has an independent
- * random sequence.
- */
-export class WorkloadGenerator {
-  /** Number of senders that still have messages to publish. */
-  activeSenders = 0;
-  /** Number of messages submitted, including messages for nodes that had exited unexpectedly. */
-  submittedCount = 0;
-  private activeCalls = 0;
-  private readonly cancellations = new Set<() => void>();
-  private readonly nodes: NodePicker;
-
-  constructor(
-    private readonly engine: Engine,
-    private readonly random: Random,
-    /** Called if a running node rejects a message. */
-    private readonly onFailure: (failure: Error) => void,
-    private readonly track: ActionTracker = () => () => {},
-  ) {
-    this.nodes = new NodePicker(engine);
-  }
-
-  /** Number of senders that still have messages to publish, plus the number of publish calls in progress. */
-  get pending(): number {
-    return this.activeSenders + this.activeCalls;
-  }
-
-  /**
-   * Starts a workload whose times are relative to `startTime`.
-   *
-   * @param name Label of the workload's random sequence.
-   * @throws PeersterError with the reason UNKNOWN_NODE if no node matches the workload's senders.
-   */
-  start(workload: Workload, startTime: number, name: string): void {
-    if (workload.from === 'any') return this.startSender(workload, startTime, this.random.fork(name), undefined);
-    for (const node of this.sendersNamed(workload.from)) {
-      this.startSender(workload, startTime, this.random.fork(`${name} ${this.engine.names[node]}`), node);
-    }
-  }
-
-  /** Cancels all workloads. */
-  stop(): void {
-    for (const cancel of this.cancellations) cancel();
-    this.cancellations.clear();
-  }
-
-  private sendersNamed(patterns: readonly string[]): number[] {
-    const senders = this.engine.names.flatMap((name, node) => (matchesPatterns(patterns, name) ? [node] : []));
-    if (senders.length > 0) return senders;
-    throw new PeersterError('UNKNOWN_NODE', `no node matches the workload's senders: ${patterns.join(', ')}`);
-  }
-
-  private startSender(workload: Workload, startTime: number, random: Random, node: number | undefined): void {
-    const times = publicationTimes(workload, random.fork('times'));
-    const first = times.next();
-    if (first.done === true) return;
-    this.activeSenders++;
-    this.scheduleNext({ workload, startTime, random: random.fork('texts'), node, times, number: 0 }, first.value);
-  }
-
-  private scheduleNext(sender: SenderState, due: number): void {
-    const cancel = this.engine.time.at(sender.startTime + due, () => {
-      this.cancellations.delete(cancel);
-      void this.send(sender);
-      const next = sender.times.next();
-      if (next.done === true) this.activeSenders--;
-      else this.scheduleNext(sender, next.value);
-    });
-    this.cancellations.add(cancel);
-  }
-
-  /** Publishes a sender's next message. Errors are passed to `onFailure`, so the promise never rejects. */
-  private async send(sender: SenderState): Promise<void> {
-    const { engine } = this;
-    const number = ++sender.number;
-    const random = sender.random.fork(`${number}`);
-    const node = sender.node ?? this.nodes.pick(random.fork('sender'));
-    const text = createMessageText(sender.workload, number, random);
-    if (node === undefined || (engine.state(node) !== 'up' && engine.failureOf?.(node) === undefined)) return;
-    this.submittedCount++;
-    this.activeCalls++;
-    const onEnd = this.track(node, text);
-    try {
-      if (sender.workload.files !== true) await engine.publish(node, text, true);
-      else if (engine.publishFile === undefined) throw new PeersterError('UNSUPPORTED', FILES_UNSUPPORTED_MESSAGE);
-      else await engine.publishFile(node, text);
-    } catch (error) {
-      if (!isNodeDown(error)) this.onFailure(error instanceof Error ? error : new Error(String(error)));
-    } finally {
-      onEnd();
-      this.activeCalls--;
-    }
-  }
-}
-
-/** The progress of one sender in a workload. */
-interface SenderState {
-  readonly workload: Workload;
-  readonly startTime: number;
-  readonly random: Random;
-  readonly node: number | undefined;
-  readonly times: Generator<number>;
-  number: number;
 }
 
 /**

@@ -1,13 +1,10 @@
 // Tests how conformance attempts are combined, and the passive checks of datagrams and output lines.
 
 import { describe, expect, test, vi } from 'vitest';
+import { type CheckAttempt } from '../../../src/coursework/conformance/attempt.js';
 import { findLineViolation, inspectDatagram } from '../../../src/coursework/conformance/passive.js';
 import type { Requirement } from '../../../src/coursework/conformance/requirement.js';
-import {
-  type CheckAttempt,
-  combineAttempts,
-  runWithRetries,
-} from '../../../src/coursework/conformance/run-conformance.js';
+import { combineAttempts, runWithRetries } from '../../../src/coursework/conformance/retries.js';
 import { fromHex } from '../../wire/support/hex.js';
 import { encodeVectors } from '../../wire/support/vectors.js';
 

@@ -6,12 +6,11 @@ import {
   type Grade,
   getFirstFailureTitle,
   gradeClass,
-  type NetworkRun,
-  type SubmissionResult,
   summarizeFailedRequirements,
 } from '../../../src/coursework/grader/grade-class.js';
 import { shouldRetry } from '../../../src/coursework/grader/grading-queue.js';
 import { renderStudentPage } from '../../../src/coursework/grader/pages.js';
+import { type NetworkRun, type SubmissionResult } from '../../../src/coursework/grader/submission-result.js';
 import { OVERLOADED_MACHINE } from '../../support/submission-result.js';
 import { assertion, conformance, grading, NETWORK, run, submission, violation } from './submissions.js';
 

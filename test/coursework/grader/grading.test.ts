@@ -4,16 +4,13 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
-import type { SubmissionResult } from '../../../src/coursework/grader/grade-class.js';
+import type { QueuedSubmission } from '../../../src/coursework/grader/grade-submission.js';
+import { REJECTED_FLAG, runMonitored } from '../../../src/coursework/grader/grade-submission.js';
 import { defaultGradingFile, parseGradingFile } from '../../../src/coursework/grader/grading-file.js';
-import {
-  GradingQueue,
-  mergeObservations,
-  type QueuedSubmission,
-  REJECTED_FLAG,
-  runMonitored,
-} from '../../../src/coursework/grader/grading-queue.js';
+import { GradingQueue } from '../../../src/coursework/grader/grading-queue.js';
+import { mergeObservations } from '../../../src/coursework/grader/regrading.js';
 import { hashGradingInputs, ResultStore } from '../../../src/coursework/grader/result-store.js';
+import type { SubmissionResult } from '../../../src/coursework/grader/submission-result.js';
 import { copyDirectory } from '../../../src/testbed/builds/build-program.js';
 import { MachineMonitor } from '../../../src/testbed/checker/machine/machine-monitor.js';
 import type { Outcome } from '../../../src/testbed/checker/result.js';

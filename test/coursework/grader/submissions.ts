@@ -3,8 +3,8 @@
 import type { ConformanceReport } from '../../../src/coursework/conformance/report.js';
 import type { Requirement } from '../../../src/coursework/conformance/requirement.js';
 import type { RequirementResult, RequirementState } from '../../../src/coursework/conformance/run-conformance.js';
-import type { NetworkRun, SubmissionResult } from '../../../src/coursework/grader/grade-class.js';
 import { type GradingConfig, parseGradingFile } from '../../../src/coursework/grader/grading-file.js';
+import type { NetworkRun, SubmissionResult } from '../../../src/coursework/grader/submission-result.js';
 import type { Violation } from '../../../src/testbed/checker/result.js';
 import type { TrafficRequirement } from '../../../src/testbed/scenario/traffic-requirements.js';
 

@@ -5,14 +5,11 @@ import { createHash } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { gradeSubmission } from '../../../src/coursework/grader/grade-submission.js';
 import { parseGradingFile } from '../../../src/coursework/grader/grading-file.js';
-import {
-  gradeSubmission,
-  readWorkerFile,
-  shouldRetry,
-  writeWorkerFile,
-} from '../../../src/coursework/grader/grading-queue.js';
+import { shouldRetry } from '../../../src/coursework/grader/grading-queue.js';
 import { runWorker } from '../../../src/coursework/grader/grading-worker.js';
+import { readWorkerFile, writeWorkerFile } from '../../../src/coursework/grader/worker-process.js';
 import { readProcFile } from '../../../src/system/proc-file.js';
 import { parseNetworkFile } from '../../../src/testbed/network-file/network-file.js';
 import { type ExternalProgram } from '../../../src/testbed/scenario/programs/external-program.js';

@@ -21,7 +21,7 @@ import {
   readWorkerFile,
   type WorkerObservations,
   writeWorkerFile,
-} from '../../../src/coursework/grader/grading-queue.js';
+} from '../../../src/coursework/grader/worker-process.js';
 import { DEFAULT_PROGRAM } from '../../../src/testbed/scenario/programs/external-program.js';
 
 /** A program that is ready to run. */

@@ -1,7 +1,7 @@
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { EmbeddedNode } from '../../../src/api/embedded-node.js';
-import { FlushScheduler } from '../../../src/node/udp/udp-node.js';
+import { FlushScheduler } from '../../../src/node/udp/flush-scheduler.js';
 import { SystemClock } from '../../../src/system/system-clock.js';
 import { toArray } from '../../support/messages.js';
 

@@ -4,7 +4,8 @@
 import { textOf } from '../../../core/protocol/content.js';
 import { isRumor, type Rumor, routeRumor, rumor, type Status, status, want } from '../../../core/protocol/packet.js';
 import { LONG_TEXT, SHORTEST_ACK_TIMEOUT_MS } from '../fixtures.js';
-import { type Check, getNextId, type Harness, type ScriptedPeer, SyncedPeers } from '../harness/harness.js';
+import { type Check, getNextId, type Harness, type ScriptedPeer } from '../harness/harness.js';
+import { SyncedPeers } from '../harness/synced-peers.js';
 import { createFailedPrerequisiteError, InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
 
 const rumorIdCheck: Check = {

@@ -14,8 +14,8 @@ import {
   SCRIPTED_PEER_COUNT,
   type ScriptedPeer,
   SETTLE_TIME_MS,
-  SyncedPeers,
 } from '../harness/harness.js';
+import { SyncedPeers } from '../harness/synced-peers.js';
 import {
   createFailedPrerequisiteError,
   InconclusiveError,

@@ -1,7 +1,8 @@
 // Conformance checks for the node's output lines and for the command lines of the node and its client (sections O and C
 // of docs/reference/protocol.md).
 import { privateMessage, routeRumor, rumor, simple, status, want } from '../../../core/protocol/packet.js';
-import { type Check, expectLine, expectLineAndPeers, type Harness, SyncedPeers } from '../harness/harness.js';
+import { type Check, expectLine, expectLineAndPeers, type Harness } from '../harness/harness.js';
+import { SyncedPeers } from '../harness/synced-peers.js';
 import { createFailedPrerequisiteError, InconclusiveError, ViolationError } from '../requirement.js';
 
 const rumorLinesCheck: Check = {

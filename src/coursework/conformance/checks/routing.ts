@@ -2,7 +2,8 @@
 // docs/reference/protocol.md).
 
 import { type PrivateMessage, privateMessage, rumor } from '../../../core/protocol/packet.js';
-import { type Check, type Harness, type ScriptedPeer, SETTLE_TIME_MS, SyncedPeers } from '../harness/harness.js';
+import { type Check, type Harness, type ScriptedPeer, SETTLE_TIME_MS } from '../harness/harness.js';
+import { SyncedPeers } from '../harness/synced-peers.js';
 import { InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
 
 /** Interval between route rumors with `-rtimer=1`, in milliseconds. */

@@ -30,7 +30,8 @@ import { toNumericSettings } from '../numeric-settings.js';
 import { type EngineOptions, resolveNodeSettings } from '../options.js';
 import { RemoteInstance } from '../processes/remote-instance.js';
 import { closeOnFailure, type NodeInit, type NodeInstance } from '../sockets/node-instance.js';
-import { type LinksContext, SocketEngine, type SocketLinks } from '../sockets/socket-engine.js';
+import { SocketEngine } from '../sockets/socket-engine.js';
+import { type LinksContext, type SocketLinks } from '../sockets/socket-links.js';
 import { NodeAttachment } from './node-attachment.js';
 
 /** An engine that borrows running nodes for the duration of a run and then restores their original configuration. */

@@ -1,7 +1,7 @@
 // The `emulated` engine, which runs a network deterministically in virtual time.
 //
-// This file implements the `Engine` commands and queries: node lifecycle, links and publishing. The base class in
-// simulator.ts processes the events, and virtual-time.ts decides when time advances.
+// This file implements the `Engine` commands and queries: node lifecycle and publishing. Its base classes process
+// the events (simulator.ts) and change the links (linked-simulator.ts), and virtual-time.ts decides when time advances.
 
 import { Node, type NodeOptions } from '../../../core/node.js';
 import type { Connections, Peer } from '../../../core/protocol/context.js';
@@ -14,20 +14,11 @@ import { withBackpressure } from '../../../node/control/backpressure.js';
 import type { NodeInfo } from '../../../node/control/node-control.js';
 import { MemorySegments } from '../../../node/storage/log/memory-segments.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
-import { checkLinksCanChange, isSelfOrganizing } from '../../scenario/membership.js';
 import { type ExternalProgram, programForNode } from '../../scenario/programs/external-program.js';
 import type { NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { type Incremental, runToCompletion } from '../../scenario/topology/incremental.js';
-import { ChosenLinks } from '../chosen-links.js';
 import { createConnections } from '../connections.js';
-import {
-  cannotKeepStateError,
-  type Engine,
-  type Neighbors,
-  type NetworkCounts,
-  selfLinkError,
-  unknownAddressError,
-} from '../engine.js';
+import { cannotKeepStateError, type Engine, type NetworkCounts, unknownAddressError } from '../engine.js';
 import type { ExternalNode } from '../foreign-nodes/external-node.js';
 import { NodeAddresses } from '../foreign-nodes/node-addresses.js';
 import type { StdioNodeHost, StdioNodeLifecycle } from '../foreign-nodes/stdio-manager.js';
@@ -47,10 +38,11 @@ import {
 } from '../options.js';
 import { EVENT_LOOP } from '../time-slicing.js';
 import { type EmulatedControlHost, EmulatedNodeControl } from './emulated-control.js';
+import { LinkedSimulator } from './linked-simulator.js';
 import { MemoryDisk } from './memory-disk.js';
-import { DeferredInputs, type LinkChange } from './node-table.js';
+import { DeferredInputs } from './node-table.js';
 import { createPeerList } from './peer-lists.js';
-import { type EmulatedOptions, Simulator } from './simulator.js';
+import { type EmulatedOptions } from './simulator.js';
 import { VirtualTime } from './virtual-time.js';
 
 /** Number of nodes to create between yields while the network is being built. */
@@ -73,7 +65,7 @@ const MAX_NODES_WITH_SEGMENTS = 16;
  * A node's address is its name or `virtual:NUMBER`. Adding a peer through a node's API creates a link, and the link is
  * removed when neither node has the other as a peer.
  */
-export class EmulatedEngine extends Simulator implements Engine, EmulatedControlHost, StdioNodeHost {
+export class EmulatedEngine extends LinkedSimulator implements Engine, EmulatedControlHost, StdioNodeHost {
   readonly kind = 'emulated';
   readonly seed: number;
   readonly time: VirtualTime;
@@ -83,10 +75,6 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   readonly awaitPendingExits?: () => Promise<void>;
   private readonly seeds: Random;
   private readonly stdioNodes: StdioNodeLifecycle | undefined;
-  /** Maintains the links if the cluster is self-organizing. */
-  private readonly chosenLinks = isSelfOrganizing(this.options)
-    ? new ChosenLinks((a, b, isUp) => (isUp ? this.addLink(a, b) : this.removeLink(a, b, false)))
-    : undefined;
 
   static open(options: EmulatedOptions): EmulatedEngine {
     return runToCompletion(EmulatedEngine.openIncrementally(options));
@@ -153,21 +141,6 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     if (!isGraceful) return;
     this.leaving.add(index);
     this.runStep(index, () => core.drain());
-  }
-
-  private disconnectAll(index: number): void {
-    for (const other of [...this.links.of(index)]) this.disconnect(index, other);
-  }
-
-  protected onMemberStep(index: number): void {
-    const { state, core } = this.nodes.at(index);
-    if (state === 'up')
-      this.chosenLinks?.update(
-        index,
-        Array.from(core.neighbors, ({ port }) => port),
-      );
-    else if (core.membership?.hasLeft === true && this.leaving.delete(index))
-      this.defer(() => this.disconnectAll(index));
   }
 
   async crash(index: number): Promise<void> {
@@ -332,110 +305,6 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     node.fileDisk = disk;
     return disk;
   };
-
-  async link(a: number, b: number): Promise<void> {
-    this.checkLink(a, b, false);
-    this.addLink(a, b);
-    this.changeNode(a, { other: b, isLinked: true });
-    this.changeNode(b, { other: a, isLinked: true });
-    this.time.scheduleSlice();
-  }
-
-  async unlink(a: number, b: number): Promise<void> {
-    this.checkLink(a, b, true);
-    this.disconnect(a, b);
-  }
-
-  async restorePeer(index: number, other: number): Promise<void> {
-    if (this.hasPeer(index, other)) return;
-    this.changeNode(index, { other, isLinked: true });
-    this.time.scheduleSlice();
-  }
-
-  areLinked(a: number, b: number): boolean {
-    return this.links.has(a, b);
-  }
-
-  neighbors(index: number): Neighbors {
-    return this.links.of(index);
-  }
-
-  private checkLink(a: number, b: number, isLinked: boolean): void {
-    checkLinksCanChange(this.options);
-    for (const node of [a, b]) this.nodes.check(node, ['up', 'paused', 'down']);
-    if (a === b && !isLinked) throw selfLinkError(this.names[a] as string);
-    if (a !== b && this.areLinked(a, b) === isLinked) return;
-    throw new PeersterError(
-      'INVALID_STATE',
-      `${this.names[a]} and ${this.names[b]} are ${isLinked ? 'not linked' : 'already linked'}`,
-    );
-  }
-
-  private disconnect(a: number, b: number): void {
-    this.removeLink(a, b);
-    this.changeNode(a, { other: b, isLinked: false });
-    this.changeNode(b, { other: a, isLinked: false });
-  }
-
-  /** Updates a node's peers immediately, or defers the change until the node is up again. */
-  private changeNode(index: number, change: LinkChange): void {
-    const node = this.nodes.at(index);
-    const peer = this.peer(change.other);
-    if (node.state === 'up')
-      this.runStep(index, (core) => void (change.isLinked ? core.addPeer(peer) : core.removePeer(peer)));
-    else if (node.state !== 'removed') (node.deferred ??= new DeferredInputs()).changes.push(change);
-  }
-
-  private addLink(a: number, b: number): void {
-    this.links.add(a, b);
-    this.note(`link ${a} ${b}`);
-    this.observers.onLinkChange(this.now, a, b, true);
-  }
-
-  private removeLink(a: number, b: number, isCut = true): void {
-    this.links.remove(a, b, isCut);
-    this.note(`unlink ${a} ${b}`);
-    this.observers.onLinkChange(this.now, a, b, false, !isCut);
-  }
-
-  /** Adds and removes links to match a node's peer list after an API call has changed the list. */
-  private syncLinksWithPeers(index: number): void {
-    const known = new Set(Array.from(this.node(index).neighbors, ({ port }) => port));
-    for (const other of [...this.links.of(index)]) {
-      if (known.delete(other)) continue;
-      this.observers.onPeerUnlisted(this.now, index, other);
-      this.removeIfUnknown(index, other, true);
-    }
-    for (const other of known) {
-      this.addLink(index, other);
-      this.observers.onPeerUnlisted(this.now, other, index);
-    }
-  }
-
-  /**
-   * Removes the link after a node has dropped a peer. The link stays if the other node still lists this node as a peer.
-   */
-  private removeIfUnknown(index: number, other: number, isCut: boolean): void {
-    if (this.areLinked(index, other) && !this.hasPeer(other, index)) this.removeLink(index, other, isCut);
-  }
-
-  /** Reports whether a node lists a linked node as a peer, or will do so when it is up again. */
-  private hasPeer(index: number, other: number): boolean {
-    // The node may not have been created yet. If so, it will list the other node as a peer when it starts.
-    const core: Node | undefined = this.node(index);
-    const deferred = this.nodes.at(index).deferred?.changes.findLast((change) => change.other === other);
-    return deferred?.isLinked ?? (core === undefined || core.neighbors.indexOf(this.peer(other)) >= 0);
-  }
-
-  /**
-   * Recreates the link to a newly discovered peer if necessary. The link may have been removed when the strategies on
-   * both nodes disconnected.
-   */
-  protected onPeerDiscovered(index: number, peer: Peer): void {
-    const other = this.nodeOf(peer);
-    if (other !== undefined && this.chosenLinks === undefined && !this.areLinked(index, other))
-      this.addLink(index, other);
-  }
 
   /**
    * Returns `Connections` that create a link for each neighbor that the node's strategy chooses. With membership, a node

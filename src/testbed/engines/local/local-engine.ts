@@ -71,10 +71,12 @@ export class LocalEngine extends SocketEngine {
         gossipAddress,
         directories: { data, ...init.files },
         forgetPeers: true,
-        connections: createConnections(this, init.node, { link: (other) => this.linkForStrategy(init.node, other) }),
+        connections: createConnections(this, init.node, {
+          link: (other) => this.peerLinks.linkForStrategy(init.node, other),
+        }),
       }),
     );
-    node.beforePeerChange = (change, address) => this.changePeer(init.node, change, address);
+    node.beforePeerChange = (change, address) => this.peerLinks.changePeer(init.node, change, address);
     return LocalInstance.start(node, uiPort, init);
   }
 

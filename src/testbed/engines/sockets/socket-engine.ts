@@ -1,16 +1,11 @@
 // The base class of the engines whose nodes use real UDP sockets and real time: `local`, `processes` and `attached`.
 //
-// `SocketEngine` implements the node lifecycle and the link commands. Subclasses start the node instances, and a
-// `SocketLinks` implementation (by default the UDP proxy) carries the datagrams and applies the faults. Commands that
-// involve the same node run in submission order. Closing the engine releases all nodes and temporary files.
+// `SocketEngine` implements the node lifecycle, and `SocketPeers` the link commands. Subclasses start the node
+// instances, and a `SocketLinks` implementation (by default the UDP proxy) carries the datagrams and applies the faults.
+// Commands that involve the same node run in submission order. Closing the engine releases all nodes and temporary files.
 //
 // The engine does not poll its nodes. It requests version vectors after they are read, and peer lists after they change.
 
-import { randomBytes } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { setImmediate } from 'node:timers/promises';
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
@@ -18,32 +13,14 @@ import type { EventKind } from '../../../core/protocol/events.js';
 import type { Member } from '../../../core/protocol/member.js';
 import type { Want } from '../../../core/protocol/packet.js';
 import type { UnconfirmedPrivateMessages } from '../../../core/unicast-services.js';
-import { createClusterKeyFile } from '../../../node/cluster-key-file.js';
-import type { NodeControl, PeerChange } from '../../../node/control/node-control.js';
-import { resolveHosts } from '../../../node/udp/addresses/hosts.js';
+import type { NodeControl } from '../../../node/control/node-control.js';
 import { parseAddress } from '../../../system/address.js';
-import { makeTemporaryDirectory, toDirectoryName } from '../../../system/partial-files.js';
-import {
-  checkLinksCanChange,
-  isFullyConnected,
-  isSelfOrganizing,
-  type NetworkMembership,
-} from '../../scenario/membership.js';
+import { isFullyConnected, isSelfOrganizing, type NetworkMembership } from '../../scenario/membership.js';
 import { validateTestbedNodeName } from '../../scenario/node-name.js';
-import type { SocketAddress } from '../../scenario/programs/courses/course.js';
 import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';
-import { ChosenLinks } from '../chosen-links.js';
-import {
-  cannotKeepStateError,
-  checkNewPeer,
-  type Engine,
-  type Neighbors,
-  type PeerLinks,
-  selfLinkError,
-  unknownAddressError,
-} from '../engine.js';
+import { cannotKeepStateError, type Engine, type Neighbors } from '../engine.js';
 import type { ExternalNode } from '../foreign-nodes/external-node.js';
 import { TrafficInference } from '../foreign-nodes/traffic-inference.js';
 import {
@@ -59,6 +36,7 @@ import {
   resolveNodeSettings,
   resolveNodeStrategy,
 } from '../options.js';
+import { NodeDirectories } from './node-directories.js';
 import {
   closeOnFailure,
   NodeCommandQueue,
@@ -68,28 +46,10 @@ import {
   waitForAll,
 } from './node-instance.js';
 import { SwitchProxy } from './proxy/switch-proxy.js';
-import { UdpProxy, type UdpProxyOptions } from './proxy/udp-proxy.js';
+import { UdpProxy } from './proxy/udp-proxy.js';
 import { RealTime } from './real-time.js';
-
-/**
- * Carries datagrams between nodes on real sockets and applies the faults. `AttachedLinks` omits the optional proxy
- * methods, because datagrams between attached nodes do not pass through this process.
- */
-export type SocketLinks = Pick<UdpProxy, 'unlink' | 'addressOf' | 'attach' | 'nodeAddress' | 'nodeOf' | 'close'> &
-  Partial<Pick<UdpProxy, 'observe' | 'greet' | 'strayPortOf'>> & {
-    /** Opens a link between two nodes. Returns a promise only if the link is not usable immediately. */
-    link(a: number, b: number): Promise<void> | void;
-    /** Resolves when every node has applied the active faults. Absent if faults always take effect immediately. */
-    readonly waitForFaults?: () => Promise<unknown>;
-  };
-
-/** The engine state that a `SocketLinks` implementation is created with. */
-export interface LinksContext extends UdpProxyOptions {
-  readonly networkObservers: NetworkObservers;
-  readonly time: RealTime;
-  /** Node names by index. */
-  readonly names: readonly string[];
-}
+import { type LinksContext, pollSockets, type SocketLinks } from './socket-links.js';
+import { SocketPeers } from './socket-peers.js';
 
 /**
  * Delay between a read of a version vector and the refresh that it causes, in milliseconds. The delay limits the request
@@ -97,20 +57,15 @@ export interface LinksContext extends UdpProxyOptions {
  */
 const VECTOR_REFRESH_DELAY_MS = 200;
 
-/** Delay before a failed request for a node's peers is repeated, in milliseconds. */
-const PEER_RETRY_DELAY_MS = 1_000;
-
 /**
  * An engine whose nodes use real sockets. Datagrams pass through links that apply the faults, by default a `UdpProxy`.
  * Subclasses decide where the nodes run.
  */
-export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> implements Engine, PeerLinks {
+export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> implements Engine {
   abstract readonly kind: EngineKind;
   readonly seed: number;
   readonly time: RealTime;
   readonly membership: NetworkMembership | undefined;
-  /** Maintains the links if the cluster is self-organizing. */
-  private readonly chosenLinks: ChosenLinks | undefined;
   /** Decodes the traffic on the links, if it has observers, and infers the state of external nodes. */
   readonly traffic: TrafficInference;
   protected readonly socketLinks: Links;
@@ -118,12 +73,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   readonly names: string[] = [];
   /** Node indexes by name. Indexes and names are never reused. */
   private readonly indexes = new Map<string, number>();
-  readonly peerLinks: PeerLinks = this;
-  /**
-   * Node indexes by every address (ip:port) that has led to the node: its gossip addresses and the addresses of its
-   * links. An entry outlives its socket, because a client may still use the address.
-   */
-  private readonly nodeByAddress = new Map<string, number>();
+  readonly peerLinks: SocketPeers;
   private readonly slots: NodeSlot[] = [];
   private readonly observers = new NetworkObservers(() => this.subscribeAll());
   private subscribedKinds: ReadonlySet<EventKind> = new Set();
@@ -142,7 +92,6 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     const { names, observers: networkObservers } = this;
     this.seed = options.seed;
     this.membership = options.membership;
-    if (isSelfOrganizing(options)) this.chosenLinks = new ChosenLinks((a, b, isUp) => this.onChosenLink(a, b, isUp));
     this.directories = new NodeDirectories(options);
     const time = new RealTime(networkObservers);
     this.time = time;
@@ -156,6 +105,14 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       format,
     });
     this.socketLinks = links;
+    this.peerLinks = new SocketPeers(this, {
+      socketLinks: links,
+      observers: networkObservers,
+      isSelfOrganizing: isSelfOrganizing(options),
+      slotOf: (node) => this.slotOf(node),
+      command: (nodes, act) => this.command(nodes, act),
+      isClosing: () => this.closing !== undefined,
+    });
     this.traffic = new TrafficInference(this, links, networkObservers);
     const { packetObservers = [], datagramObservers = [] } = options.createObservers?.(this.observedNodes()) ?? {};
     for (const observer of datagramObservers) links.observe?.(observer);
@@ -173,7 +130,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   protected start(): Promise<void> {
     return closeOnFailure(this, this.options.setUp?.signal, async () => {
       for (const scenarioNode of this.options.nodes) this.addSlot(scenarioNode);
-      await waitForAll(toTopology(this.options.links).edges.map(([a, b]) => this.openLink(a, b)));
+      await waitForAll(toTopology(this.options.links).edges.map(([a, b]) => this.peerLinks.openLink(a, b)));
       // Start the seed nodes first, so that the other nodes' first attempt to join is not lost.
       const isSeedNode = (node: number): boolean =>
         this.membership?.seedNodes.includes(this.names[node] as string) === true;
@@ -215,14 +172,16 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       slot.checkState('up', 'paused', 'down');
       const isGraceful = slot.state === 'up' && this.membership !== undefined;
       slot.state = 'removed';
-      this.chosenLinks?.update(node, []);
+      this.peerLinks.chosenLinks?.update(node, []);
       // Notify the observers before the node leaves. Otherwise, another member could report the departure while the
       // observers still consider the node to be running.
       if (isGraceful) this.reportChange(node, 'removed');
       const left = isGraceful ? await Promise.allSettled([slot.instance?.leave?.()]) : [];
       if (isGraceful && this.failureOf(node) !== undefined) this.observers.onLeaveFailed(node);
       this.socketLinks.attach(node, undefined);
-      const unlinked = await Promise.allSettled([...slot.neighbors].map((other) => this.closeLink(node, other)));
+      const unlinked = await Promise.allSettled(
+        [...slot.neighbors].map((other) => this.peerLinks.closeLink(node, other)),
+      );
       await slot.instance?.end();
       // Free the disk space now, because a network with churn removes nodes for as long as it runs.
       await this.directories.removeDataOf(slot.scenarioNode.name);
@@ -235,7 +194,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   crash(node: number): Promise<void> {
     return this.command([node], async (slot) => {
-      await this.refreshUnlisted(node);
+      await this.peerLinks.refreshUnlisted(node);
       slot.checkState('up', 'paused');
       slot.state = 'down';
       this.socketLinks.attach(node, undefined);
@@ -261,7 +220,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   pause(node: number): Promise<void> {
     return this.command([node], async (slot) => {
-      await this.refreshUnlisted(node);
+      await this.peerLinks.refreshUnlisted(node);
       // A paused node counts toward convergence, but cannot report its version vector.
       await slot.requireUp().refreshVector?.();
       const instance = slot.requireUp();
@@ -288,67 +247,15 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   }
 
   link(a: number, b: number): Promise<void> {
-    return this.command([a, b], async () => {
-      checkLinksCanChange(this);
-      for (const node of [a, b]) this.slotOf(node).checkState('up', 'paused', 'down');
-      if (a === b) throw selfLinkError(this.names[a] as string);
-      if (this.areLinked(a, b)) throw this.linkError(a, b, 'are already linked');
-      await this.openLink(a, b);
-      const results = await Promise.allSettled([this.addPeer(a, b), this.addPeer(b, a)]);
-      // The link exists even if a hung node failed to add the peer.
-      this.observers.onLinkChange(this.time.now, a, b, true);
-      for (const each of results) if (each.status === 'rejected') throw each.reason;
-    });
+    return this.peerLinks.link(a, b);
   }
 
   unlink(a: number, b: number): Promise<void> {
-    return this.command([a, b], () => {
-      checkLinksCanChange(this);
-      return this.closeLink(a, b);
-    });
+    return this.peerLinks.unlink(a, b);
   }
 
   restorePeer(node: number, other: number): Promise<void> {
-    return this.command([node, other], async () => {
-      const { unlisted } = this.slotOf(node);
-      await this.refreshUnlisted(node);
-      if (!unlisted.has(other)) return;
-      await this.addPeer(node, other);
-      unlisted.delete(other);
-    });
-  }
-
-  async changePeer(node: number, change: PeerChange, address: string): Promise<string> {
-    const other = await this.findByAddress(address);
-    if (other !== undefined && this.chosenLinks !== undefined)
-      return this.command([node], () => this.changeUnlinkedPeer(node, change, other));
-    if (other !== undefined)
-      return this.command([node, other], () =>
-        change === 'add' ? this.addLinkedPeer(node, other) : this.removeLinkedPeer(node, other),
-      );
-    // A node outside the network becomes a peer if it sends a packet to a node's gossip address.
-    if ((await this.listPeers(node)).includes(address)) return address;
-    throw unknownAddressError(address);
-  }
-
-  async toSeedAddress(node: number, address: string): Promise<string> {
-    if (this.membership === undefined) return address; // The node reports that membership is disabled.
-    const other = await this.findByAddress(address);
-    if (other === undefined) throw unknownAddressError(address);
-    if (other === node) return this.gossipAddress(node) ?? address;
-    const seed = this.names[other] as string;
-    if (this.chosenLinks === undefined && !this.areLinked(node, other))
-      throw new PeersterError(
-        'INVALID_ADDRESS',
-        `${this.names[node]} has no link to ${seed}; link the two nodes first`,
-      );
-    // The members of the local engine address each other by name (see `createConnections`).
-    return this.kind === 'local' ? seed : this.addressOf(other, node);
-  }
-
-  toGossipAddress(address: string): string {
-    const node = this.nodeByAddress.get(address);
-    return (node === undefined ? undefined : this.gossipAddress(node)) ?? address;
+    return this.peerLinks.restorePeer(node, other);
   }
 
   areLinked(a: number, b: number): boolean {
@@ -545,7 +452,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       for (const report of held ?? []) report();
       held = undefined;
       await this.attach(node, instance);
-      void this.refreshChosenLinks(node);
+      void this.peerLinks.refreshChosenLinks(node);
     } catch (error) {
       if (slot.instance === undefined) slot.state = 'removed';
       this.checkOpen(); // Closing the network stops the programs that are starting, which is not their failure.
@@ -563,8 +470,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   }
 
   private async attach(node: number, instance: NodeInstance): Promise<void> {
-    this.nodeByAddress.set(instance.gossipAddress, node);
-    if (this.chosenLinks !== undefined) this.nodeByAddress.set(this.addressOf(node, node), node);
+    this.peerLinks.onAttached(node, instance.gossipAddress);
     await instance.subscribe(this.kindsToSubscribe()); // Otherwise, observers would miss the node's first datagrams.
     this.socketLinks.attach(node, parseAddress(instance.gossipAddress, 'peer'));
   }
@@ -584,7 +490,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       data: this.directories.dataOf(slot.scenarioNode.name),
       files: this.directories.files,
       clusterKey: this.options.encrypted === true ? this.directories.clusterKey : undefined,
-      peers: [...slot.neighbors].map((other) => this.addressOf(other, node)),
+      peers: [...slot.neighbors].map((other) => this.peerLinks.addressOf(other, node)),
       links: socketLinks,
       addressOf: (name) => {
         const address = socketLinks.addressOf(this.find(name) ?? -1, node);
@@ -595,7 +501,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       onSkipped: (origin, firstId, lastId) => observers.onSkipped(time.now, node, origin, firstId, lastId),
       onEvent: (event) => observers.onEvent(time.now, node, event),
       onMember: (member, reason) => observers.onEvent(time.now, node, { kind: 'member', member, reason }),
-      onPeerChange: this.chosenLinks && ((peer) => this.onPeerChange(node, peer)),
+      onPeerChange: this.peerLinks.chosenLinks && ((peer) => this.peerLinks.onPeerChange(node, peer)),
       traffic,
       mayHaveRouteRumors: () => this.mayHaveRouteRumors,
       onEnd: () => this.onEnd(node, slot, instance),
@@ -612,183 +518,9 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   }
 
   private reportChange(node: number, change: NodeStateChange): void {
-    if (change === 'crashed') this.chosenLinks?.update(node, []);
-    else void this.refreshChosenLinks(node);
+    if (change === 'crashed') this.peerLinks.chosenLinks?.update(node, []);
+    else void this.peerLinks.refreshChosenLinks(node);
     this.observers.onNodeChange(this.time.now, node, change);
-  }
-
-  private onPeerChange(node: number, peer: Peer | undefined): void {
-    void this.refreshChosenLinks(node);
-    // If a client adds a peer through a node's UIPort, that node reports no event. The peer then discovers the node and
-    // reports an event, so refresh the links of both nodes.
-    const other = peer && this.nodeOf(peer);
-    if (other !== undefined) void this.refreshChosenLinks(other);
-  }
-
-  /** Updates the links of a self-organizing cluster from the current peers of a node, if the node is up. */
-  private async refreshChosenLinks(node: number): Promise<void> {
-    if (this.chosenLinks === undefined) return;
-    await setImmediate(); // A node in this process may be in the middle of changing its peers.
-    const slot = this.slotOf(node);
-    const { instance } = slot;
-    const isUp = (): boolean => this.closing === undefined && slot.instance === instance && slot.state === 'up';
-    // A node that does not respond keeps its last known peers until a later attempt succeeds.
-    const retry = () =>
-      void this.time.at(this.time.now + PEER_RETRY_DELAY_MS, () => void this.refreshChosenLinks(node));
-    const addresses = isUp() ? await instance?.listPeers?.().catch(() => (isUp() ? retry() : undefined)) : undefined;
-    const peers = addresses?.flatMap((address) => this.nodeOf(parseAddress(address, 'peer')) ?? []);
-    if (peers !== undefined && isUp()) this.chosenLinks.update(node, peers);
-  }
-
-  private onChosenLink(a: number, b: number, isUp: boolean): void {
-    this.slotOf(a).neighbors[isUp ? 'add' : 'delete'](b);
-    this.slotOf(b).neighbors[isUp ? 'add' : 'delete'](a);
-    this.observers.onLinkChange(this.time.now, a, b, isUp);
-  }
-
-  /** Adds or removes a fixed peer in a self-organizing cluster, whose links follow the nodes' peers. */
-  private async changeUnlinkedPeer(node: number, change: PeerChange, other: number): Promise<string> {
-    const instance = this.slotOf(node).requireUp();
-    if (change === 'add') checkNewPeer(this, node, other);
-    const address = this.addressOf(other, node);
-    await (change === 'add' ? instance.addPeer(address) : instance.removePeer(address));
-    await this.refreshChosenLinks(node);
-    return address;
-  }
-
-  /** Opens a link without adding the nodes to each other's peers. */
-  private async openLink(a: number, b: number): Promise<void> {
-    await this.socketLinks.link(a, b);
-    this.joinSlots(a, b);
-  }
-
-  /**
-   * Synchronously links `node` to `other` on behalf of a dissemination strategy. The link stays open after the nodes
-   * disconnect.
-   *
-   * @returns The address at which `node` reaches `other`, or undefined if `other` was removed or no socket is
-   *   available.
-   */
-  protected linkForStrategy(node: number, other: number): SocketAddress | undefined {
-    // With membership, an attempt to reach a node must not create a link that the topology does not have.
-    if (this.membership !== undefined) return this.socketLinks.addressOf(other, node);
-    if (this.state(other) === 'removed') return undefined;
-    if (!this.areLinked(node, other)) {
-      try {
-        void this.socketLinks.link(node, other);
-      } catch {
-        return undefined;
-      }
-      this.joinSlots(node, other);
-      this.observers.onLinkChange(this.time.now, node, other, true);
-    }
-    return this.socketLinks.addressOf(other, node);
-  }
-
-  private joinSlots(a: number, b: number): void {
-    for (const [node, other] of [
-      [a, b],
-      [b, a],
-    ] as const) {
-      this.slotOf(node).neighbors.add(other);
-      // The address is missing if the engine closed while the link was being opened.
-      const address = this.socketLinks.addressOf(other, node);
-      if (address !== undefined) this.nodeByAddress.set(formatAddress(address), other);
-    }
-  }
-
-  /** Returns the index of the node that a name or an address refers to, or undefined if there is no such node. */
-  private async findByAddress(text: string): Promise<number | undefined> {
-    const known = this.find(text) ?? this.nodeByAddress.get(text);
-    if (known !== undefined) return known;
-    try {
-      const address = parseAddress(text, 'peer');
-      const [host] = await resolveHosts(address, { host: '0.0.0.0', port: 0, family: 4 });
-      const peer = { host, port: address.port };
-      return this.nodeByAddress.get(formatAddress(peer)) ?? this.nodeOf(peer);
-    } catch {
-      return undefined;
-    }
-  }
-
-  /** Makes `other` a peer of `node` and links them if necessary. `other` discovers `node` from its first packet. */
-  private async addLinkedPeer(node: number, other: number): Promise<string> {
-    const slot = this.slotOf(node);
-    slot.checkState('up');
-    checkNewPeer(this, node, other);
-    if (!this.areLinked(node, other)) {
-      await this.openLink(node, other);
-      this.observers.onLinkChange(this.time.now, node, other, true);
-      this.markUnlisted(other, node);
-    }
-    await this.addPeer(node, other);
-    slot.unlisted.delete(other);
-    return this.addressOf(other, node);
-  }
-
-  /** Removes `other` from the peers of `node`, and closes their link unless `other` still has `node` as a peer. */
-  private async removeLinkedPeer(node: number, other: number): Promise<string> {
-    const slot = this.slotOf(node);
-    const instance = slot.requireUp();
-    if (!this.areLinked(node, other)) return this.gossipAddress(other) ?? instance.gossipAddress;
-    const address = this.addressOf(other, node);
-    await instance.removePeer(address);
-    this.markUnlisted(node, other);
-    await this.refreshUnlisted(other);
-    if (this.slotOf(other).unlisted.has(node)) await this.closeLink(node, other);
-    return address;
-  }
-
-  private markUnlisted(node: number, other: number): void {
-    this.slotOf(node).unlisted.add(other);
-    this.observers.onPeerUnlisted(this.time.now, node, other);
-  }
-
-  /**
-   * Updates `NodeSlot.unlisted` with the peers that a node has discovered since the last check. Call this method before
-   * pausing or crashing the node, because it cannot be queried afterward. A hung node keeps its last known state.
-   */
-  private async refreshUnlisted(node: number): Promise<void> {
-    const { unlisted, state } = this.slotOf(node);
-    if (unlisted.size === 0 || state !== 'up') return;
-    for (const address of await this.listPeers(node).catch(() => []))
-      unlisted.delete(this.nodeOf(parseAddress(address, 'peer')) ?? -1);
-  }
-
-  private async listPeers(node: number): Promise<readonly string[]> {
-    const instance = this.slotOf(node).requireUp();
-    return instance.listPeers?.() ?? instance.external?.record.peers().map(({ peer }) => formatAddress(peer)) ?? [];
-  }
-
-  /** Closes a link, then removes each node from the other's peers. Throws INVALID_STATE if the nodes are not linked. */
-  private async closeLink(a: number, b: number): Promise<void> {
-    if (!this.areLinked(a, b)) throw this.linkError(a, b, 'are not linked');
-    const [ofA, ofB] = [this.addressOf(a, b), this.addressOf(b, a)];
-    const [slotA, slotB] = [this.slotOf(a), this.slotOf(b)];
-    this.socketLinks.unlink(a, b);
-    slotA.neighbors.delete(b);
-    slotB.neighbors.delete(a);
-    slotA.unlisted.delete(b);
-    slotB.unlisted.delete(a);
-    this.observers.onLinkChange(this.time.now, a, b, false);
-    await Promise.all([
-      slotA.runWhenUp((instance) => removeUnlinkedPeer(instance, ofB)),
-      slotB.runWhenUp((instance) => removeUnlinkedPeer(instance, ofA)),
-    ]);
-  }
-
-  private linkError(a: number, b: number, reason: string): PeersterError {
-    return new PeersterError('INVALID_STATE', `${this.names[a]} and ${this.names[b]} ${reason}`);
-  }
-
-  private addPeer(node: number, peer: number): Promise<void> {
-    const address = this.addressOf(peer, node);
-    return this.slotOf(node).runWhenUp((instance) => instance.addPeer(address));
-  }
-
-  /** Returns the address at which `seenBy` reaches its neighbor `node`. */
-  private addressOf(node: number, seenBy: number): string {
-    return formatAddress(this.socketLinks.addressOf(node, seenBy) as SocketAddress);
   }
 
   /** Returns the event kinds that the observers want, except those that `NodeInit.onMember` reports. */
@@ -817,78 +549,5 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       toWall: (at) => time.toWall(at),
       addressOf: (node) => socketLinks.nodeAddress(node),
     };
-  }
-}
-
-/**
- * Removes the peer at a closed link's address. A datagram that is still in the node's socket buffer makes the node
- * rediscover the peer, so the removal is repeated after the node has read its socket.
- */
-async function removeUnlinkedPeer(instance: NodeInstance, address: string): Promise<void> {
-  await instance.removePeer(address);
-  if (instance.external !== undefined) return;
-  await pollSockets();
-  await instance.removePeer(address);
-}
-
-/** Resolves after the event loop has polled its sockets, which it does at least once between two immediates. */
-async function pollSockets(): Promise<void> {
-  await setImmediate();
-  await setImmediate();
-}
-
-/** Options for removing directories. Retries are needed because logs may still be writing. */
-const REMOVE_OPTIONS = { recursive: true, force: true, maxRetries: 5 };
-
-/**
- * Manages the data directories, cluster key and API token of a network's nodes. Only the current user can read the
- * temporary directory.
- */
-class NodeDirectories {
-  private root: string | undefined;
-
-  constructor(private readonly options: Pick<EngineOptions, 'storage' | 'hasPrivateDirectory'>) {}
-
-  /** A temporary directory that is created on first use and removed when the network closes. */
-  get temporary(): string {
-    return (this.root ??= makeTemporaryDirectory('nodes'));
-  }
-
-  /** Path of a file with a random cluster key, which is created on first use. */
-  get clusterKey(): string {
-    const file = join(this.temporary, '.cluster.key');
-    createClusterKeyFile(file);
-    return file;
-  }
-
-  /** The directories for shared files and downloads, if the network has its own. No data directory starts with a dot. */
-  get files(): NodeInit['files'] {
-    if (this.options.hasPrivateDirectory !== true) return undefined;
-    const parent = join(this.temporary, '.files');
-    return { shared: join(parent, '_SharedFiles'), downloads: join(parent, '_Downloads') };
-  }
-
-  /** Returns a node's data directory, or undefined if the network does not persist logs. */
-  dataOf(name: string): string | undefined {
-    return this.options.storage === undefined ? undefined : join(this.temporary, toDirectoryName(name));
-  }
-
-  /**
-   * Generates a bearer token for the nodes' APIs and writes it to a private file. Returns the token and the file's
-   * path.
-   */
-  createToken() {
-    const [token, file] = [randomBytes(32).toString('hex'), join(this.temporary, '.token')];
-    writeFileSync(file, token, { mode: 0o600 });
-    return { token, file };
-  }
-
-  async removeDataOf(name: string): Promise<void> {
-    const directory = this.dataOf(name);
-    if (directory !== undefined) await rm(directory, REMOVE_OPTIONS);
-  }
-
-  async remove(): Promise<void> {
-    if (this.root !== undefined) await rm(this.root, REMOVE_OPTIONS);
   }
 }

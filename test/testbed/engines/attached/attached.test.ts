@@ -28,7 +28,7 @@ import {
   NodeAttachment,
   UpdateCoalescer,
 } from '../../../../src/testbed/engines/attached/node-attachment.js';
-import type { LinksContext } from '../../../../src/testbed/engines/sockets/socket-engine.js';
+import type { LinksContext } from '../../../../src/testbed/engines/sockets/socket-links.js';
 import type { AttachedNode } from '../../../../src/testbed/scenario/attached-node.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
 import { DROP } from '../../../../src/testbed/scenario/links/link-rule.js';
