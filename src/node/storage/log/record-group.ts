@@ -18,7 +18,7 @@ import {
 
 export type SaveCallback = (error: PeersterError | undefined) => void;
 
-export interface Waiter {
+export interface SaveWaiter {
   readonly onSaved: SaveCallback;
   readonly waitsIfFull: boolean;
 }
@@ -38,7 +38,7 @@ const INITIAL_GROUP_BYTES = { min: 4_096, max: 2_097_152 };
 /** A batch of records that are written together and share one sync (group commit). */
 export class RecordGroup {
   /** Callbacks to run when the group is saved. */
-  readonly waiters: Waiter[] = [];
+  readonly waiters: SaveWaiter[] = [];
   /** Position after the last message in the group. Set when the group stops accepting records. */
   endPosition = 0;
   private bytes: Uint8Array;
