@@ -20,6 +20,7 @@ import { lossRateOf } from '../scenario/faults/fault.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import { isSelfOrganizing } from '../scenario/membership.js';
 import { addedNodes, type Scenario } from '../scenario/scenario.js';
+import { EXCLUDED, labelComponents } from '../scenario/topology/components.js';
 
 /** The names of an observing node and of the member that it reports on. */
 interface MemberPair {
@@ -51,7 +52,7 @@ const MAX_EXAMPLES = 20;
 
 /** For each node, the lowest index among the nodes that it is connected to, or `NOT_UP`. */
 type Components = Int32Array;
-const NOT_UP = -1;
+const NOT_UP = EXCLUDED;
 
 /** The measurements since the end of the warm-up. */
 class Totals {
@@ -280,24 +281,16 @@ function areApart(components: Components, a: number, b: number): boolean {
   return Math.max(a, b) < components.length && (components[a] === NOT_UP || components[a] !== components[b]);
 }
 
-/** Groups the nodes that are up into connected components, by breadth-first search. */
+/** Groups the nodes that are up into connected components. */
 function findComponents(engine: Engine, faults: ActiveFaults): Components {
   const hasFailures = faults.list().some(({ fault }) => lossRateOf(fault) >= 1);
   const isCut = (from: number, to: number): boolean =>
     hasFailures && faults.affecting(from, to).some(({ fault }) => lossRateOf(fault) >= 1);
-  const components = new Int32Array(engine.names.length).fill(NOT_UP);
-  const unvisited = new Set([...components.keys()].filter((node) => engine.state(node) === 'up'));
-  for (const first of unvisited) {
-    unvisited.delete(first);
-    const queue = [first];
-    for (const node of queue) {
-      components[node] = first;
-      for (const other of isSelfOrganizing(engine) ? unvisited : engine.neighbors(node)) {
-        if (!unvisited.has(other) || isCut(node, other) || isCut(other, node)) continue;
-        unvisited.delete(other);
-        queue.push(other);
-      }
-    }
-  }
-  return components;
+  return labelComponents(
+    engine.names.length,
+    (node, visit) => {
+      for (const other of engine.neighbors(node)) if (!isCut(node, other) && !isCut(other, node)) visit(other);
+    },
+    (node) => engine.state(node) === 'up',
+  );
 }

@@ -4,6 +4,7 @@
 // estimated from a deterministic sample of nodes.
 
 import { Random } from '../../../core/protocol/random.js';
+import { labelComponents } from './components.js';
 import { CompleteGraph, distances, type Links, neighbors, type Topology } from './links.js';
 
 /** The value of a graph metric, and whether the value is exact or estimated from a sample of nodes. */
@@ -85,28 +86,15 @@ function degreeDistribution(links: Links): [degree: number, nodes: number][] {
 /** Returns the number of connected components and the size of the largest component. */
 export function findComponents(links: Links): Pick<GraphMeasures, 'components' | 'largestComponent'> {
   if (links instanceof CompleteGraph) return { components: Math.min(1, links.nodes), largestComponent: links.nodes };
-  const seen = new Uint8Array(links.nodes);
-  const waiting: number[] = [];
-  let count = 0;
-  let largest = 0;
-  for (let first = 0; first < links.nodes; first++) {
-    if (seen[first] === 1) continue;
-    count++;
-    seen[first] = 1;
-    waiting.push(first);
-    let size = 0;
-    for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
-      size++;
-      for (let at = links.degree(node) - 1; at >= 0; at--) {
-        const next = links.neighbor(node, at);
-        if (seen[next] === 1) continue;
-        seen[next] = 1;
-        waiting.push(next);
-      }
-    }
-    largest = Math.max(largest, size);
-  }
-  return { components: count, largestComponent: largest };
+  const labels = labelComponents(links.nodes, (node, visit) => {
+    for (let at = links.degree(node) - 1; at >= 0; at--) visit(links.neighbor(node, at));
+  });
+  const sizes = new Int32Array(links.nodes);
+  for (const label of labels) sizes[label] = (sizes[label] as number) + 1;
+  return {
+    components: sizes.filter((size) => size > 0).length,
+    largestComponent: sizes.reduce((largest, size) => Math.max(largest, size), 0),
+  };
 }
 
 type HopMeasures = Pick<GraphMeasures, 'diameter' | 'radius' | 'meanDistance'>;
