@@ -32,9 +32,8 @@ import type {
   SendMessageRequest,
   SendMessageResponse,
 } from '../../gen/peerster/v1/node.js';
-import { awaitRoute, DEFAULT_ROUTE_TIMEOUT_MS } from '../../node/control/await-route.js';
-import { withBackpressure } from '../../node/control/backpressure.js';
-import { shareTimeout, type WaitOptions } from '../../node/control/change-notifier.js';
+import { shareTimeout } from '../../node/control/change-notifier.js';
+import { publishWhenReady, type SendWait } from '../../node/control/publish.js';
 import { loadEntry } from '../../node/log-reader.js';
 import { splitOrigin } from '../../text/origin.js';
 import { apiError } from '../api-error.js';
@@ -58,12 +57,6 @@ export interface PublishRequest extends Pick<BatchSendMessagesRequest, 'requestI
   /** At least one message. All messages have the same topic and payload type. */
   readonly messages: readonly Content[];
   readonly destination: string;
-}
-
-/** The conditions that end the waits of a send. */
-interface SendWait extends WaitOptions {
-  /** Whether the call has a deadline on the node's clock. */
-  readonly hasDeadline: boolean;
 }
 
 /**
@@ -194,34 +187,6 @@ export class MessageSender {
     );
   }
 
-  /** Waits until the node can assign IDs. Throws TIMED_OUT. */
-  private async awaitIds({ timeout, armDeadline }: SendWait, signal: AbortSignal | undefined): Promise<void> {
-    const { control } = this.context;
-    const expired = new AbortController();
-    const ended = signal === undefined ? expired.signal : AbortSignal.any([expired.signal, signal]);
-    const expire = (): void => {
-      control.clock.requestPause?.();
-      expired.abort(notPreparedError('asking its peers which message IDs it has used'));
-    };
-    const cleanups = [control.clock.after(timeout, expire), armDeadline?.(expire)];
-    try {
-      await control.ready(ended);
-    } finally {
-      for (const cleanup of cleanups) cleanup?.();
-    }
-  }
-
-  /** Looks for the route of a private message. Throws TIMED_OUT if that interrupts a discovery in the course mode. */
-  private async findRoute(request: PublishRequest, wait: SendWait, signal: AbortSignal | undefined): Promise<void> {
-    const { messages, destination } = request;
-    const { control } = this.context;
-    const timeout = Number.isFinite(wait.timeout) || wait.hasDeadline ? wait.timeout : DEFAULT_ROUTE_TIMEOUT_MS;
-    const message = { content: messages[0] as Content, destination };
-    const isInTime = await awaitRoute(control, message, { ...wait, timeout, signal });
-    if (!isInTime && control.query(({ mode }) => mode.kind === 'course'))
-      throw notPreparedError(`searching for a route to "${destination}"`);
-  }
-
   /** Publishes the messages. If the node has storage, `request` is persisted with them to deduplicate retries. */
   private async publish(
     submission: PublishRequest,
@@ -232,8 +197,6 @@ export class MessageSender {
     const { messages, destination } = submission;
     const { control, resumeTokenAt } = this.context;
     const { storage } = control;
-    await (control.query((node) => node.isSettled) ? control.ready() : this.awaitIds(wait, signal));
-    if (destination !== '') await this.findRoute(submission, wait, signal);
     const receipt: Receipt = { outcome: 'pending' };
     /** Publishes the messages from `index` up to `end`, and returns the log position of the last one. */
     const publishRange = (node: Node, index: number, end: number): number => {
@@ -256,7 +219,8 @@ export class MessageSender {
       this.onPublish(submission);
       return { ...splitOrigin(origin), id, resumeToken: resumeTokenAt(position + 1) };
     };
-    const response = await withBackpressure(control, publishAll, wait, destination || undefined);
+    const privateMessage = destination === '' ? undefined : { content: messages[0] as Content, destination };
+    const response = await publishWhenReady(control, privateMessage, publishAll, wait, signal);
     if (destination !== '') this.receipts.set(response, receipt);
     if (storage === undefined) return response;
     const respondOnceSaved = (): Promise<SendMessageResponse> => storage.saved().then(() => response);
@@ -336,11 +300,6 @@ function withIndex(
   const field = typeof messages[index]?.payload === 'string' ? 'texts' : 'data';
   const error = new PeersterError(code, `${field}[${index}]: ${message}`, { ...metadata, index: String(index) });
   return Object.assign(error, { limitName });
-}
-
-function notPreparedError(activity: string): PeersterError {
-  const message = `nothing was published because the node was still ${activity}; retry with a longer timeout`;
-  return new PeersterError('TIMED_OUT', message, { replicaCount: '0', id: '0' });
 }
 
 /** Returns the error for the retry of a batch of which only the first `stored` messages survived a crash. */

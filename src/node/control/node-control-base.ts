@@ -8,7 +8,7 @@ import type { Peer } from '../../core/protocol/context.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import type { NodeClock } from '../../system/system-clock.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import { INPUT_LIMITS } from '../../text/input-limits.js';
 import { hasOtherVersion } from '../../wire/cluster-header.js';
 import { describeOtherVersion } from '../logging/cluster-warnings.js';

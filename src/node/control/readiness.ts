@@ -1,5 +1,5 @@
 import type { Node } from '../../core/node.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 
 /**
  * Returns the reason why a node should not receive client traffic, or undefined if the node is ready. The health
