@@ -1,7 +1,7 @@
 // Records the terminal output of the live board and converts it to an animated SVG image.
 
-import { escapeMarkup } from '../../src/testbed/report/format.js';
 import type { ScreenSize } from '../../src/testbed/report/terminal/board.js';
+import { escapeMarkup } from '../../src/text/escape.js';
 import { displayWidth } from '../../src/text/width.js';
 
 /** A piece of text and its ANSI SGR parameters, for example `1;36`. Plain text has no parameters. */

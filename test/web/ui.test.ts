@@ -4,17 +4,11 @@ import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { COLORS } from '../../src/testbed/report/tokens.js';
+import { escapeForPage } from '../../src/text/escape.js';
 import { splitLinks } from '../../src/web/node/messages-panel.js';
 import { linkTo, parseRoute } from '../../src/web/route.js';
 import { storedSignal } from '../../src/web/ui/browser.js';
-import {
-  escapeInvisible,
-  formatAge,
-  formatMessageId,
-  formatTime,
-  formatTimestamp,
-  truncate,
-} from '../../src/web/ui/text.js';
+import { formatAge, formatMessageId, formatTime, formatTimestamp, truncate } from '../../src/web/ui/text.js';
 import { stubStorage } from './stub-storage.js';
 
 function links(text: string): readonly string[] {
@@ -46,10 +40,10 @@ test('splitLinks preserves the entire text and marks only HTTP and HTTPS URLs as
   );
 });
 
-test('escapeInvisible escapes invisible characters but keeps line breaks, tabs and joined emoji', () => {
-  expect(escapeInvisible('a\u202eb\u0007\x1b[2J')).toBe('a\\u202eb\\u0007\\u001b[2J');
-  expect(escapeInvisible('n\u200b1\ufeff')).toBe('n\\u200b1\\ufeff');
-  expect(escapeInvisible('two\n\tlines 👩‍🔬\r\n')).toBe('two\n\tlines 👩‍🔬\r\n');
+test('escapeForPage escapes invisible characters but keeps line breaks, tabs and joined emoji', () => {
+  expect(escapeForPage('a\u202eb\u0007\x1b[2J')).toBe('a\\u202eb\\u0007\\u001b[2J');
+  expect(escapeForPage('n\u200b1\ufeff')).toBe('n\\u200b1\\ufeff');
+  expect(escapeForPage('two\n\tlines 👩‍🔬\r\n')).toBe('two\n\tlines 👩‍🔬\r\n');
 });
 
 test('truncate shortens only overlong strings and never splits a code point', () => {

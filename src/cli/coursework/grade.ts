@@ -31,7 +31,6 @@ import { type InstructorOverlay, readOverlay } from '../../coursework/grader/ove
 import { hashGradingInputs, ResultStore } from '../../coursework/grader/result-store.js';
 import type { Submission } from '../../coursework/grader/submission.js';
 import { type SubmissionResult } from '../../coursework/grader/submission-result.js';
-import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { ensureDirectory } from '../../system/ensure-directory.js';
 import { makeTemporaryDirectory, requireExecutableTemporaryDirectory } from '../../system/partial-files.js';
 import { readTextFile } from '../../system/read-bounded.js';
@@ -44,6 +43,7 @@ import type { ExternalProgram } from '../../testbed/scenario/programs/external-p
 import { findBuiltProgram } from '../../testbed/supervisor/built-program.js';
 import { sandboxUnavailableReason } from '../../testbed/supervisor/isolated-run.js';
 import { SupervisorClient } from '../../testbed/supervisor/process-handle.js';
+import { escapeUnprintable } from '../../text/escape.js';
 import { formatCount } from '../../text/format.js';
 import type { InputLimitName } from '../../text/input-limits.js';
 import { alignLeft, truncate } from '../../text/width.js';

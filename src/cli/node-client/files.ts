@@ -17,7 +17,7 @@ import {
 } from '../../gen/peerster/v1/node.js';
 import { hasAccess } from '../../system/ensure-directory.js';
 import { makePartialFilePath, moveIntoPlace, removeAbandonedFiles } from '../../system/partial-files.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import { formatBytes } from '../../text/format.js';
 import { checkInputLimit } from '../../text/input-limits.js';
 import { openStandardInput } from '../input.js';

@@ -12,7 +12,7 @@ import {
   type MemberFilter,
   MemberState,
 } from '../../gen/peerster/v1/node.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import { formatCount } from '../../text/format.js';
 import { flushOutput, type Io, UsageError } from '../io.js';
 import { formatAge, formatJsonMessage, formatTags, formatTimeOfDay, printList } from '../output/format-values.js';

@@ -13,7 +13,7 @@ import {
   SyncMode,
   type VersionVectorEntry,
 } from '../../gen/peerster/v1/node.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import { formatBytes, formatCount, formatNumber } from '../../text/format.js';
 import { OriginFormatter, originOf } from '../../text/origin.js';
 import { parseUiAddress } from '../connection/options.js';

@@ -1,6 +1,5 @@
 import { GapReason, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
-import { escapeUnprintable } from '../../node/logging/line-formatter.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName, escapeUnprintable } from '../../text/escape.js';
 import { type OriginFormatter, originOf } from '../../text/origin.js';
 import { formatPayload } from '../../text/payload.js';
 import { formatTimeOfDay } from './format-values.js';

@@ -1,8 +1,7 @@
 // Text tables for the terminal. This code depends on string-width, which is slow to load. It is kept out of
 // format-values.ts so that `peerster node` starts quickly.
 
-import { escapeUnprintable } from '../../node/logging/line-formatter.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName, escapeUnprintable } from '../../text/escape.js';
 import { alignLeft, alignRight, displayWidth } from '../../text/width.js';
 
 /**

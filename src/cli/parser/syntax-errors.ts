@@ -3,7 +3,7 @@
 
 import { CommanderError } from 'commander';
 import { suggestSpelling } from '../../core/protocol/spelling.js';
-import { escapeUnprintable } from '../../node/logging/line-formatter.js';
+import { escapeUnprintable } from '../../text/escape.js';
 import { InvalidValueError, type Option, type Parser } from './declarations.js';
 import { fullHelpCommandLine } from './short-help.js';
 

@@ -2,12 +2,12 @@
 // status and all reports use the same outcome. The terminal report shows the failures with their evidence first, then
 // a summary table, and finally a suggested next step.
 
-import { escapeInvisible, escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { formatHex, formatSeconds } from '../../testbed/checker/format.js';
 import { formatJunit, type JunitCase } from '../../testbed/report/exports.js';
 import { type Line, type Style, span } from '../../testbed/report/terminal/board.js';
 import { COURSE_2018 } from '../../testbed/scenario/programs/courses/peerster.js';
 import { splitFailureMessage } from '../../testbed/supervisor/process-handle.js';
+import { escapeInvisible, escapeUnprintable } from '../../text/escape.js';
 import { formatCount } from '../../text/format.js';
 import { VERSION } from '../../version.js';
 import { REQUIREMENTS } from './checks/all.js';

@@ -7,7 +7,6 @@ import type { TextFile } from '../../testbed/network-file/schema/shape.js';
 import { distribution } from '../../testbed/recording/statistics.js';
 import { histogramChart } from '../../testbed/report/charts/bars.js';
 import { CARD_SIZE } from '../../testbed/report/charts/plot.js';
-import { escapeMarkup } from '../../testbed/report/format.js';
 import {
   htmlPage,
   htmlTable,
@@ -18,6 +17,7 @@ import {
   sortableTable,
 } from '../../testbed/report/html/page.js';
 import { evidenceTable } from '../../testbed/report/html/sections.js';
+import { escapeMarkup } from '../../text/escape.js';
 import { formatCount } from '../../text/format.js';
 import { formatCost, type GradeFailure } from './feedback.js';
 import {

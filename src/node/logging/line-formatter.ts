@@ -6,9 +6,8 @@ import { formatAddress } from '../../core/protocol/address.js';
 import type { Peer, PeerList } from '../../core/protocol/context.js';
 import { nodeNameOf } from '../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
-import { escapeCharacter } from '../../core/protocol/names.js';
 import type { Status } from '../../core/protocol/packet.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName, escapeUnprintable } from '../../text/escape.js';
 import { formatPayload } from '../../text/payload.js';
 
 /**
@@ -51,12 +50,6 @@ export class LineFormatter {
     return address;
   }
 }
-
-// Matches control characters other than tab, and the Unicode line and paragraph separators. Escaping these characters
-// prevents remote input from injecting lines or terminal escape sequences. Lone surrogates cannot occur because all
-// strings are decoded from UTF-8.
-const UNPRINTABLE = /[^\P{Cc}\t]|[\u2028\u2029]/u;
-const UNPRINTABLE_GLOBAL = new RegExp(UNPRINTABLE, 'gu');
 
 const FORMATS: {
   readonly [K in EventKind]?: (event: Extract<NodeEvent, { kind: K }>, lines: LineFormatter) => string;
@@ -109,21 +102,6 @@ function isSameList(a: readonly Peer[], b: PeerList): boolean {
 /** Builds exactly one output line by escaping any line breaks. Omits the separating space if `last` is empty. */
 function formatLine(start: string, last = ''): string {
   return `${escapeUnprintable(last === '' ? start : `${start} ${last}`)}\n`;
-}
-
-/** Escapes control characters and line breaks so that the text is safe to print on one line. */
-export function escapeUnprintable(text: string): string {
-  return UNPRINTABLE.test(text) ? text.replace(UNPRINTABLE_GLOBAL, escapeCharacter) : text;
-}
-
-/**
- * Matches invisible characters: control and format characters, non-ASCII spaces, line separators and trailing spaces.
- */
-const INVISIBLE = /[^\P{Cc}\t]|\p{Cf}|[^\P{Zs} ]|[\u2028\u2029]|(?<! ) +$/gu;
-
-/** Escapes invisible characters so that a user can spot them in an error message. */
-export function escapeInvisible(text: string): string {
-  return text.replace(INVISIBLE, (match) => Array.from(match, escapeCharacter).join(''));
 }
 
 function formatVector(status: Status): string {

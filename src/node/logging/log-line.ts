@@ -1,4 +1,4 @@
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import { formatJsonLine } from './json-line.js';
 import type { LogFields, LoggerOptions, LogLevel } from './log-options.js';
 

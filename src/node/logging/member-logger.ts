@@ -2,7 +2,7 @@
 // few lines about individual members and then one summary per interval.
 
 import type { Member, MemberChangeReason } from '../../core/protocol/member.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import { LogThrottle } from './log-throttle.js';
 import type { DiagnosticReporter } from './logger.js';
 

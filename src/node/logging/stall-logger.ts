@@ -3,7 +3,7 @@
 import { STALL_CAUSES, type Stall, type StallCause } from '../../core/delivery/stall-detector.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { nodeNameOf } from '../../core/protocol/epoch.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import { splitOrigin } from '../../text/origin.js';
 import { LogThrottle } from './log-throttle.js';
 import type { DiagnosticReporter } from './logger.js';

@@ -14,7 +14,7 @@ import type { AddressReports } from '../../core/membership/address-checks.js';
 import type { Membership } from '../../core/membership/membership.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { type Address, isLoopback, isUnspecified, parseAddress } from '../../system/address.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import { LogThrottle } from '../logging/log-throttle.js';
 import type { UdpPeer } from './addresses/address-book.js';
 import {

@@ -4,7 +4,7 @@
 import type { Node } from '../../core/node.js';
 import type { PeersterError } from '../../core/protocol/errors.js';
 import { type Address, isLoopback } from '../../system/address.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import type { NodeControl } from '../control/node-control.js';
 import { joinRefusedError } from '../control/node-control-base.js';
 import { findReadinessProblem } from '../control/readiness.js';

@@ -9,7 +9,7 @@ import type { Node } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { type Handshake, HandshakeFlag } from '../../core/protocol/member-link-packet.js';
 import type { Address } from '../../system/address.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import type { NodeControl } from '../control/node-control.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import { UdpPeer } from './addresses/address-book.js';

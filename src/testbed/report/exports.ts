@@ -3,6 +3,7 @@
 import { type Options, stringify } from 'csv-stringify/sync';
 import { epochOf, nodeNameOf } from '../../core/protocol/epoch.js';
 import { SETTING_NAMES, settings } from '../../core/protocol/settings.js';
+import { escapeMarkup } from '../../text/escape.js';
 import { VERSION } from '../../version.js';
 import { formatSeconds } from '../checker/format.js';
 import { type EvidenceItem, listEvidence } from '../checker/result.js';
@@ -14,7 +15,6 @@ import { parseStrategyReference } from '../scenario/strategy-reference.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../scenario/traffic-requirements.js';
 import { formatSetting } from '../scenario/write-values.js';
 import type { StrategyRuns } from './comparison.js';
-import { escapeMarkup } from './format.js';
 import type { Provenance } from './provenance.js';
 import { outcomeOf, passRateOf, type ReportSource, type ScenarioRun } from './results.js';
 

@@ -1,3 +1,4 @@
+import { escapeMarkup } from '../../text/escape.js';
 import { formatNumber, formatPercent } from '../../text/format.js';
 
 /**
@@ -9,15 +10,6 @@ export function formatValue(value: number, unit = ''): string {
   if (Number.isNaN(value)) return 'unknown';
   if (!Number.isFinite(value)) return 'never';
   return unit === '%' ? formatPercent(value / 100) : `${formatNumber(value)}${unit}`;
-}
-
-const ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
-
-/** Escapes text for use in HTML, SVG or XML content and attributes. Removes characters that XML forbids. */
-export function escapeMarkup(text: string): string {
-  return text
-    .replace(/[&<>"]/g, (character) => ESCAPES[character] as string)
-    .replace(/[^\P{Cc}\t\n\r]|[\uFFFE\uFFFF]/gu, '');
 }
 
 /** Formats a pixel coordinate with at most one decimal place. */

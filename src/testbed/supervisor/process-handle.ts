@@ -4,9 +4,9 @@
 import { type ChildProcess, execFile, execFileSync, fork, type StdioOptions } from 'node:child_process';
 import { promisify } from 'node:util';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { escapeInvisible } from '../../node/logging/line-formatter.js';
 import { parseLine } from '../../node/logging/line-reader.js';
 import { SYSTEM_CLOCK } from '../../system/system-clock.js';
+import { escapeInvisible } from '../../text/escape.js';
 import { ClientQueue } from './client-queue.js';
 import { excerptOutput, OMISSION_MARKER } from './crash-report.js';
 import type { LaunchOptions, OutputLine, ProcessExit, SupervisorCommand, SupervisorMessage } from './protocol.js';

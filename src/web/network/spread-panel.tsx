@@ -3,7 +3,7 @@
 
 import { ChartLine, RotateCcw } from 'lucide-preact';
 import { useEffect, useMemo } from 'preact/hooks';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import { formatNumber } from '../../text/format.js';
 import { createScale, type Scale, stepPath } from '../ui/chart.js';
 import { Card } from '../ui/components.js';

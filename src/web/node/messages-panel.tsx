@@ -8,6 +8,7 @@ import { useCallback, useEffect, useRef } from 'preact/hooks';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { utf8Length } from '../../core/protocol/utf8.js';
 import { type Gap, GapReason, MessageKind, type NodeMessage, type Route } from '../../gen/web/peerster/v1/node_pb.js';
+import { escapeForPage } from '../../text/escape.js';
 import { formatCount } from '../../text/format.js';
 import { OriginFormatter, originOf } from '../../text/origin.js';
 import { formatPayload } from '../../text/payload.js';
@@ -15,7 +16,7 @@ import { isPageVisible } from '../route.js';
 import { Badge, Callout, EmptyState } from '../ui/components.js';
 import { CommandError, matchesFilter, SearchField, useCommand } from '../ui/controls.js';
 import { useScrollAnchor } from '../ui/hooks.js';
-import { escapeInvisible, formatMessageId, formatTimestamp } from '../ui/text.js';
+import { formatMessageId, formatTimestamp } from '../ui/text.js';
 import type { Conversation, Inbox } from './messages.js';
 import type { NodeSession, PanelProps } from './node-session.js';
 import { compareNames } from './status.js';
@@ -299,7 +300,7 @@ class MessageRow extends Component<MessageRowProps> {
         </p>
         <p class="text" dir="auto">
           {data !== undefined && <code>{formatPayload(data)}</code>}
-          {splitLinks(escapeInvisible(text)).map((part) =>
+          {splitLinks(escapeForPage(text)).map((part) =>
             part.isLink ? (
               <a href={part.text} target="_blank" rel="noopener noreferrer nofollow">
                 {part.text}

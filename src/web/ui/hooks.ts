@@ -2,9 +2,9 @@
 
 import { effect, type ReadonlySignal, useSignal } from '@preact/signals';
 import { useCallback, useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import { escapeForPage } from '../../text/escape.js';
 import { describeError, isConnectionError } from '../api/api.js';
 import { isPageVisible } from '../route.js';
-import { escapeInvisible } from './text.js';
 
 /** The latest result of a periodically repeated request. */
 interface Poll<T> {
@@ -106,7 +106,7 @@ const APP_NAME = 'Peerster';
 
 /** Sets the document title while the component is mounted. */
 export function useTitle(...parts: readonly string[]): void {
-  const title = escapeInvisible([...parts.filter(Boolean), APP_NAME].join(' · '));
+  const title = escapeForPage([...parts.filter(Boolean), APP_NAME].join(' · '));
   useEffect(() => {
     document.title = title;
     return () => void (document.title = APP_NAME);

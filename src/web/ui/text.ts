@@ -3,10 +3,9 @@
 import { type Timestamp, timestampDate } from '@bufbuild/protobuf/wkt';
 import { options, type VNode } from 'preact';
 import { nodeNameOf } from '../../core/protocol/epoch.js';
-import { escapeCharacter } from '../../core/protocol/names.js';
 import { VIRTUAL_EPOCH_MS } from '../../core/protocol/virtual-epoch.js';
 import { formatNames } from '../../testbed/scenario/node-patterns.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeForPage, escapeName } from '../../text/escape.js';
 import { formatCount } from '../../text/format.js';
 import { toNetworkTime } from '../../text/network-time.js';
 import { OriginFormatter } from '../../text/origin.js';
@@ -88,18 +87,6 @@ export function truncate(text: string, maxLength: number): string {
   return characters.length > maxLength ? `${characters.slice(0, maxLength).join('')}…` : text;
 }
 
-/**
- * Matches invisible characters that can disguise text: control characters other than line breaks and tabs,
- * bidirectional overrides, and zero-width characters. Joiners and marks that scripts and emoji need are excluded.
- */
-const INVISIBLE_CHARACTERS =
-  /[\0-\x08\v\f\x0e-\x1f\x7f-\x9f\xad\u115f\u1160\u180e\u200b\u2028-\u202e\u2060-\u206f\u3164\ufeff\uffa0\ufff9-\ufffb]/g;
-
-/** Replaces invisible characters in untrusted text with escape sequences such as `\u202e`. */
-export function escapeInvisible(text: string): string {
-  return text.replace(INVISIBLE_CHARACTERS, escapeCharacter);
-}
-
 /** HTML attributes whose values are displayed or read aloud to the user. */
 const VISIBLE_ATTRIBUTES = ['title', 'placeholder', 'aria-label', 'aria-valuetext'] as const;
 
@@ -128,5 +115,5 @@ export function installTextEscaping(): void {
 }
 
 function escapeIfString(value: unknown): unknown {
-  return typeof value === 'string' ? escapeInvisible(value) : value;
+  return typeof value === 'string' ? escapeForPage(value) : value;
 }

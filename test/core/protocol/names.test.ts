@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { escapeInvisibleCharacters, findEquivalentName } from '../../../src/core/protocol/names.js';
 import { matchesKeywords } from '../../../src/core/search/search-requests.js';
-import { escapeName } from '../../../src/text/escape-name.js';
+import { escapeName } from '../../../src/text/escape.js';
 import { entryAt } from '../../support/messages.js';
 import { NodeHarness, peer, rumorFrom } from '../node-harness.js';
 

@@ -20,7 +20,7 @@ import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import { privateMessage, rumor, simple, status, want } from '../../../src/core/protocol/packet.js';
 import { LineFormatter } from '../../../src/node/logging/line-formatter.js';
 import { type ParsedLine, parseLine, stripLoggerFormat } from '../../../src/node/logging/line-reader.js';
-import { escapeName } from '../../../src/text/escape-name.js';
+import { escapeName } from '../../../src/text/escape.js';
 import { rumorOrRoute } from '../../support/messages.js';
 
 function readAll(written: string): ParsedLine[] {

@@ -10,13 +10,9 @@ import { COURSE_MODE } from '../../../src/core/protocol/node-mode.js';
 import { privateMessage, routeRumor, rumor, simple, status, want } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
-import {
-  escapeInvisible,
-  escapeUnprintable,
-  LineFormatter,
-  PRINTED_EVENT_KINDS,
-} from '../../../src/node/logging/line-formatter.js';
+import { LineFormatter, PRINTED_EVENT_KINDS } from '../../../src/node/logging/line-formatter.js';
 import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
+import { escapeInvisible, escapeUnprintable } from '../../../src/text/escape.js';
 import { openSimulator } from '../../support/simulator.js';
 
 const A: Peer = { host: '127.0.0.1', port: 5000 };

@@ -7,7 +7,8 @@ import { faults } from '../../../clients/typescript/src/index.js';
 import { type NetworkOptions, toCreateRequest } from '../../../clients/typescript/src/network-options.js';
 import { type DeepPartial, SendMessageRequest } from '../../../src/gen/peerster/v1/node.js';
 import * as api from '../../../src/gen/peerster/v1alpha/network.js';
-import { createPreview, escapeControls, formatPreview } from '../../../src/testbed/server/failure-report/preview.js';
+import { createPreview, formatPreview } from '../../../src/testbed/server/failure-report/preview.js';
+import { escapeControls } from '../../../src/text/escape.js';
 import { callError } from '../../api/test-server.js';
 import { startTestServer } from './test-server.js';
 

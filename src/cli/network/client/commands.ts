@@ -20,7 +20,7 @@ import { YamlFileError } from '../../../testbed/network-file/yaml-file.js';
 import { formatNames } from '../../../testbed/scenario/node-patterns.js';
 import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
 import { toAttachedMessage } from '../../../testbed/server/network-messages.js';
-import { escapeName } from '../../../text/escape-name.js';
+import { escapeName } from '../../../text/escape.js';
 import { formatCount, formatNumber, formatPercent } from '../../../text/format.js';
 import { OriginFormatter, originOf } from '../../../text/origin.js';
 import { type CredentialFlags, readCredentials } from '../../connection/options.js';

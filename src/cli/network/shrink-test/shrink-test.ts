@@ -3,10 +3,10 @@
 
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { escapeUnprintable } from '../../../node/logging/line-formatter.js';
 import { inTemporaryDirectory } from '../../../system/partial-files.js';
 import { MAX_TIMER_DELAY_MS } from '../../../system/system-clock.js';
 import { FAULTS_VARIABLE } from '../../../testbed/server/fault-selection.js';
+import { escapeUnprintable } from '../../../text/escape.js';
 import { formatCount } from '../../../text/format.js';
 import { type Io, UsageError, writeOutput } from '../../io.js';
 import { parseDurationMs } from '../../parser/values.js';

@@ -6,10 +6,10 @@
 // sockets, does not excuse a failure.
 
 import { isRumor, type Packet } from '../../../core/protocol/packet.js';
-import { escapeInvisible } from '../../../node/logging/line-formatter.js';
 import { parseAddress } from '../../../system/address.js';
 import { availableCpus } from '../../../system/cgroup.js';
 import { readProcFile } from '../../../system/proc-file.js';
+import { escapeInvisible } from '../../../text/escape.js';
 import type { Engine } from '../../engines/engine.js';
 import type { ObservedDatagram, PacketObserver } from '../../engines/network-observer.js';
 import { percentile } from '../../recording/statistics.js';

@@ -6,7 +6,7 @@
 import { closeSync, constants, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { StringDecoder } from 'node:string_decoder';
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { escapeInvisible } from '../../../node/logging/line-formatter.js';
+import { escapeInvisible } from '../../../text/escape.js';
 import { ellipsize } from '../../../text/format.js';
 import type {
   ProgramAction,

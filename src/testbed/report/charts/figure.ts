@@ -1,6 +1,6 @@
 // Combines charts into standalone SVG files, such as the figures in docs/media.
 import * as Plot from '@observablehq/plot';
-import { escapeMarkup } from '../format.js';
+import { escapeMarkup } from '../../../text/escape.js';
 import { COLORS } from '../tokens.js';
 import { type ColorName, color } from './theme.js';
 

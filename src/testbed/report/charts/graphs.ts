@@ -9,8 +9,9 @@ import {
   type SimulationNodeDatum,
 } from 'd3-force';
 import { type HierarchyPointLink, type HierarchyPointNode, stratify, tree } from 'd3-hierarchy';
+import { escapeMarkup } from '../../../text/escape.js';
 import { formatNumber } from '../../../text/format.js';
-import { escapeMarkup, formatCoordinate, wrapInSvg } from '../format.js';
+import { formatCoordinate, wrapInSvg } from '../format.js';
 import { LabelPlacer, labelPositionsAround } from './labels.js';
 
 /** The delivery of a rumor to a node. `from` is undefined for the node that published it. */

@@ -1,5 +1,7 @@
 // Text measurement and label placement. There is no browser to measure text, so widths are estimates.
-import { escapeMarkup, formatCoordinate } from '../format.js';
+
+import { escapeMarkup } from '../../../text/escape.js';
+import { formatCoordinate } from '../format.js';
 
 /** A candidate position for a label, in pixels. `x` is the position of the text anchor, and `y` is the baseline. */
 interface LabelPosition {

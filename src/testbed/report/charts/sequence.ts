@@ -1,6 +1,6 @@
 // Renders sequence diagrams of the datagrams that a few nodes exchange. The diagrams illustrate counterexamples and the
 // user guide.
-import { escapeMarkup } from '../format.js';
+import { escapeMarkup } from '../../../text/escape.js';
 
 /** One row of a sequence diagram: a datagram, or a note on a node's lifeline if `to` is undefined. */
 export interface SequenceStep {

@@ -1,5 +1,6 @@
 // The HTML report of a strategy comparison: a table of metrics, overlaid coverage curves, and each strategy's results.
 
+import { escapeMarkup } from '../../../text/escape.js';
 import { formatCount } from '../../../text/format.js';
 import { coverageChart } from '../charts/coverage.js';
 import { renderInfectionTree } from '../charts/graphs.js';
@@ -12,7 +13,6 @@ import {
   resolveLowerBound,
   type StrategyRuns,
 } from '../comparison.js';
-import { escapeMarkup } from '../format.js';
 import { formatProvenance, type Provenance } from '../provenance.js';
 import {
   formatMetric,

@@ -1,9 +1,10 @@
 // Building blocks for self-contained HTML reports: the page layout, key figures, status badges and tables.
 //
 // A page has a header, a lead with the outcome and the key figures, a table of contents, and a grid of cards.
+
+import { escapeMarkup } from '../../../text/escape.js';
 import type { Outcome } from '../../checker/result.js';
 import type { Scenario } from '../../scenario/scenario.js';
-import { escapeMarkup } from '../format.js';
 import { STYLE } from './style.js';
 
 /** A card on a page. `caption` and `content` are HTML, whereas `heading` is plain text. */

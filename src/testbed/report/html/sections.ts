@@ -1,6 +1,7 @@
 // The HTML report of a scenario's runs. Each section function returns a heading with tables or charts, or undefined if
 // the section has no data.
 
+import { escapeMarkup } from '../../../text/escape.js';
 import { formatCount, formatNumber, formatPercent } from '../../../text/format.js';
 import { formatSeconds } from '../../checker/format.js';
 import { type EvidenceItem, listEvidence, type Violation } from '../../checker/result.js';
@@ -13,7 +14,7 @@ import { type CoverageCurve, coverageChart, customMetricChart } from '../charts/
 import { MAX_MAP_NODES, MAX_TREE_NODES, renderInfectionTree, renderNetworkMap } from '../charts/graphs.js';
 import { CARD_SIZE } from '../charts/plot.js';
 import type { StrategyRuns } from '../comparison.js';
-import { escapeMarkup, formatValue } from '../format.js';
+import { formatValue } from '../format.js';
 import { formatProvenance, type Provenance, type SourceFile } from '../provenance.js';
 import {
   computeCoverageCurve,

@@ -4,6 +4,7 @@
 // faults for a lane each, all faults of one kind share a lane, and a table lists their times.
 
 import { groupBy } from '../../../core/collections.js';
+import { escapeMarkup } from '../../../text/escape.js';
 import { formatCount, formatNumber } from '../../../text/format.js';
 import type { NetworkReport } from '../../recording/network-report.js';
 import {
@@ -16,7 +17,7 @@ import {
 import { formatNames } from '../../scenario/node-patterns.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import type { StrategyRuns } from '../comparison.js';
-import { escapeMarkup, formatCoordinate } from '../format.js';
+import { formatCoordinate } from '../format.js';
 import { htmlTable, type Section } from './page.js';
 
 /** The title of each kind of disruption, and the CSS class that sets its color. */

@@ -2,12 +2,13 @@
 // Sortable tables list all combinations.
 
 import { groupBy } from '../../../core/collections.js';
+import { escapeMarkup } from '../../../text/escape.js';
 import { formatCount, formatNumber } from '../../../text/format.js';
 import { formatNames } from '../../scenario/node-patterns.js';
 import { type MedianPoint, medianCharts } from '../charts/medians.js';
 import { renderSymbol } from '../charts/plot.js';
 import { MAX_SERIES } from '../charts/theme.js';
-import { escapeMarkup, formatValue } from '../format.js';
+import { formatValue } from '../format.js';
 import {
   FIGURES_FOOTNOTE,
   htmlPage,

@@ -3,13 +3,13 @@
 // Each node is a vertical line, and time runs downward. The vertical axis is not to scale: every event gets the room
 // that its label needs, and never lies above an earlier event. All lengths are in pixels.
 
+import { escapeControls, escapeMarkup } from '../../../text/escape.js';
 import { formatCount } from '../../../text/format.js';
 import { formatSeconds } from '../../checker/format.js';
-import { escapeMarkup } from '../../report/format.js';
 import { stateAfter } from './message-fates.js';
 import type { SentMessage } from './message-index.js';
 import type { Send } from './message-sample.js';
-import { escapeControls, formatPreview, shorten } from './preview.js';
+import { formatPreview, shorten } from './preview.js';
 import type { Note, TracedDelivery, TraceEvent } from './trace.js';
 import { describeEvent, formatMessageNumber, type TraceView } from './trace-text.js';
 

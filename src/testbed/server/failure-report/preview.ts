@@ -1,6 +1,7 @@
 // Shortens payloads and log lines for the trace, and makes them printable.
 
 import { fingerprint, fingerprintBytes } from '../../../core/hashing/fingerprint.js';
+import { toHex } from '../../../text/escape.js';
 import { formatCount } from '../../../text/format.js';
 
 /** Maximum number of characters or bytes that the trace retains of a payload or a line. */
@@ -45,15 +46,4 @@ export function shorten(text: string, maxLength = MAX_PREVIEW_LENGTH): string {
   const tail = text.slice(1 - Math.ceil(maxLength / 2)).replace(/^[\udc00-\udfff]/, '');
   // Joining copies the characters, whereas a concatenation of slices would keep the whole text in memory.
   return [head, tail].join('…');
-}
-
-/** Escapes the characters that would break a line, disturb a terminal, or be invalid in XML. */
-export function escapeControls(text: string): string {
-  return text.replace(/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}\ufffe\uffff]/gu, (each) =>
-    each <= '\xff' ? `\\x${toHex(each, 2)}` : `\\u${toHex(each, 4)}`,
-  );
-}
-
-function toHex(character: string, digits: number): string {
-  return character.charCodeAt(0).toString(16).padStart(digits, '0');
 }

@@ -7,6 +7,7 @@ import {
   FailureReportFormat,
   type GetFailureReportRequest,
 } from '../../../gen/peerster/v1alpha/network.js';
+import { escapeControls } from '../../../text/escape.js';
 import { formatCount } from '../../../text/format.js';
 import { formatSeconds } from '../../checker/format.js';
 import type { Engine } from '../../engines/engine.js';
@@ -21,7 +22,7 @@ import { findDeliveryProblems, LATE_MS, MessageFates } from './message-fates.js'
 import type { SentMessage } from './message-index.js';
 import { type Send, sampleMessages } from './message-sample.js';
 import { describeOvertaken, findOvertaken, type Overtaking } from './overtaking.js';
-import { escapeControls, formatPreview, shorten } from './preview.js';
+import { formatPreview, shorten } from './preview.js';
 import { describeDivergence } from './run-digest.js';
 import { byTime, type Change, describeActiveFault, MEMBER_WINDOW_MS, type Note, type Trace } from './trace.js';
 import { describeEnd, formatTrace, MAX_NAMES, renderWithinLimit } from './trace-text.js';

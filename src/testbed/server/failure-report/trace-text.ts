@@ -1,12 +1,13 @@
 // Puts the retained events of a trace in order, and formats them as text with one event per line.
 
+import { escapeControls } from '../../../text/escape.js';
 import { formatCount } from '../../../text/format.js';
 import { formatSeconds } from '../../checker/format.js';
 import { formatNames } from '../../scenario/node-patterns.js';
 import type { HostedNetwork } from '../hosted-network.js';
 import { findDeliveryProblems, type Loss, MessageFates, makeArrivalLookup } from './message-fates.js';
 import type { SentMessage } from './message-index.js';
-import { escapeControls, formatPreview, shorten } from './preview.js';
+import { formatPreview, shorten } from './preview.js';
 import {
   byTime,
   type Change,
