@@ -4,8 +4,10 @@
 // in-process. Commands report failure by throwing: `UsageError` exits with status 2, `ExitError` with its own status,
 // and any other error with status 1 (see main.ts).
 
-import { closeSync, fstatSync, type Stats, writeFileSync, writeSync } from 'node:fs';
+import type { Stats } from 'node:fs';
+import { closeSync, fstatSync, writeFileSync, writeSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import type * as tty from 'node:tty';
 import { PeersterError } from '../core/protocol/errors.js';
 import { setBlocking } from '../system/line-writer.js';
 import type { Parser } from './parser/declarations.js';
@@ -242,6 +244,7 @@ function writesToTerminal(): boolean {
 const DUPLICATE_SIGNAL_MS = 250;
 
 let stopController: AbortController | undefined;
+
 let endCommandWait = (): boolean => false;
 
 function stopSignal(endWait = endCommandWait): AbortSignal {
@@ -294,16 +297,6 @@ export function checkPathValue(option: string, path: string): void {
   checkNotEmpty(option, path);
   if (/^-./.test(path))
     throw new UsageError(`invalid ${option} value "${path}": looks like an option; if it is a path, use ./${path}`);
-}
-
-/** An error with a longer explanation, such as causes or a link, that is printed below the one-line message. */
-export class ErrorWithHint extends Error {
-  constructor(
-    message: string,
-    readonly explanation: string,
-  ) {
-    super(message);
-  }
 }
 
 /** Exit status for an INVALID outcome, which means that the evidence supports neither PASS nor FAIL. */

@@ -2,7 +2,8 @@
 import { PeersterError } from '../core/protocol/errors.js';
 import { escapeInvisibleCharacters } from '../core/protocol/names.js';
 import { HANDOVER_FAILED_STATUS } from '../node/control/drain-report.js';
-import { type Command, ErrorWithHint, ExitError, type Io, UsageError } from './io.js';
+import { ErrorWithHint } from '../text/error-with-hint.js';
+import { type Command, ExitError, type Io, UsageError } from './io.js';
 
 /**
  * Loads and runs a command. Errors are printed to standard error instead of being thrown.

@@ -37,6 +37,7 @@ const TESTBED_LAYERS: Layers = [
   ['report/'],
   ['runner/'],
   ['server/', 'deploy/'],
+  ['demo/', 'test-shrinker/'],
 ];
 
 const CORE_LAYERS: Layers = [
@@ -244,7 +245,7 @@ describe('package imports', () => {
   });
 
   test('starting a node or sending a message does not load string-width', () => {
-    const entries = ['main.ts', 'node/command.ts', 'coursework/client.ts', 'node-client/messages.ts'];
+    const entries = ['main.ts', 'node/command.ts', 'coursework/client.ts', 'node-client/send.ts'];
     expect(entries.filter((entry) => loadedWith(`src/cli/${entry}`).includes('string-width'))).toEqual([]);
     expect(loadedWith('src/cli/output/table.ts')).toContain('string-width');
   });

@@ -7,7 +7,7 @@ import {
   formatNodeRanges,
   waitUntil,
   watchDeliveries,
-} from '../../src/cli/network/up.js';
+} from '../../src/cli/network/up/up.js';
 import { programName } from '../../src/cli/output/format-values.js';
 import { DeliveryBoard } from '../../src/testbed/report/terminal/board.js';
 import { type Display, plainDisplay } from '../../src/testbed/report/terminal/display.js';

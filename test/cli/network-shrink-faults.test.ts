@@ -5,8 +5,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { main } from '../../src/cli/main.js';
-import { formatShrinkPrefix, joinCommand } from '../../src/cli/network/shrink-test/command-line.js';
-import { countFailedTests, findFailure, isSameTestFailure } from '../../src/cli/network/shrink-test/test-failure.js';
+import { formatShrinkPrefix, joinCommand } from '../../src/testbed/test-shrinker/command-line.js';
+import { countFailedTests, findFailure, isSameTestFailure } from '../../src/testbed/test-shrinker/test-failure.js';
 import { makeTestDirectory, newDirectory } from '../support/test-directory.js';
 import { FakeIo, run } from './fake-io.js';
 
@@ -136,7 +136,7 @@ describe('the commands for shrinking a test', () => {
   test('a report names the program by its path unless it is on the PATH', () => {
     const installed = write('venv/bin/peerster', '');
     const bundle = join(directory, 'venv/lib/python3.12/site-packages/peerster_program/bundle/peerster.cjs');
-    const prefix = (PATH: string, script: string) => formatShrinkPrefix({ env: { PATH } }, script);
+    const prefix = (PATH: string, script: string) => formatShrinkPrefix({ PATH }, script);
     expect(prefix(join(directory, 'venv/bin'), bundle)).toBe('peerster network shrink --');
     expect(prefix(directory, bundle)).toBe(`${installed} network shrink --`);
     expect(prefix(directory, '/a b/peerster.cjs')).toContain(" '/a b/peerster.cjs' network shrink --");

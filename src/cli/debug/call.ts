@@ -14,10 +14,10 @@ import { STATUS_DETAILS_KEY } from '../../api/status.js';
 import { suggestSpelling } from '../../core/protocol/spelling.js';
 import { DESCRIPTOR_SET } from '../../gen/descriptors.js';
 import { DURATION_UNITS, parseQuantity } from '../../text/units.js';
+import { type NodeClientFlags, networkOption, nodeClientParser } from '../connection/node-connection.js';
 import { readCredentials } from '../connection/options.js';
 import { readArgument } from '../input.js';
 import { flushOutput, type Io, UsageError, withUsageErrors } from '../io.js';
-import { type NodeClientFlags, networkOption, nodeClientParser } from '../node-client/node-client-parser.js';
 import { commanderCommand } from '../parser/commander-command.js';
 import { Argument, Option } from '../parser/declarations.js';
 

@@ -8,7 +8,7 @@ import { Parser } from '../parser/declarations.js';
 const TASKS = {
   run: async () => (await import('./run/run-task.js')).RUN_TASK,
   sweep: async () => (await import('../../testbed/runner/sweep/run-jobs.js')).SWEEP_TASK,
-  shrink: async () => (await import('./shrink.js')).SHRINK_TASK,
+  shrink: async () => (await import('./shrink/shrink-file.js')).SHRINK_TASK,
 } satisfies Record<string, () => Promise<Task<never, unknown>>>;
 
 export function createWorkerParser(): Parser {

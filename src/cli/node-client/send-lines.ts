@@ -7,12 +7,13 @@
 import { PeersterError } from '../../../clients/typescript/src/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { BatchSendMessagesResponse } from '../../gen/peerster/v1/node.js';
-import { escapeName } from '../../text/escape.js';
+import { ErrorWithHint } from '../../text/error-with-hint.js';
+import { escapeName } from '../../text/escape-name.js';
 import { formatCount } from '../../text/format.js';
+import { type NodeClientFlags, withNodeConnection } from '../connection/node-connection.js';
 import { openStandardInput, readLines } from '../input.js';
-import { ErrorWithHint, type Io } from '../io.js';
+import { type Io } from '../io.js';
 import { formatJsonMessage } from '../output/format-values.js';
-import { type NodeClientFlags, withNodeConnection } from './node-client-parser.js';
 import { toWaitOptions, withSendProgress } from './send-progress.js';
 
 /** Size at which a batch is sent even if more lines are available. It is well below the size limit of a request. */

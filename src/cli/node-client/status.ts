@@ -16,6 +16,7 @@ import {
 import { escapeName } from '../../text/escape.js';
 import { formatBytes, formatCount, formatNumber } from '../../text/format.js';
 import { OriginFormatter, originOf } from '../../text/origin.js';
+import { type NodeClientFlags, nodeClientParser, withNodeConnection } from '../connection/node-connection.js';
 import { parseUiAddress } from '../connection/options.js';
 import { isUnanswered } from '../connection/unanswered-call.js';
 import { ExitError, type Io, UsageError } from '../io.js';
@@ -23,7 +24,6 @@ import { formatMinutes, formatTags } from '../output/format-values.js';
 import { formatTable } from '../output/table.js';
 import { commanderCommand } from '../parser/commander-command.js';
 import type { Parser } from '../parser/declarations.js';
-import { type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
 
 /** Maximum number of version vector entries in the text output. The JSON output has all entries. */
 const MAX_SHOWN_ORIGINS = 20;

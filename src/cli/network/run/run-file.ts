@@ -31,10 +31,11 @@ import { parseStrategyReference } from '../../../testbed/scenario/strategy-refer
 import { findComponents } from '../../../testbed/scenario/topology/measures.js';
 import { resolveLinks } from '../../../testbed/scenario/topology/resolve-links.js';
 import { compileModule } from '../../../testbed/strategies/compile.js';
+import { ErrorWithHint } from '../../../text/error-with-hint.js';
 import { formatCount, formatNumber } from '../../../text/format.js';
 import { decodeText } from '../../../text/utf8.js';
 import { encodeReplay } from '../../../web/network/replay.js';
-import { ErrorWithHint, ExitError, INVALID_STATUS, type Io, UsageError, writeOutput } from '../../io.js';
+import { ExitError, INVALID_STATUS, type Io, UsageError, writeOutput } from '../../io.js';
 import {
   applyAndPrintRecipes,
   checkSandboxAvailable,
@@ -58,7 +59,7 @@ import {
   type ScenarioVariants,
   toReproduction,
 } from '../read-network-file.js';
-import { formatShrinkCommand } from '../shrink.js';
+import { formatShrinkCommand } from '../shrink/shrink-file.js';
 import { canUseWorkers, withWorkerPool } from '../with-worker-pool.js';
 import { writeReports, writeStartFailureReports } from './reports.js';
 import { executeRuns, RUN_TASK, type RunOutput, type RunRequest } from './run-task.js';

@@ -45,9 +45,10 @@ import { formatOptions, formatShellWord } from '../../../testbed/scenario/progra
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
 import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';
+import { ErrorWithHint } from '../../../text/error-with-hint.js';
 import { formatCount, formatNumber } from '../../../text/format.js';
 import { checkInputLimit, INPUT_LIMITS } from '../../../text/input-limits.js';
-import { ErrorWithHint, type Io, UsageError, withUsageErrors } from '../../io.js';
+import { type Io, UsageError, withUsageErrors } from '../../io.js';
 import { formatMinutes, ProgressLine } from '../../output/format-values.js';
 import { formatColumns } from '../../output/table.js';
 import {

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { extractDatagram, readCapture } from '../../../../src/cli/debug/decode.js';
+import { extractDatagram, readCapture } from '../../../../src/testbed/recording/capture/capture-reader.js';
 import {
   encodePcapFrame,
   encodePcapHeader,

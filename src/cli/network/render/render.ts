@@ -5,30 +5,30 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
-import { ensureCertificates } from '../../api/tls/certificate-authority.js';
-import { CertificateDirectory } from '../../api/tls/certificate-directory.js';
-import { ensureDirectory } from '../../system/ensure-directory.js';
-import { replaceFile } from '../../system/partial-files.js';
-import { sha256Hex } from '../../system/sha256.js';
-import { type PodAccess, renderKubernetes } from '../../testbed/deploy/kubernetes.js';
+import { ensureCertificates } from '../../../api/tls/certificate-authority.js';
+import { CertificateDirectory } from '../../../api/tls/certificate-directory.js';
+import { ensureDirectory } from '../../../system/ensure-directory.js';
+import { replaceFile } from '../../../system/partial-files.js';
+import { sha256Hex } from '../../../system/sha256.js';
+import { type PodAccess, renderKubernetes } from '../../../testbed/deploy/kubernetes.js';
 import {
   NODE_IMAGE,
   type Platform,
   type RenderedNetwork,
   renderCompose,
   renderPodman,
-} from '../../testbed/deploy/rendered-network.js';
-import { isSelfOrganizing } from '../../testbed/scenario/membership.js';
-import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
-import type { Scenario } from '../../testbed/scenario/scenario.js';
-import { type Io, UsageError, withUsageErrors } from '../io.js';
+} from '../../../testbed/deploy/rendered-network.js';
+import { isSelfOrganizing } from '../../../testbed/scenario/membership.js';
+import { formatShellWord } from '../../../testbed/scenario/programs/commands.js';
+import type { Scenario } from '../../../testbed/scenario/scenario.js';
+import { type Io, UsageError, withUsageErrors } from '../../io.js';
 import {
   formatScenarioFlags,
   loadScenario,
   type NetworkFileText,
   networkFileDisplayName,
   readNetworkText,
-} from './read-network-file.js';
+} from '../read-network-file.js';
 
 /** The options of `peerster network render`. */
 export interface RenderFlags {

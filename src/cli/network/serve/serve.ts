@@ -2,27 +2,27 @@
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { MetricsAddress } from '../../api/metrics/metrics-server.js';
-import { checkBindHost, parseOrigins } from '../../api/server/bind.js';
-import type { LimitMonitor } from '../../node/limit-monitor.js';
-import { commonJsonLogFields, formatJsonLine } from '../../node/logging/json-line.js';
-import { formatLogLine } from '../../node/logging/log-line.js';
-import type { LogLevel } from '../../node/logging/log-options.js';
-import { makeTemporaryDirectory } from '../../system/partial-files.js';
-import { whenAborted } from '../../system/when-aborted.js';
-import type { ProgramPolicy } from '../../testbed/launchers/api/program-messages.js';
-import { hasCredentialPath } from '../../testbed/scenario/attached-node.js';
-import { NETWORK_PORT_LABELS, type NetworkServer, serveNetworks } from '../../testbed/server/serve-networks.js';
-import { ShrinkSupport } from '../../testbed/server/shrink-support.js';
-import { ExitError, type Io, UsageError, withUsageErrors } from '../io.js';
-import { formatCredentials, programName } from '../output/format-values.js';
-import { logProcessErrorsAsJson } from '../output/process-errors.js';
-import { applyAndPrintRecipes, resolveAutoBuild } from '../programs/external-programs.js';
-import { type ProgramFlags, resolveProgramAssignments } from '../programs/options.js';
-import { type Daemon, type LogFormatter, runAsDaemon } from '../serving/daemon.js';
-import { findWebUiFile } from '../serving/web-files.js';
-import { readNodeList } from './read-network-file.js';
-import { formatShrinkPrefix } from './shrink-test/command-line.js';
+import type { MetricsAddress } from '../../../api/metrics/metrics-server.js';
+import { checkBindHost, parseOrigins } from '../../../api/server/bind.js';
+import type { LimitMonitor } from '../../../node/limit-monitor.js';
+import { commonJsonLogFields, formatJsonLine } from '../../../node/logging/json-line.js';
+import { formatLogLine } from '../../../node/logging/log-line.js';
+import type { LogLevel } from '../../../node/logging/log-options.js';
+import { makeTemporaryDirectory } from '../../../system/partial-files.js';
+import { whenAborted } from '../../../system/when-aborted.js';
+import type { ProgramPolicy } from '../../../testbed/launchers/api/program-messages.js';
+import { hasCredentialPath } from '../../../testbed/scenario/attached-node.js';
+import { NETWORK_PORT_LABELS, type NetworkServer, serveNetworks } from '../../../testbed/server/serve-networks.js';
+import { ShrinkSupport } from '../../../testbed/server/shrink-support.js';
+import { formatShrinkPrefix } from '../../../testbed/test-shrinker/command-line.js';
+import { ExitError, type Io, UsageError, withUsageErrors } from '../../io.js';
+import { formatCredentials, programName } from '../../output/format-values.js';
+import { logProcessErrorsAsJson } from '../../output/process-errors.js';
+import { applyAndPrintRecipes, resolveAutoBuild } from '../../programs/external-programs.js';
+import { type ProgramFlags, resolveProgramAssignments } from '../../programs/options.js';
+import { type Daemon, type LogFormatter, runAsDaemon } from '../../serving/daemon.js';
+import { findWebUiFile } from '../../serving/web-files.js';
+import { readNodeList } from '../read-network-file.js';
 
 /** The options of `peerster network serve`. */
 export interface ServeFlags extends ProgramFlags {
@@ -107,7 +107,7 @@ async function serveUntilStopped(
     page: findWebUiFile(),
     origins: withUsageErrors(() => parseOrigins(flags.publicUrl ?? [])),
     metrics,
-    shrinking: withUsageErrors(() => new ShrinkSupport(io.env, formatShrinkPrefix(io))),
+    shrinking: withUsageErrors(() => new ShrinkSupport(io.env, formatShrinkPrefix(io.env))),
     programs: { ...policy, isConfined: needsProtection && tokenFile === undefined },
   });
   try {

@@ -1,8 +1,8 @@
 // Searches for the random faults that a failing test needs, by running its command with fewer and fewer of them.
 
-import { shrinkList } from '../../../testbed/runner/shrink/search.js';
-import { formatFaultSelection } from '../../../testbed/server/fault-selection.js';
-import { ErrorWithHint } from '../../io.js';
+import { ErrorWithHint } from '../../text/error-with-hint.js';
+import { shrinkList } from '../runner/shrink/search.js';
+import { formatFaultSelection } from '../server/fault-selection.js';
 import { withSelection } from './command-line.js';
 import { countFailedTests, isSameTestFailure, type TestFailure } from './test-failure.js';
 import type { InjectedFault, TestRun } from './test-run.js';

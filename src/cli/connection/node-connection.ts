@@ -5,10 +5,10 @@ import { isUnreachable, PeersterError } from '../../../clients/typescript/src/er
 import { remoteAccessHint } from '../../../clients/typescript/src/hosts.js';
 import { Node } from '../../../clients/typescript/src/node.js';
 import type { WatchOptions } from '../../../clients/typescript/src/watch.js';
-import { addCredentialOptions, addressOption, type CredentialFlags, readCredentials } from '../connection/options.js';
-import { describeUnanswered, isUnanswered } from '../connection/unanswered-call.js';
 import type { Io } from '../io.js';
 import { ConnectionOption, Parser } from '../parser/declarations.js';
+import { addCredentialOptions, addressOption, type CredentialFlags, readCredentials } from './options.js';
+import { describeUnanswered, isUnanswered } from './unanswered-call.js';
 
 /** The options that identify a node: its address and, on a network server, its name and network. */
 interface ConnectionFlags extends CredentialFlags {

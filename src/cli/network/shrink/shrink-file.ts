@@ -3,22 +3,23 @@
 
 import { closeSync, existsSync, openSync, realpathSync, rmSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
-import { formatSeconds } from '../../testbed/checker/format.js';
-import { formatNetworkFile } from '../../testbed/network-file/write/network-file.js';
-import { type Counterexample, renderCounterexample } from '../../testbed/runner/shrink/counterexample.js';
-import type { ShrinkSearch } from '../../testbed/runner/shrink/search.js';
-import type { FailurePoint } from '../../testbed/runner/shrink/shrink.js';
-import { type ShrinkResult, shrink, sizeOf } from '../../testbed/runner/shrink/shrink.js';
-import type { Task } from '../../testbed/runner/workers/worker-process.js';
-import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
-import type { Scenario } from '../../testbed/scenario/scenario.js';
-import { escapeUnprintable } from '../../text/escape.js';
-import { formatCount } from '../../text/format.js';
-import { ErrorWithHint, type Io, UsageError, writeOutput } from '../io.js';
-import { parseDurationMs } from '../parser/values.js';
-import { applyAndPrintRecipes } from '../programs/external-programs.js';
-import type { ProgramFlags } from '../programs/options.js';
-import type { RunFlags } from './read-network-file.js';
+import { escapeUnprintable } from '../../../node/logging/line-formatter.js';
+import { formatSeconds } from '../../../testbed/checker/format.js';
+import { formatNetworkFile } from '../../../testbed/network-file/write/network-file.js';
+import { type Counterexample, renderCounterexample } from '../../../testbed/runner/shrink/counterexample.js';
+import type { ShrinkSearch } from '../../../testbed/runner/shrink/search.js';
+import type { FailurePoint } from '../../../testbed/runner/shrink/shrink.js';
+import { type ShrinkResult, shrink, sizeOf } from '../../../testbed/runner/shrink/shrink.js';
+import type { Task } from '../../../testbed/runner/workers/worker-process.js';
+import { formatShellWord } from '../../../testbed/scenario/programs/commands.js';
+import type { Scenario } from '../../../testbed/scenario/scenario.js';
+import { ErrorWithHint } from '../../../text/error-with-hint.js';
+import { formatCount } from '../../../text/format.js';
+import { type Io, UsageError, writeOutput } from '../../io.js';
+import { parseDurationMs } from '../../parser/values.js';
+import { applyAndPrintRecipes } from '../../programs/external-programs.js';
+import type { ProgramFlags } from '../../programs/options.js';
+import type { RunFlags } from '../read-network-file.js';
 import {
   formatScenarioFlags,
   loadScenario,
@@ -26,8 +27,8 @@ import {
   mapScenarioPaths,
   readNetworkText,
   toFileName,
-} from './read-network-file.js';
-import { withWorkerPool } from './with-worker-pool.js';
+} from '../read-network-file.js';
+import { withWorkerPool } from '../with-worker-pool.js';
 
 /**
  * Searches for the smallest network that fails in the same way as `file`, and writes it to a new network file. If no

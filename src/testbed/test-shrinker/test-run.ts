@@ -5,10 +5,9 @@ import { once } from 'node:events';
 import { closeSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { makeTemporaryDirectory } from '../../../system/partial-files.js';
-import { SHRINK_LOG_VARIABLE, type ShrinkRecord } from '../../../testbed/server/shrink-support.js';
-import { killGroup } from '../../../testbed/supervisor/supervised-process.js';
-import type { Io } from '../../io.js';
+import { makeTemporaryDirectory } from '../../system/partial-files.js';
+import { SHRINK_LOG_VARIABLE, type ShrinkRecord } from '../server/shrink-support.js';
+import { killGroup } from '../supervisor/supervised-process.js';
 import { IS_WINDOWS } from './command-line.js';
 import { findFailure, type TestFailure } from './test-failure.js';
 
@@ -31,7 +30,11 @@ export interface TestRun {
 }
 
 /** Runs a command in a shell. If `signal` is aborted first, kills the command's processes and returns undefined. */
-export async function runTest(command: string, env: Io['env'], signal: AbortSignal): Promise<TestRun | undefined> {
+export async function runTest(
+  command: string,
+  env: NodeJS.ProcessEnv,
+  signal: AbortSignal,
+): Promise<TestRun | undefined> {
   if (signal.aborted) return undefined;
   const directory = makeTemporaryDirectory('test');
   const [logPath, outputPath] = [join(directory, 'log'), join(directory, 'output')];
@@ -53,13 +56,18 @@ export async function runTest(command: string, env: Io['env'], signal: AbortSign
 }
 
 /** Go reuses the result of a test that has passed, because it cannot detect that the server reads the selection. */
-function disableGoCache(command: string, env: Io['env']): Io['env'] {
+function disableGoCache(command: string, env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return /-count[= ]/.test(command) ? {} : { GOFLAGS: `${env['GOFLAGS'] ?? ''} -count=1`.trim() };
 }
 
 // cspell:ignore LASTEXITCODE
 /** Reports whether the command has succeeded. */
-async function execute(command: string, env: Io['env'], outputPath: string, signal: AbortSignal): Promise<boolean> {
+async function execute(
+  command: string,
+  env: NodeJS.ProcessEnv,
+  outputPath: string,
+  signal: AbortSignal,
+): Promise<boolean> {
   const [shell, ...args] = IS_WINDOWS
     ? ['powershell.exe', '-NoProfile', '-Command', `${command}; exit $LASTEXITCODE`]
     : ['/bin/sh', '-c', command];

@@ -3,9 +3,8 @@
 
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { formatShellWord } from '../../../testbed/scenario/programs/commands.js';
-import { FAULTS_VARIABLE } from '../../../testbed/server/fault-selection.js';
-import type { Io } from '../../io.js';
+import { formatShellWord } from '../scenario/programs/commands.js';
+import { FAULTS_VARIABLE } from '../server/fault-selection.js';
 
 export const IS_WINDOWS = process.platform === 'win32';
 
@@ -20,7 +19,7 @@ function quoteIfNeeded(word: string): string {
  * Returns the text that a failure report puts in front of a replay command to shrink the test. A Python environment or a
  * project's node_modules is often not on the user's PATH, so the text then names this program by its path.
  */
-export function formatShrinkPrefix({ env }: Pick<Io, 'env'>, script = process.argv[1] ?? ''): string {
+export function formatShrinkPrefix(env: NodeJS.ProcessEnv, script = process.argv[1] ?? ''): string {
   const name = IS_WINDOWS ? 'peerster.exe' : 'peerster';
   // npx adds node_modules/.bin to the PATH of the test, but not to the PATH of the user's shell.
   const directories = (env['PATH'] ?? '').split(delimiter).filter((each) => !each.includes('node_modules'));

@@ -1,19 +1,18 @@
 // `peerster network shrink -- COMMAND`: reduces the random faults of a failing test. This file handles the options and the
-// output. The search itself is in fault-search.ts.
+// output. The search itself is in src/testbed/test-shrinker.
 
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inTemporaryDirectory } from '../../../system/partial-files.js';
 import { MAX_TIMER_DELAY_MS } from '../../../system/system-clock.js';
 import { FAULTS_VARIABLE } from '../../../testbed/server/fault-selection.js';
-import { escapeUnprintable } from '../../../text/escape.js';
+import { joinCommand } from '../../../testbed/test-shrinker/command-line.js';
+import { checkFirstRun, type FailedRun, FaultSearch } from '../../../testbed/test-shrinker/fault-search.js';
+import { readSourceLine } from '../../../testbed/test-shrinker/test-failure.js';
+import { runTest } from '../../../testbed/test-shrinker/test-run.js';
 import { formatCount } from '../../../text/format.js';
 import { type Io, UsageError, writeOutput } from '../../io.js';
 import { parseDurationMs } from '../../parser/values.js';
-import { joinCommand } from './command-line.js';
-import { checkFirstRun, type FailedRun, FaultSearch } from './fault-search.js';
-import { readSourceLine } from './test-failure.js';
-import { runTest } from './test-run.js';
 
 const DEFAULT_MAX_RUNS = 200;
 

@@ -1,0 +1,102 @@
+// `peerster watch`: streams the messages that a node accepts.
+
+import { NodeMessage } from '../../gen/peerster/v1/node.js';
+import { OriginFormatter } from '../../text/origin.js';
+import type { NodeClientFlags } from '../connection/node-connection.js';
+import {
+  JSON_OPTION,
+  nodeClientParser,
+  terminalWatchOptions,
+  withNodeConnection,
+} from '../connection/node-connection.js';
+import type { Io } from '../io.js';
+import { flushOutput } from '../io.js';
+import { formatMessage } from '../output/format-message.js';
+import { formatJsonMessage } from '../output/format-values.js';
+import { commanderCommand } from '../parser/commander-command.js';
+import { Option } from '../parser/declarations.js';
+import { integerParser, parseTimeLimit } from '../parser/values.js';
+import type { FilterFlags } from './message-filter.js';
+import { KIND_OPTION, readFilter, TEXT_FILTER_OPTION, TOPIC_FILTER_OPTION } from './message-filter.js';
+
+interface WatchFlags extends NodeClientFlags, FilterFlags {
+  readonly fromBeginning?: boolean;
+  readonly resumeToken?: string;
+  readonly count?: number;
+  /** In seconds. */
+  readonly timeout?: number;
+}
+
+const WATCH_EXAMPLES = [
+  'peerster watch',
+  'peerster watch --from-beginning --json | jq -r .text',
+  'peerster watch --origin alice',
+  'peerster watch --topic orders',
+  'peerster watch --from-beginning --count 1 --timeout 10s   # wait for a message in a script',
+  "peerster watch --node '*'   # all nodes of a network",
+];
+
+/** The `peerster watch` command. */
+export const watchCommand = commanderCommand((io) =>
+  nodeClientParser(
+    'watch',
+    'Streams the messages that a node accepts until you press Ctrl-C. Reconnects automatically if the connection drops or the node restarts. Prints a reset entry if the node has lost its log or another node answers.',
+    WATCH_EXAMPLES,
+  )
+    .option(...JSON_OPTION)
+    .option('--from-beginning', 'start with the oldest stored message instead of showing only new messages')
+    .addOption(
+      new Option(
+        '--resume-token <token>',
+        'resume after the message with this token (the "resumeToken" field in --json output)',
+      ).conflicts('--from-beginning'),
+    )
+    .addOption(new Option('--origin <node>', 'show only messages from this origin').completes('nodes'))
+    .addOption(KIND_OPTION)
+    .option(...TOPIC_FILTER_OPTION)
+    .addOption(TEXT_FILTER_OPTION)
+    .addOption(
+      new Option('--count <n>', 'exit after this many entries')
+        .argParser(integerParser(1, Number.MAX_SAFE_INTEGER))
+        .overridable(),
+    )
+    .addOption(
+      new Option(
+        '--timeout <duration>',
+        'exit after this much real time, with status 1 if --count has not been reached',
+      )
+        .argParser(parseTimeLimit)
+        .overridable(),
+    )
+    .action((flags: WatchFlags) => watchMessages(flags, io)),
+);
+
+async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
+  const filter = readFilter(flags);
+  const { count, timeout, address } = flags;
+  const options = terminalWatchOptions('watch', flags, io);
+  const deadline = timeout === undefined ? undefined : AbortSignal.timeout(Math.ceil(timeout * 1_000));
+  let [printedCount, hasSubscribed] = [0, false];
+  await withNodeConnection(flags, async (node) => {
+    const messages = node.watch({
+      from: flags.fromBeginning ? 'beginning' : 'now',
+      resumeToken: flags.resumeToken,
+      filter,
+      ...options,
+      signal: AbortSignal.any([options.signal ?? [], deadline ?? []].flat()),
+      onSubscribed: (isReconnect) => {
+        hasSubscribed = true;
+        options.onSubscribed?.(isReconnect);
+      },
+    });
+    const origins = new OriginFormatter();
+    for await (const message of messages) {
+      io.out(flags.json ? formatJsonMessage(NodeMessage, message) : formatMessage(message, origins));
+      await flushOutput(io);
+      if (++printedCount === count) break;
+    }
+  });
+  if (deadline?.aborted && !hasSubscribed) throw new Error(`${address} did not answer within ${timeout} s`);
+  if (count !== undefined && printedCount < count)
+    throw new Error(`received ${printedCount} of ${count} entries${deadline?.aborted ? ` within ${timeout} s` : ''}`);
+}
