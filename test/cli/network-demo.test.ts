@@ -1,14 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { toDuration } from '../../clients/typescript/src/durations.js';
 import { Node } from '../../clients/typescript/src/node.js';
-import {
-  describeDemoNetwork as describeNetwork,
-  formatCommandHints,
-  formatNodeRanges,
-  waitUntil,
-  watchDeliveries,
-} from '../../src/cli/network/up/up.js';
 import { programName } from '../../src/cli/output/format-values.js';
+import { formatCommandHints } from '../../src/testbed/demo/command-hints.js';
+import { describeDemoNetwork as describeNetwork } from '../../src/testbed/demo/description.js';
+import { watchDeliveries } from '../../src/testbed/demo/run-demo.js';
+import { formatNodeRanges, waitUntil } from '../../src/testbed/demo/script.js';
 import { DeliveryBoard } from '../../src/testbed/report/terminal/board.js';
 import { type Display, plainDisplay } from '../../src/testbed/report/terminal/display.js';
 import { startTestNetwork } from '../testbed/server/test-server.js';

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { formatReadmeResults } from '../../bench/harness/comparison-report.js';
 import { listPages } from '../../docs/.vitepress/sidebar.mjs';
-import { formatCommandHints } from '../../src/cli/network/up/up.js';
+import { formatCommandHints } from '../../src/testbed/demo/command-hints.js';
 import { escapeMarkup } from '../../src/testbed/report/format.js';
 import { ROOT } from '../architecture/sources.js';
 import { anchorsOf, withoutCodeBlocks } from './markdown.js';
