@@ -26,7 +26,7 @@ If peerster is an alias, load the script after defining the alias.`;
 /**
  * Loads a command by name. Returns undefined for unknown commands and for `help` and `version`, which have no parser.
  */
-type LoadCommand = (name: string) => Promise<Command> | undefined;
+type LoadCommand = (name: string, subcommand?: string) => Promise<Command> | undefined;
 
 /** Creates the `peerster completion SHELL` command. */
 export function completionCommand(load: LoadCommand): Command {
@@ -122,7 +122,7 @@ async function findCandidates(line: string, load: LoadCommand, io: Io): Promise<
   const prefix = rest.at(-1);
   const all = COMMANDS.map(([word, description]) => ({ word, description }));
   if (prefix === undefined) return filterByPrefix(name, all);
-  const command = await load(name);
+  const command = await load(name, rest.slice(0, -1)[0]);
   if (command === undefined) return [];
   const context = parseCursorContext(command.parser(io), rest.slice(0, -1));
   return filterByPrefix(prefix, await listCandidates(context, prefix, io));

@@ -4,7 +4,9 @@ import type { Command, Io } from './io.js';
 import { runCommand } from './run-command.js';
 
 /** Loaders by command name. Commands are loaded on demand because test harnesses start hundreds of processes. */
-export const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, () => Promise<Command>>> = {
+export const LOADERS: Readonly<
+  Record<Exclude<CommandName, 'help' | 'version'>, (subcommand?: string) => Promise<Command>>
+> = {
   node: async () => (await import('./node/command.js')).nodeCommand,
   client: async () => (await import('./coursework/client.js')).clientCommand,
   status: async () => (await import('./node-client/status.js')).statusCommand,
@@ -25,14 +27,16 @@ export const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, 
   log: async () => (await import('./node/log.js')).logCommand,
   call: async () => (await import('./debug/call.js')).callCommand,
   tls: async () => (await import('./node/tls.js')).tlsCommand,
-  network: async () => (await import('./network/command.js')).networkCommand,
+  network: async (subcommand) => (await import('./network/command.js')).loadNetworkCommand(subcommand),
   conform: async () => (await import('./coursework/conform.js')).conformCommand,
   grade: async () => (await import('./coursework/grade.js')).gradeCommand,
   course: async () => (await import('./coursework/course.js')).courseCommand,
   'cluster-key': async () => (await import('./node/cluster-key.js')).clusterKeyCommand,
   decode: async () => (await import('./debug/decode.js')).decodeCommand,
   completion: async () =>
-    (await import('./completion.js')).completionCommand((name) => (isLoadable(name) ? LOADERS[name]() : undefined)),
+    (await import('./completion.js')).completionCommand((name, subcommand) =>
+      isLoadable(name) ? LOADERS[name](subcommand) : undefined,
+    ),
 };
 
 /**
@@ -46,7 +50,7 @@ export async function main(argv: readonly string[], io: Io): Promise<number> {
   const fastStatus = tryPrintHelpOrVersion(argv, io);
   if (fastStatus !== undefined) return fastStatus;
   if (name === 'help') return printFullHelp(rest, io);
-  if (name !== undefined && isLoadable(name)) return runCommand(name, LOADERS[name], rest, io);
+  if (name !== undefined && isLoadable(name)) return runCommand(name, () => LOADERS[name](rest[0]), rest, io);
   io.err(formatUnknownCommand(name as string));
   return 2;
 }
@@ -54,7 +58,8 @@ export async function main(argv: readonly string[], io: Io): Promise<number> {
 /** Runs `peerster help COMMAND [SUBCOMMAND]`. */
 async function printFullHelp([name = '', ...rest]: readonly string[], io: Io): Promise<number> {
   if (!isLoadable(name)) return main([name], io); // Handles `--help`, or reports the unknown command.
-  const load = async () => (await import('./parser/commander-command.js')).fullHelpCommand(await LOADERS[name]());
+  const load = async () =>
+    (await import('./parser/commander-command.js')).fullHelpCommand(await LOADERS[name](rest[0]));
   return runCommand('help', load, rest, io);
 }
 

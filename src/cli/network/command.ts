@@ -1,44 +1,57 @@
-// `peerster network`: the options and help of its subcommands. Each subcommand loads its implementation on demand, so
-// that help and shell completion stay fast.
+// `peerster network`: the list of its subcommands.
 
-import type { Command, Io } from '../io.js';
-import { UsageError } from '../io.js';
+import { type Command, type Io, UsageError } from '../io.js';
 import { commanderCommand } from '../parser/commander-command.js';
 import { Parser } from '../parser/declarations.js';
-import { createCheckParser } from './check.js';
-import { networkClientParsers } from './client/parsers.js';
-import { renderParser } from './render/parser.js';
-import { createRunParser } from './run/parser.js';
-import { serveParser } from './serve/parser.js';
-import { shrinkParser } from './shrink/parser.js';
-import { createSweepParser } from './sweep/parser.js';
-import { upParser } from './up/parser.js';
-import { createWorkerParser } from './worker.js';
+
+/** Loaders of the subcommands by help heading and name, in the order in which the help lists them. */
+const SUBCOMMANDS: Record<string, Record<string, () => Promise<(io: Io) => Parser>>> = {
+  'Server commands:': {
+    up: async () => (await import('./up/parser.js')).upParser,
+    serve: async () => (await import('./serve/parser.js')).serveParser,
+  },
+  'Network file commands:': {
+    run: async () => (await import('./run/parser.js')).createRunParser,
+    check: async () => (await import('./check.js')).createCheckParser,
+    sweep: async () => (await import('./sweep/parser.js')).createSweepParser,
+    shrink: async () => (await import('./shrink/parser.js')).shrinkParser,
+    render: async () => (await import('./render/parser.js')).renderParser,
+    worker: async () => (await import('./worker.js')).createWorkerParser,
+  },
+  'Management commands:': {
+    create: async () => (await import('./client/commands/create.js')).networkCreateParser,
+    list: async () => (await import('./client/commands/list.js')).networkListParser,
+    get: async () => (await import('./client/commands/get.js')).networkGetParser,
+    delete: async () => (await import('./client/commands/delete.js')).networkDeleteParser,
+    advance: async () => (await import('./client/commands/advance.js')).networkAdvanceParser,
+    'run-until': async () => (await import('./client/commands/run-until.js')).networkRunUntilParser,
+    add: async () => (await import('./client/commands/add.js')).networkAddParser,
+    remove: async () => (await import('./client/commands/remove.js')).networkRemoveParser,
+    link: async () => (await import('./client/commands/link.js')).networkLinkParser,
+    unlink: async () => (await import('./client/commands/unlink.js')).networkUnlinkParser,
+    move: async () => (await import('./client/commands/move.js')).networkMoveParser,
+  },
+  'Inspection commands:': {
+    watch: async () => (await import('./client/commands/watch.js')).networkWatchParser,
+    explain: async () => (await import('./client/commands/explain.js')).networkExplainParser,
+    report: async () => (await import('./client/commands/report.js')).networkReportParser,
+  },
+  'Fault injection commands:': {
+    fault: async () => (await import('./client/commands/fault.js')).networkFaultParser,
+    partition: async () => (await import('./client/commands/partition.js')).networkPartitionParser,
+    heal: async () => (await import('./client/commands/heal.js')).networkHealParser,
+    crash: async () => (await import('./client/commands/crash.js')).networkCrashParser,
+    restart: async () => (await import('./client/commands/restart.js')).networkRestartParser,
+    pause: async () => (await import('./client/commands/pause.js')).networkPauseParser,
+    resume: async () => (await import('./client/commands/resume.js')).networkResumeParser,
+  },
+};
 
 const NETWORK_EXAMPLES = `
 Examples:
   peerster network up
 
 Run "peerster help network COMMAND" for all options of a command.`;
-
-const networkSubcommands = commanderCommand((io) => {
-  const parser = new Parser('peerster network')
-    .description(
-      'Runs, tests and controls networks of gossip nodes. The management, inspection and fault injection commands require a server started by "up" or "serve".',
-    )
-    .addHelpText('after', NETWORK_EXAMPLES)
-    .commandsGroup('Server commands:')
-    .addCommand(upParser(io))
-    .addCommand(serveParser(io))
-    .commandsGroup('Network file commands:')
-    .addCommand(createRunParser(io))
-    .addCommand(createCheckParser(io))
-    .addCommand(createSweepParser(io))
-    .addCommand(shrinkParser(io))
-    .addCommand(renderParser(io));
-  for (const each of networkClientParsers(io)) parser.addCommand(each);
-  return parser.addCommand(createWorkerParser(), { hidden: true });
-});
 
 /** Likely guesses for which a spelling suggestion would find nothing, or a command that changes the network. */
 const SUGGESTED_COMMANDS: ReadonlyMap<string, string> = new Map([
@@ -47,16 +60,33 @@ const SUGGESTED_COMMANDS: ReadonlyMap<string, string> = new Map([
   ['help', 'peerster help network'],
 ]);
 
-/** The `peerster network` command. */
-export const networkCommand: Command = Object.assign(
-  async (argv: readonly string[], io: Io) => {
+/** Loads the `peerster network` command. If `subcommand` names a subcommand, the others are left out to save time. */
+export async function loadNetworkCommand(subcommand?: string): Promise<Command> {
+  const all = Object.entries(SUBCOMMANDS).flatMap(([heading, loaders]) =>
+    Object.entries(loaders).map(([name, load]) => ({ heading, name, load })),
+  );
+  const named = all.filter(({ name }) => name === subcommand);
+  const loaded = await Promise.all(
+    (named.length > 0 ? named : all).map(async (each) => ({ ...each, build: await each.load() })),
+  );
+  const command = commanderCommand((io) => {
+    const parser = new Parser('peerster network')
+      .description(
+        'Runs, tests and controls networks of gossip nodes. The management, inspection and fault injection commands require a server started by "up" or "serve".',
+      )
+      .addHelpText('after', NETWORK_EXAMPLES);
+    for (const { heading, name, build } of loaded)
+      parser.addCommand(build(io).helpGroup(heading), { hidden: name === 'worker' });
+    return parser;
+  });
+  const run = async (argv: readonly string[], io: Io): Promise<number> => {
     if (argv.length === 0)
       throw new UsageError(
         'missing command; use "peerster network up" to start a network, "peerster network run" to run a network file, or --help to list all commands',
       );
     const suggestion = SUGGESTED_COMMANDS.get(argv[0] as string);
     if (suggestion !== undefined) throw new UsageError(`unknown command "${argv[0]}"; did you mean "${suggestion}"?`);
-    return networkSubcommands(argv, io);
-  },
-  { parser: networkSubcommands.parser },
-);
+    return command(argv, io);
+  };
+  return Object.assign(run, { parser: command.parser });
+}
