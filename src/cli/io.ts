@@ -4,8 +4,7 @@
 // in-process. Commands report failure by throwing: `UsageError` exits with status 2, `ExitError` with its own status,
 // and any other error with status 1 (see main.ts).
 
-import type { Stats } from 'node:fs';
-import { closeSync, fstatSync, writeFileSync, writeSync } from 'node:fs';
+import { closeSync, fstatSync, type Stats, writeFileSync, writeSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type * as tty from 'node:tty';
 import { PeersterError } from '../core/protocol/errors.js';

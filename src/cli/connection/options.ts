@@ -6,8 +6,7 @@ import type { Credentials } from '../../../clients/typescript/src/credentials.js
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { parseAddress } from '../../system/address.js';
-import type { Parser } from '../parser/declarations.js';
-import { ConnectionOption } from '../parser/declarations.js';
+import { ConnectionOption, type Parser } from '../parser/declarations.js';
 
 /** The options that specify the credentials to present to a server. */
 export interface CredentialFlags {

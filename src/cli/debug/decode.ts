@@ -4,16 +4,18 @@
 import { createReadStream } from 'node:fs';
 import type { Dialect } from '../../core/protocol/packet.js';
 import { describeReadError } from '../../system/read-bounded.js';
-import type { CapturedDatagram, CapturedFrame } from '../../testbed/recording/capture/capture-reader.js';
-import { extractDatagram, readCapture } from '../../testbed/recording/capture/capture-reader.js';
+import {
+  type CapturedDatagram,
+  type CapturedFrame,
+  extractDatagram,
+  readCapture,
+} from '../../testbed/recording/capture/capture-reader.js';
 import { formatCount } from '../../text/format.js';
 import { checkInputLimit, INPUT_LIMITS } from '../../text/input-limits.js';
-import type { Explanation } from '../../wire/explain.js';
-import { explain } from '../../wire/explain.js';
+import { type Explanation, explain } from '../../wire/explain.js';
 import { formatExplanation } from '../../wire/explain-text.js';
 import { openStandardInput, readLines } from '../input.js';
-import type { Io } from '../io.js';
-import { flushOutput, UsageError } from '../io.js';
+import { flushOutput, type Io, UsageError } from '../io.js';
 import { commanderCommand } from '../parser/commander-command.js';
 import { Argument, Option, Parser } from '../parser/declarations.js';
 import { integerParser } from '../parser/values.js';

@@ -6,16 +6,18 @@ import { dirname } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Node } from '../../../clients/typescript/src/node.js';
-import type { DownloadProgress } from '../../gen/peerster/v1/node.js';
-import { NodeFile } from '../../gen/peerster/v1/node.js';
+import { type DownloadProgress, NodeFile } from '../../gen/peerster/v1/node.js';
 import { hasAccess } from '../../system/ensure-directory.js';
 import { makePartialFilePath, moveIntoPlace, removeAbandonedFiles } from '../../system/partial-files.js';
 import { escapeName } from '../../text/escape-name.js';
 import { formatBytes } from '../../text/format.js';
-import type { NodeClientFlags } from '../connection/node-connection.js';
-import { JSON_OPTION, nodeClientParser, withNodeConnection } from '../connection/node-connection.js';
-import type { Io } from '../io.js';
-import { flushOutput, UsageError } from '../io.js';
+import {
+  JSON_OPTION,
+  type NodeClientFlags,
+  nodeClientParser,
+  withNodeConnection,
+} from '../connection/node-connection.js';
+import { flushOutput, type Io, UsageError } from '../io.js';
 import { formatJsonMessage, formatProgressBar, ProgressLine } from '../output/format-values.js';
 import { commanderCommand } from '../parser/commander-command.js';
 import { Option } from '../parser/declarations.js';

@@ -2,8 +2,12 @@
 
 import { NodeFile } from '../../gen/peerster/v1/node.js';
 import { formatBytes } from '../../text/format.js';
-import type { NodeClientFlags } from '../connection/node-connection.js';
-import { JSON_OPTION, nodeClientParser, withNodeConnection } from '../connection/node-connection.js';
+import {
+  JSON_OPTION,
+  type NodeClientFlags,
+  nodeClientParser,
+  withNodeConnection,
+} from '../connection/node-connection.js';
 import type { Io } from '../io.js';
 import { formatJsonMessage, printList } from '../output/format-values.js';
 import { commanderCommand } from '../parser/commander-command.js';

@@ -1,8 +1,7 @@
 // `peerster force-leave`: retires a failed member of a cluster.
 
 import { escapeName } from '../../text/escape-name.js';
-import type { NodeClientFlags } from '../connection/node-connection.js';
-import { nodeClientParser, withNodeConnection } from '../connection/node-connection.js';
+import { type NodeClientFlags, nodeClientParser, withNodeConnection } from '../connection/node-connection.js';
 import { commanderCommand } from '../parser/commander-command.js';
 
 /** The `peerster force-leave NAME` command. */

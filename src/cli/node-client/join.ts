@@ -2,8 +2,12 @@
 
 import { JoinResponse } from '../../gen/peerster/v1/node.js';
 import { escapeName } from '../../text/escape-name.js';
-import type { NodeClientFlags } from '../connection/node-connection.js';
-import { JSON_OPTION, nodeClientParser, withNodeConnection } from '../connection/node-connection.js';
+import {
+  JSON_OPTION,
+  type NodeClientFlags,
+  nodeClientParser,
+  withNodeConnection,
+} from '../connection/node-connection.js';
 import { formatJsonMessage } from '../output/format-values.js';
 import { commanderCommand } from '../parser/commander-command.js';
 import { Option } from '../parser/declarations.js';

@@ -4,23 +4,26 @@ import type { Node } from '../../../clients/typescript/src/node.js';
 import { enumToString, stringToEnum } from '../../api/messages/enums.js';
 import { toMemberPredicate } from '../../api/messages/member-messages.js';
 import { MEMBER_STATES } from '../../core/protocol/member.js';
-import type { MemberFilter } from '../../gen/peerster/v1/node.js';
-import { Member, MemberChange, MemberChangeReason, MemberState } from '../../gen/peerster/v1/node.js';
+import {
+  Member,
+  MemberChange,
+  MemberChangeReason,
+  type MemberFilter,
+  MemberState,
+} from '../../gen/peerster/v1/node.js';
 import { escapeName } from '../../text/escape-name.js';
 import { formatCount } from '../../text/format.js';
-import type { NodeClientFlags } from '../connection/node-connection.js';
 import {
   JSON_OPTION,
+  type NodeClientFlags,
   nodeClientParser,
   terminalWatchOptions,
   withNodeConnection,
 } from '../connection/node-connection.js';
-import type { Io } from '../io.js';
-import { flushOutput } from '../io.js';
+import { flushOutput, type Io } from '../io.js';
 import { formatAge, formatJsonMessage, formatTags, formatTimeOfDay, printList } from '../output/format-values.js';
 import { commanderCommand } from '../parser/commander-command.js';
-import type { Parser } from '../parser/declarations.js';
-import { Option } from '../parser/declarations.js';
+import { Option, type Parser } from '../parser/declarations.js';
 import { parseTags } from '../parser/tags.js';
 
 interface MembersFlags extends NodeClientFlags {

@@ -1,8 +1,12 @@
 // `peerster routes`: shows a node's routing table.
 
 import { Route } from '../../gen/peerster/v1/node.js';
-import type { NodeClientFlags } from '../connection/node-connection.js';
-import { JSON_OPTION, nodeClientParser, withNodeConnection } from '../connection/node-connection.js';
+import {
+  JSON_OPTION,
+  type NodeClientFlags,
+  nodeClientParser,
+  withNodeConnection,
+} from '../connection/node-connection.js';
 import type { Io } from '../io.js';
 import { formatJsonMessage, printList } from '../output/format-values.js';
 import { commanderCommand } from '../parser/commander-command.js';

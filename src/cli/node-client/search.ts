@@ -1,10 +1,13 @@
 // `peerster search`: searches for files on other nodes.
 
-import type { SearchEnded } from '../../gen/peerster/v1/node.js';
-import { SearchEndReason, SearchMatch } from '../../gen/peerster/v1/node.js';
+import { type SearchEnded, SearchEndReason, SearchMatch } from '../../gen/peerster/v1/node.js';
 import { escapeName } from '../../text/escape-name.js';
-import type { NodeClientFlags } from '../connection/node-connection.js';
-import { JSON_OPTION, nodeClientParser, withNodeConnection } from '../connection/node-connection.js';
+import {
+  JSON_OPTION,
+  type NodeClientFlags,
+  nodeClientParser,
+  withNodeConnection,
+} from '../connection/node-connection.js';
 import type { Io } from '../io.js';
 import { formatJsonMessage } from '../output/format-values.js';
 import { commanderCommand } from '../parser/commander-command.js';

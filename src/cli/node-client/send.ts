@@ -6,15 +6,17 @@ import type { Node } from '../../../clients/typescript/src/node.js';
 import { SendMessageResponse } from '../../gen/peerster/v1/node.js';
 import { ErrorWithHint } from '../../text/error-with-hint.js';
 import { escapeName } from '../../text/escape-name.js';
-import type { NodeClientFlags } from '../connection/node-connection.js';
-import { JSON_OPTION, nodeClientParser, withNodeConnection } from '../connection/node-connection.js';
+import {
+  JSON_OPTION,
+  type NodeClientFlags,
+  nodeClientParser,
+  withNodeConnection,
+} from '../connection/node-connection.js';
 import { readArgument, readInput } from '../input.js';
-import type { Io } from '../io.js';
-import { checkNotEmpty, checkPathValue, UsageError } from '../io.js';
+import { checkNotEmpty, checkPathValue, type Io, UsageError } from '../io.js';
 import { formatJsonMessage } from '../output/format-values.js';
 import { commanderCommand } from '../parser/commander-command.js';
-import type { Parser } from '../parser/declarations.js';
-import { Argument, Option } from '../parser/declarations.js';
+import { Argument, Option, type Parser } from '../parser/declarations.js';
 import { integerParser } from '../parser/values.js';
 import { sendLines } from './send-lines.js';
 import { toWaitOptions, withSendProgress } from './send-progress.js';

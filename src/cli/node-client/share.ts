@@ -6,11 +6,14 @@ import { basename } from 'node:path';
 import { NodeFile } from '../../gen/peerster/v1/node.js';
 import { escapeName } from '../../text/escape-name.js';
 import { checkInputLimit } from '../../text/input-limits.js';
-import type { NodeClientFlags } from '../connection/node-connection.js';
-import { JSON_OPTION, nodeClientParser, withNodeConnection } from '../connection/node-connection.js';
+import {
+  JSON_OPTION,
+  type NodeClientFlags,
+  nodeClientParser,
+  withNodeConnection,
+} from '../connection/node-connection.js';
 import { openStandardInput } from '../input.js';
-import type { Io } from '../io.js';
-import { UsageError } from '../io.js';
+import { type Io, UsageError } from '../io.js';
 import { formatJsonMessage, formatProgressBar, ProgressLine } from '../output/format-values.js';
 import { commanderCommand } from '../parser/commander-command.js';
 import { Argument, Option } from '../parser/declarations.js';

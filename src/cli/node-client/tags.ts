@@ -1,8 +1,7 @@
 // `peerster tags`: lists, sets or removes a node's tags.
 
 import type { Node } from '../../../clients/typescript/src/node.js';
-import type { NodeClientFlags } from '../connection/node-connection.js';
-import { nodeClientParser, withNodeConnection } from '../connection/node-connection.js';
+import { type NodeClientFlags, nodeClientParser, withNodeConnection } from '../connection/node-connection.js';
 import { UsageError } from '../io.js';
 import { printList } from '../output/format-values.js';
 import { commanderCommand } from '../parser/commander-command.js';

@@ -2,22 +2,26 @@
 
 import { NodeMessage } from '../../gen/peerster/v1/node.js';
 import { OriginFormatter } from '../../text/origin.js';
-import type { NodeClientFlags } from '../connection/node-connection.js';
 import {
   JSON_OPTION,
+  type NodeClientFlags,
   nodeClientParser,
   terminalWatchOptions,
   withNodeConnection,
 } from '../connection/node-connection.js';
-import type { Io } from '../io.js';
-import { flushOutput } from '../io.js';
+import { flushOutput, type Io } from '../io.js';
 import { formatMessage } from '../output/format-message.js';
 import { formatJsonMessage } from '../output/format-values.js';
 import { commanderCommand } from '../parser/commander-command.js';
 import { Option } from '../parser/declarations.js';
 import { integerParser, parseTimeLimit } from '../parser/values.js';
-import type { FilterFlags } from './message-filter.js';
-import { KIND_OPTION, readFilter, TEXT_FILTER_OPTION, TOPIC_FILTER_OPTION } from './message-filter.js';
+import {
+  type FilterFlags,
+  KIND_OPTION,
+  readFilter,
+  TEXT_FILTER_OPTION,
+  TOPIC_FILTER_OPTION,
+} from './message-filter.js';
 
 interface WatchFlags extends NodeClientFlags, FilterFlags {
   readonly fromBeginning?: boolean;

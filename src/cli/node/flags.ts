@@ -23,8 +23,7 @@ import { roundToMilliseconds } from '../../testbed/network-file/schema/units.js'
 import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../text/units.js';
 import { UsageError, withUsageErrors } from '../io.js';
-import type { Parser } from '../parser/declarations.js';
-import { Option } from '../parser/declarations.js';
+import { Option, type Parser } from '../parser/declarations.js';
 import { ShortHelpParser } from '../parser/short-help.js';
 import { parseTags } from '../parser/tags.js';
 import { hostParser, integerParser, optionalIntegerParser } from '../parser/values.js';

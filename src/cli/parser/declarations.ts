@@ -6,7 +6,7 @@
 import { Argument as BaseArgument, Option as BaseOption, Command as BaseParser, InvalidArgumentError } from 'commander';
 
 /** The values that shell completion offers: the names of a server's nodes or networks, or the result of a function. */
-export type Completions = 'nodes' | 'networks' | (() => readonly string[]);
+type Completions = 'nodes' | 'networks' | (() => readonly string[]);
 
 interface OptionRules {
   /** The effect of a second value. */

@@ -9,16 +9,16 @@ import {
   splitShellWords,
   withDefaultCourseCommands,
 } from '../../testbed/scenario/programs/commands.js';
-import type {
-  ExternalProgram,
-  ProgramAssignment,
-  ProgramInterface,
+import {
+  DEFAULT_PROGRAM,
+  type ExternalProgram,
+  PROGRAM_INTERFACES,
+  type ProgramAssignment,
+  type ProgramInterface,
 } from '../../testbed/scenario/programs/external-program.js';
-import { DEFAULT_PROGRAM, PROGRAM_INTERFACES } from '../../testbed/scenario/programs/external-program.js';
 import { findProgramProblems } from '../../testbed/scenario/programs/program-check.js';
 import { UsageError, withUsageErrors } from '../io.js';
-import type { Parser } from '../parser/declarations.js';
-import { Option } from '../parser/declarations.js';
+import { Option, type Parser } from '../parser/declarations.js';
 import { BUILD_HELP, isPath, resolveProgramFiles } from './external-programs.js';
 
 /**

@@ -8,8 +8,7 @@ import { whenAborted } from '../../system/when-aborted.js';
 import { DeliveryBoard } from '../report/terminal/board.js';
 import type { Display } from '../report/terminal/display.js';
 import { formatCommandHints } from './command-hints.js';
-import type { Demo, DemoOptions } from './script.js';
-import { FULL_SPEED, NORMAL_PACE, NotConvergedError, runDemoScript } from './script.js';
+import { type Demo, type DemoOptions, FULL_SPEED, NORMAL_PACE, NotConvergedError, runDemoScript } from './script.js';
 
 /**
  * Runs the demo on a started network. Returns when the script of a single demo ends, when the signal is aborted, or when

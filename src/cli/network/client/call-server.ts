@@ -1,13 +1,11 @@
 // Connects to a network server, runs the handler of a subcommand, and prints the handler's result as text or JSON.
 
 import { Status } from 'nice-grpc';
-import type { ServerConnection } from '../../../../clients/typescript/src/connect.js';
-import { connectToServer } from '../../../../clients/typescript/src/connect.js';
+import { connectToServer, type ServerConnection } from '../../../../clients/typescript/src/connect.js';
 import { isUnreachable, PeersterError } from '../../../../clients/typescript/src/errors.js';
 import { remoteAccessHint } from '../../../../clients/typescript/src/hosts.js';
 import type * as api from '../../../gen/peerster/v1alpha/network.js';
-import type { CredentialFlags } from '../../connection/options.js';
-import { readCredentials } from '../../connection/options.js';
+import { type CredentialFlags, readCredentials } from '../../connection/options.js';
 import { describeUnanswered, isUnanswered } from '../../connection/unanswered-call.js';
 import type { Io } from '../../io.js';
 

@@ -2,13 +2,11 @@
 
 import { addCredentialOptions, addressOption } from '../../connection/options.js';
 import type { Io } from '../../io.js';
-import type { Argument, Option } from '../../parser/declarations.js';
-import { ConnectionOption, Parser } from '../../parser/declarations.js';
+import { type Argument, ConnectionOption, type Option, Parser } from '../../parser/declarations.js';
 import { ShortHelpParser } from '../../parser/short-help.js';
 import { GENERAL_OPTIONS } from '../../programs/options.js';
 import { DEFAULT_PORTS } from '../options.js';
 import type { NetworkClientFlags, NetworkCommandHandler } from './call-server.js';
-import { callServer } from './call-server.js';
 
 /** The definition of a subcommand that calls a network server. */
 interface CommandDefinition {

@@ -1,7 +1,6 @@
 // The options and help of `peerster network render`. The implementation is loaded only when the command runs.
 
-import type { Platform } from '../../../testbed/deploy/rendered-network.js';
-import { PLATFORMS } from '../../../testbed/deploy/rendered-network.js';
+import { PLATFORMS, type Platform } from '../../../testbed/deploy/rendered-network.js';
 import type { Io } from '../../io.js';
 import { Argument, Option, Parser } from '../../parser/declarations.js';
 import { integerParser } from '../../parser/values.js';

@@ -1,13 +1,11 @@
 // The options and help of `peerster network serve`. The implementation is loaded only when the command runs.
 
 import { InvalidArgumentError } from 'commander';
-import type { MetricsAddress } from '../../../api/metrics/metrics-server.js';
-import { parseMetricsAddress } from '../../../api/metrics/metrics-server.js';
+import { type MetricsAddress, parseMetricsAddress } from '../../../api/metrics/metrics-server.js';
 import { MAX_CONNECTION_LIMIT } from '../../../api/server/bind.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import type { Io } from '../../io.js';
-import type { Parser } from '../../parser/declarations.js';
-import { Option } from '../../parser/declarations.js';
+import { Option, type Parser } from '../../parser/declarations.js';
 import { ShortHelpParser } from '../../parser/short-help.js';
 import { hostParser, integerParser } from '../../parser/values.js';
 import { addProgramOptions } from '../../programs/options.js';

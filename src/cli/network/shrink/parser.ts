@@ -1,9 +1,7 @@
 // The options and help of `peerster network shrink`. The implementation is loaded only when the command runs.
 
-import type { Io } from '../../io.js';
-import { checkNotEmpty, UsageError } from '../../io.js';
-import type { Parser } from '../../parser/declarations.js';
-import { Argument, Option } from '../../parser/declarations.js';
+import { checkNotEmpty, type Io, UsageError } from '../../io.js';
+import { Argument, Option, type Parser } from '../../parser/declarations.js';
 import { ShortHelpParser } from '../../parser/short-help.js';
 import { integerParser } from '../../parser/values.js';
 import { addProgramOptions } from '../../programs/options.js';

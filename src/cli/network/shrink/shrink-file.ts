@@ -8,8 +8,7 @@ import { formatSeconds } from '../../../testbed/checker/format.js';
 import { formatNetworkFile } from '../../../testbed/network-file/write/network-file.js';
 import { type Counterexample, renderCounterexample } from '../../../testbed/runner/shrink/counterexample.js';
 import type { ShrinkSearch } from '../../../testbed/runner/shrink/search.js';
-import type { FailurePoint } from '../../../testbed/runner/shrink/shrink.js';
-import { type ShrinkResult, shrink, sizeOf } from '../../../testbed/runner/shrink/shrink.js';
+import { type FailurePoint, type ShrinkResult, shrink, sizeOf } from '../../../testbed/runner/shrink/shrink.js';
 import type { Task } from '../../../testbed/runner/workers/worker-process.js';
 import { formatShellWord } from '../../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
@@ -19,12 +18,12 @@ import { type Io, UsageError, writeOutput } from '../../io.js';
 import { parseDurationMs } from '../../parser/values.js';
 import { applyAndPrintRecipes } from '../../programs/external-programs.js';
 import type { ProgramFlags } from '../../programs/options.js';
-import type { RunFlags } from '../read-network-file.js';
 import {
   formatScenarioFlags,
   loadScenario,
   loadVariants,
   mapScenarioPaths,
+  type RunFlags,
   readNetworkText,
   toFileName,
 } from '../read-network-file.js';

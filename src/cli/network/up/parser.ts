@@ -3,8 +3,7 @@
 import { InvalidArgumentError } from 'commander';
 import { ENGINE_KINDS } from '../../../testbed/scenario/scenario-node.js';
 import type { Io } from '../../io.js';
-import type { Parser } from '../../parser/declarations.js';
-import { Option } from '../../parser/declarations.js';
+import { Option, type Parser } from '../../parser/declarations.js';
 import { ShortHelpParser } from '../../parser/short-help.js';
 import { integerParser, parseTimeLimit } from '../../parser/values.js';
 import { addProgramOptions } from '../../programs/options.js';

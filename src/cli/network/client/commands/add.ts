@@ -1,4 +1,4 @@
-// `peerster network add`.
+// `peerster network add`: adds nodes to a network.
 
 import { formatNames } from '../../../../testbed/scenario/node-patterns.js';
 import { UsageError } from '../../../io.js';

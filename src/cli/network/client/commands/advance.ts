@@ -1,4 +1,4 @@
-// `peerster network advance`.
+// `peerster network advance`: runs a network for a given duration.
 
 import { toDuration } from '../../../../../clients/typescript/src/durations.js';
 import * as api from '../../../../gen/peerster/v1alpha/network.js';

@@ -1,4 +1,4 @@
-// `peerster network crash`.
+// `peerster network crash`: stops nodes abruptly, simulating a crash.
 
 import { createNodesHandler, NODES_ARGUMENT } from '../nodes.js';
 import { clientSubcommand } from '../subcommand.js';

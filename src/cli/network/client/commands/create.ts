@@ -1,18 +1,15 @@
-// `peerster network create`.
+// `peerster network create`: creates a network (use --network to name it).
 
 import { enumToString, stringToEnum } from '../../../../api/messages/enums.js';
 import * as api from '../../../../gen/peerster/v1alpha/network.js';
-import type { EngineKind } from '../../../../testbed/scenario/scenario-node.js';
-import { ENGINE_KINDS } from '../../../../testbed/scenario/scenario-node.js';
+import { ENGINE_KINDS, type EngineKind } from '../../../../testbed/scenario/scenario-node.js';
 import { toAttachedMessage } from '../../../../testbed/server/network-messages.js';
 import { formatCount } from '../../../../text/format.js';
 import { INPUT_LIMITS } from '../../../../text/input-limits.js';
-import type { Io } from '../../../io.js';
-import { UsageError } from '../../../io.js';
+import { type Io, UsageError } from '../../../io.js';
 import { Argument, Option } from '../../../parser/declarations.js';
 import { integerParser, readNumber } from '../../../parser/values.js';
-import type { ClusterFlags } from '../../options.js';
-import { attachOption, clusterOptions, listTopologies, strategyOption } from '../../options.js';
+import { attachOption, type ClusterFlags, clusterOptions, listTopologies, strategyOption } from '../../options.js';
 import { parseScenario, readAttachedNodes, readNetworkText } from '../../read-network-file.js';
 import type { HandlerContext, HandlerOutput } from '../call-server.js';
 import { clientSubcommand, networkNameOption } from '../subcommand.js';

@@ -1,4 +1,4 @@
-// `peerster network delete`.
+// `peerster network delete`: deletes a network and all its nodes.
 
 import { UsageError } from '../../../io.js';
 import { Argument } from '../../../parser/declarations.js';

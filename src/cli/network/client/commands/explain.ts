@@ -1,4 +1,4 @@
-// `peerster network explain`.
+// `peerster network explain`: explains why messages or downloads have not arrived.
 
 import * as api from '../../../../gen/peerster/v1alpha/network.js';
 import { UsageError } from '../../../io.js';

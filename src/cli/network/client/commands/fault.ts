@@ -1,4 +1,4 @@
-// `peerster network fault`.
+// `peerster network fault`: injects a fault, such as packet loss or delay.
 
 import { selectNodes } from '../../../../../clients/typescript/src/selection.js';
 import type * as api from '../../../../gen/peerster/v1alpha/network.js';
@@ -9,8 +9,7 @@ import { FAULT_NAMES } from '../../../../testbed/scenario/faults/fault.js';
 import { UsageError } from '../../../io.js';
 import { Argument, Option } from '../../../parser/declarations.js';
 import type { HandlerContext, HandlerOutput } from '../call-server.js';
-import type { CommonFaultFlags } from '../faults.js';
-import { addFault, FAULT_OPTIONS } from '../faults.js';
+import { addFault, type CommonFaultFlags, FAULT_OPTIONS } from '../faults.js';
 import { clientSubcommand } from '../subcommand.js';
 import { splitNames } from '../values.js';
 

@@ -1,4 +1,4 @@
-// `peerster network get`.
+// `peerster network get`: describes a network.
 
 import { pagesOf } from '../../../../../clients/typescript/src/values.js';
 import { enumToString } from '../../../../api/messages/enums.js';

@@ -1,4 +1,4 @@
-// `peerster network heal`.
+// `peerster network heal`: removes active faults and partitions.
 
 import { Argument } from '../../../parser/declarations.js';
 import type { HandlerContext, HandlerOutput } from '../call-server.js';

@@ -1,4 +1,4 @@
-// `peerster network link`.
+// `peerster network link`: links two nodes, which makes them peers.
 
 import { createLinkHandler, LINK_ARGUMENTS } from '../nodes.js';
 import { clientSubcommand } from '../subcommand.js';

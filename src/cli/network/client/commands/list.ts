@@ -1,4 +1,4 @@
-// `peerster network list`.
+// `peerster network list`: lists networks.
 
 import { readAll } from '../../../../../clients/typescript/src/values.js';
 import { enumToString } from '../../../../api/messages/enums.js';

@@ -1,4 +1,4 @@
-// `peerster network move`.
+// `peerster network move`: moves a node in a network that has a radio range.
 
 import { fromDuration } from '../../../../../clients/typescript/src/durations.js';
 import * as api from '../../../../gen/peerster/v1alpha/network.js';

@@ -1,10 +1,9 @@
-// `peerster network partition`.
+// `peerster network partition`: partitions a network into groups of nodes.
 
 import * as faults from '../../../../../clients/typescript/src/faults.js';
 import { Argument, Option } from '../../../parser/declarations.js';
 import type { HandlerContext, HandlerOutput } from '../call-server.js';
-import type { CommonFaultFlags } from '../faults.js';
-import { addFault, FAULT_OPTIONS } from '../faults.js';
+import { addFault, type CommonFaultFlags, FAULT_OPTIONS } from '../faults.js';
 import { clientSubcommand } from '../subcommand.js';
 import { splitNames } from '../values.js';
 

@@ -1,4 +1,4 @@
-// `peerster network pause`.
+// `peerster network pause`: pauses nodes until they are resumed.
 
 import { createNodesHandler, NODES_ARGUMENT } from '../nodes.js';
 import { clientSubcommand } from '../subcommand.js';

@@ -1,4 +1,4 @@
-// `peerster network remove`.
+// `peerster network remove`: removes nodes permanently.
 
 import { createNodesHandler, NODES_ARGUMENT } from '../nodes.js';
 import { clientSubcommand } from '../subcommand.js';

@@ -1,4 +1,4 @@
-// `peerster network report`.
+// `peerster network report`: shows a network's metrics and their lower bounds.
 
 import type * as api from '../../../../gen/peerster/v1alpha/network.js';
 import { formatNumber, formatPercent } from '../../../../text/format.js';

@@ -1,4 +1,4 @@
-// `peerster network restart`.
+// `peerster network restart`: restarts nodes, first crashing any that are running.
 
 import { selectNodes } from '../../../../../clients/typescript/src/selection.js';
 import { enumToString, stringToEnum } from '../../../../api/messages/enums.js';

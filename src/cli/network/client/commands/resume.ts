@@ -1,4 +1,4 @@
-// `peerster network resume`.
+// `peerster network resume`: resumes paused nodes.
 
 import { createNodesHandler, NODES_ARGUMENT } from '../nodes.js';
 import { clientSubcommand } from '../subcommand.js';

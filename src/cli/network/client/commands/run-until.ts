@@ -1,4 +1,4 @@
-// `peerster network run-until`.
+// `peerster network run-until`: runs a network until a condition is met.
 
 import { toDuration } from '../../../../../clients/typescript/src/durations.js';
 import { selectNodes } from '../../../../../clients/typescript/src/selection.js';

@@ -1,4 +1,4 @@
-// `peerster network unlink`.
+// `peerster network unlink`: removes the link between two nodes.
 
 import { createLinkHandler, LINK_ARGUMENTS } from '../nodes.js';
 import { clientSubcommand } from '../subcommand.js';

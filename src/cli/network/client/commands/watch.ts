@@ -1,4 +1,4 @@
-// `peerster network watch`.
+// `peerster network watch`: streams node and link events until interrupted.
 
 import { fromDuration, toDuration } from '../../../../../clients/typescript/src/durations.js';
 import { enumToString, stringToEnum } from '../../../../api/messages/enums.js';
