@@ -73,7 +73,7 @@ export class Option extends BaseOption {
 
   /**
    * Like `conflicts`, but the command refuses the combination itself, for example to give a remedy. The parser only
-   * ignores the variable. `--no-name` stands for `--name=false`. test/cli/arguments.test.ts finds missing pairs.
+   * ignores the variable. `--no-name` stands for `--name=false`. test/cli/parser/arguments.test.ts finds missing pairs.
    */
   excludes(...names: string[]): this {
     return this.declare({ excludes: names });

@@ -49,7 +49,7 @@ describe.concurrent('peerster network up', () => {
     ]);
   });
 
-  // test/cli/network-client.test.ts covers the individual commands.
+  // test/cli/network/client.test.ts covers the individual commands.
   test('network up keeps running while other commands crash and restart nodes, and exits when the network is deleted', {
     tags: ['extended'],
   }, async () => {

@@ -178,7 +178,7 @@ test("the package's type declarations accept the examples and the documented cod
 });
 
 const isVitest = ({ text }: CodeBlock): boolean => /from '(peerster\/)?vitest'/.test(text);
-/** Whether a code block is a custom strategy. test/cli/network-doc-examples.test.ts runs those blocks. */
+/** Whether a code block is a custom strategy. test/cli/network/doc-examples.test.ts runs those blocks. */
 const isStrategy = ({ page }: CodeBlock): boolean => page === 'docs/guides/custom-strategies.md';
 const TYPESCRIPT = codeBlocksIn('ts').filter((block) => !isStrategy(block));
 

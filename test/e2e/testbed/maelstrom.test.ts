@@ -85,7 +85,7 @@ assert: [noneLost]
   });
 
   // test/testbed/launchers/maelstrom.test.ts covers delivery tracking for Maelstrom nodes, and
-  // test/cli/network-run.test.ts covers the report of lost messages.
+  // test/cli/network/run.test.ts covers the report of lost messages.
   test('Maelstrom nodes that do not retransmit fail, and the report lists the missing deliveries', {
     tags: ['extended'],
   }, async () => {

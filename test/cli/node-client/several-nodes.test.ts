@@ -1,0 +1,117 @@
+// The commands with which a script observes real nodes.
+
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Network } from '../../../clients/typescript/src/network.js';
+import { main } from '../../../src/cli/main.js';
+import { type NetworkServer, serveNetworks } from '../../../src/testbed/server/serve-networks.js';
+import { FakeIo, run } from '../fake-io.js';
+import '../preload-commands.js';
+
+let server: NetworkServer;
+let network: Network;
+let addresses: readonly [string, string, string];
+
+beforeAll(async () => {
+  server = await serveNetworks({ host: '127.0.0.1', port: 0, insecure: false });
+  network = await Network.open(server.address, 'net', { engine: 'local', topology: 'line', nodes: 3 });
+  await network.partition(['n3']);
+  await network.node('n1').send('one');
+  await network.node('n2').awaitMessage(await network.node('n1').send('two'));
+  addresses = (await network.nodeStatuses()).map(({ uiAddress }) => uiAddress) as [string, string, string];
+});
+afterAll(() => network.close().then(() => server.close()));
+
+/** Returns the address of a server that accepts connections and never answers, like a frozen process. */
+async function frozenAddress(): Promise<string> {
+  const frozen = createServer((socket) =>
+    socket
+      .resume()
+      .on('error', () => {})
+      .unref(),
+  ).listen(0, '127.0.0.1');
+  await once(frozen, 'listening');
+  onTestFinished(() => void frozen.close());
+  return `127.0.0.1:${(frozen.address() as AddressInfo).port}`;
+}
+
+describe('peerster status ADDRESS...', () => {
+  test('status prints how far each node is behind the others', async () => {
+    const { status, io } = await run('status', ...addresses);
+    expect(io.stdout.split('\n').map((line) => line.split(/ {2,}/).slice(0, 4))).toEqual([
+      ['ADDRESS', 'NAME', 'BEHIND', 'BACKLOG'],
+      [addresses[0], 'n1', '0', expect.stringMatching(/^\d$/)],
+      [addresses[1], 'n2', '0', '0'],
+      [addresses[2], 'n3', '2', '0'],
+      [''],
+    ]);
+    expect([status, io.stderr]).toEqual([0, '']);
+  });
+
+  test('status gives a frozen node a row, fails, and does not advise starting the node', async () => {
+    const [frozen, deadline] = [await frozenAddress(), AbortSignal.timeout(1)];
+    vi.spyOn(AbortSignal, 'timeout').mockReturnValueOnce(deadline);
+    onTestFinished(() => void vi.restoreAllMocks());
+    const { status, io } = await run('status', frozen, addresses[2], addresses[0], '--json');
+    expect(
+      io.stdout
+        .trim()
+        .split('\n')
+        .map((line) => JSON.parse(line)),
+    ).toMatchObject([
+      { address: frozen, error: expect.stringContaining('frozen') },
+      { address: addresses[2], name: 'n3', behindCount: 2 },
+      { address: addresses[0], name: 'n1', behindCount: 0 },
+    ]);
+    expect([status, io.stderr]).toEqual([1, expect.stringContaining(`the node at ${frozen} does not answer`)]);
+    expect(io.stderr).not.toContain('start one');
+  });
+
+  test('status tells a node that returns an error from a node that does not answer', async () => {
+    const frozen = await frozenAddress();
+    vi.spyOn(AbortSignal, 'timeout').mockReturnValueOnce(AbortSignal.abort(new DOMException('', 'TimeoutError')));
+    onTestFinished(() => void vi.restoreAllMocks());
+    const { status, io } = await run('status', frozen, server.address);
+    expect(io.stdout).toMatch(/PROBLEM\n.* no answer\n.* error\n$/);
+    expect([status, io.stderr]).toEqual([1, expect.stringContaining(`${server.address}: no node specified`)]);
+  });
+
+  test.each([
+    [['10001,10002'], 'for example 127.0.0.1:10000'],
+    [['--address', '10001,10002'], 'for example 127.0.0.1:10000'],
+    [['--address', '10001', '10002'], '--address cannot be combined'],
+  ])('status refuses %j', async (words, message) => {
+    const { status, io } = await run('status', ...words);
+    expect([status, io.stderr]).toEqual([2, expect.stringContaining(message)]);
+  });
+});
+
+describe('peerster watch', () => {
+  const watch = (address: string, ...flags: string[]) =>
+    run('watch', '--address', address, '--from-beginning', ...flags);
+
+  test('watch --count exits after that many entries', async () => {
+    const { status, io } = await watch(addresses[0], '--count', '1', '--timeout', '1h');
+    expect([status, io.stdout]).toEqual([0, expect.stringMatching(/^.*one\n$/)]);
+  });
+
+  test.each([
+    { flags: [], status: 0, lastLine: 'watching' },
+    { flags: ['--count', '3'], status: 1, lastLine: 'received 2 of 3 entries within 60 s' },
+  ])('watch --timeout exits with status $status after $flags', async ({ flags, status, lastLine }) => {
+    const deadline = new AbortController();
+    vi.spyOn(AbortSignal, 'timeout').mockReturnValueOnce(deadline.signal);
+    onTestFinished(() => void vi.restoreAllMocks());
+    const io = new FakeIo({ PEERSTER_ADDRESS: addresses[0] });
+    const exit = main(['watch', '--from-beginning', '--timeout', '1min', ...flags], io);
+    await expect.poll(() => io.stdout, { interval: 5, timeout: 30_000 }).toContain('two');
+    deadline.abort();
+    expect([await exit, io.stderr.trim().split('\n').at(-1)]).toEqual([status, expect.stringContaining(lastLine)]);
+  });
+
+  test('watch --timeout fails if the node never answers', async () => {
+    const { status, io } = await watch(await frozenAddress(), '--timeout', '1ms');
+    expect([status, io.stderr]).toEqual([1, expect.stringContaining('did not answer within 0.001 s')]);
+  });
+});
