@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { formatReadmeResults } from '../../bench/harness/comparison-report.js';
 import { listPages } from '../../docs/.vitepress/sidebar.mjs';
 import { formatCommandHints } from '../../src/testbed/demo/command-hints.js';
-import { escapeMarkup } from '../../src/testbed/report/format.js';
+import { escapeMarkup } from '../../src/text/escape.js';
 import { ROOT } from '../architecture/sources.js';
 import { anchorsOf, withoutCodeBlocks } from './markdown.js';
 

@@ -9,7 +9,7 @@ import type { Node } from '../../../clients/typescript/src/node.js';
 import { type DownloadProgress, NodeFile } from '../../gen/peerster/v1/node.js';
 import { hasAccess } from '../../system/ensure-directory.js';
 import { makePartialFilePath, moveIntoPlace, removeAbandonedFiles } from '../../system/partial-files.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import { formatBytes } from '../../text/format.js';
 import {
   JSON_OPTION,

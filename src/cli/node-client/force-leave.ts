@@ -1,6 +1,6 @@
 // `peerster force-leave`: retires a failed member of a cluster.
 
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import { type NodeClientFlags, nodeClientParser, withNodeConnection } from '../connection/node-connection.js';
 import { commanderCommand } from '../parser/commander-command.js';
 

@@ -1,7 +1,7 @@
 // `peerster join`: joins a running node to a cluster.
 
 import { JoinResponse } from '../../gen/peerster/v1/node.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import {
   JSON_OPTION,
   type NodeClientFlags,

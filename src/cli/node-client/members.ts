@@ -11,7 +11,7 @@ import {
   type MemberFilter,
   MemberState,
 } from '../../gen/peerster/v1/node.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import { formatCount } from '../../text/format.js';
 import {
   JSON_OPTION,

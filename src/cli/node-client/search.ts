@@ -1,7 +1,7 @@
 // `peerster search`: searches for files on other nodes.
 
 import { type SearchEnded, SearchEndReason, SearchMatch } from '../../gen/peerster/v1/node.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import {
   JSON_OPTION,
   type NodeClientFlags,

@@ -8,7 +8,7 @@ import { PeersterError } from '../../../clients/typescript/src/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { BatchSendMessagesResponse } from '../../gen/peerster/v1/node.js';
 import { ErrorWithHint } from '../../text/error-with-hint.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import { formatCount } from '../../text/format.js';
 import { type NodeClientFlags, withNodeConnection } from '../connection/node-connection.js';
 import { openStandardInput, readLines } from '../input.js';

@@ -5,7 +5,7 @@ import { PeersterError } from '../../../clients/typescript/src/errors.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { SendMessageResponse } from '../../gen/peerster/v1/node.js';
 import { ErrorWithHint } from '../../text/error-with-hint.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import {
   JSON_OPTION,
   type NodeClientFlags,

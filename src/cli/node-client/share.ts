@@ -4,7 +4,7 @@ import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { NodeFile } from '../../gen/peerster/v1/node.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import { checkInputLimit } from '../../text/input-limits.js';
 import {
   JSON_OPTION,

@@ -2,7 +2,7 @@
 
 import { PeersterError } from '../../core/protocol/errors.js';
 import { findEquivalentName } from '../../core/protocol/names.js';
-import { escapeName } from '../../text/escape-name.js';
+import { escapeName } from '../../text/escape.js';
 import { type NodeClientFlags, nodeClientParser, withNodeConnection } from '../connection/node-connection.js';
 import type { Io } from '../io.js';
 import { commanderCommand } from '../parser/commander-command.js';

@@ -554,10 +554,7 @@ class CommandCheck {
 
 /** Returns the commands of a tree that users can run, with their names. */
 function listCommands(name: string, parser: Parser): [string, Parser][] {
-  const subcommands = parser
-    .createHelp()
-    .visibleCommands(parser)
-    .filter((each) => parser.commands.includes(each));
+  const subcommands = parser.commands.filter((each) => parser.createHelp().visibleCommands(parser).includes(each));
   const isRunnable = subcommands.length === 0 || parser.registeredArguments.length > 0;
   return [
     ...(isRunnable ? [[name, parser] as [string, Parser]] : []),

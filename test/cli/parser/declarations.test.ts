@@ -80,7 +80,7 @@ test('"peerster --help" ends with its examples', async () => {
 
 test.for([
   ['watch --time=1s', "unknown option '--time' (Did you mean --timeout?)"],
-  ['watch --hlep', "unknown option '--hlep' (Did you mean --help?)"],
+  ['watch --helps', "unknown option '--helps' (Did you mean --help?)"],
   ['watch -a', '--address requires a value: use --address <host:port>'],
   ['network up --engine=x', 'invalid --engine value "x": must be one of emulated,'],
 ] as const)('words the error of "%s" from the declarations', async ([line, message]) => {

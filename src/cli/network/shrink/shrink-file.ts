@@ -3,7 +3,6 @@
 
 import { closeSync, existsSync, openSync, realpathSync, rmSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
-import { escapeUnprintable } from '../../../node/logging/line-formatter.js';
 import { formatSeconds } from '../../../testbed/checker/format.js';
 import { formatNetworkFile } from '../../../testbed/network-file/write/network-file.js';
 import { type Counterexample, renderCounterexample } from '../../../testbed/runner/shrink/counterexample.js';
@@ -13,6 +12,7 @@ import type { Task } from '../../../testbed/runner/workers/worker-process.js';
 import { formatShellWord } from '../../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { ErrorWithHint } from '../../../text/error-with-hint.js';
+import { escapeUnprintable } from '../../../text/escape.js';
 import { formatCount } from '../../../text/format.js';
 import { type Io, UsageError, writeOutput } from '../../io.js';
 import { parseDurationMs } from '../../parser/values.js';

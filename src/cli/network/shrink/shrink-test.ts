@@ -10,6 +10,7 @@ import { joinCommand } from '../../../testbed/test-shrinker/command-line.js';
 import { checkFirstRun, type FailedRun, FaultSearch } from '../../../testbed/test-shrinker/fault-search.js';
 import { readSourceLine } from '../../../testbed/test-shrinker/test-failure.js';
 import { runTest } from '../../../testbed/test-shrinker/test-run.js';
+import { escapeUnprintable } from '../../../text/escape.js';
 import { formatCount } from '../../../text/format.js';
 import { type Io, UsageError, writeOutput } from '../../io.js';
 import { parseDurationMs } from '../../parser/values.js';

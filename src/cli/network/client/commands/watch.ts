@@ -4,7 +4,7 @@ import { fromDuration, toDuration } from '../../../../../clients/typescript/src/
 import { enumToString, stringToEnum } from '../../../../api/messages/enums.js';
 import { MemberChangeReason, MemberState } from '../../../../gen/peerster/v1/node.js';
 import * as api from '../../../../gen/peerster/v1alpha/network.js';
-import { escapeName } from '../../../../text/escape-name.js';
+import { escapeName } from '../../../../text/escape.js';
 import { formatCount, formatNumber } from '../../../../text/format.js';
 import { OriginFormatter, originOf } from '../../../../text/origin.js';
 import { flushOutput, UsageError } from '../../../io.js';
