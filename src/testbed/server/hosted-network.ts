@@ -48,7 +48,6 @@ import { LinkedNodeRoute } from './node-calls/linked-node-route.js';
 import { RemoteNodeRoute } from './node-calls/remote-node-route.js';
 import { ResumeTokenGuard } from './node-calls/resume-token-guard.js';
 import { StreamedPositions } from './node-calls/streamed-positions.js';
-import { WatchStarts } from './node-calls/watch-starts.js';
 import { OutputLineStore } from './output-line-store.js';
 import { Radio } from './radio.js';
 import { type FaultHooks, RandomFaultInjector } from './random-fault-injector.js';
@@ -103,7 +102,6 @@ export class HostedNetwork {
   readonly nodeRoutes: NodeRoutes;
   readonly latestOrigins: LatestOrigins;
   readonly streamedPositions: StreamedPositions;
-  readonly watchStarts = new WatchStarts();
   /** Time of each node's latest crash, in milliseconds of network time, by node index. */
   readonly crashTimes = new Map<number, number>();
   /** Indexes of the nodes that have received a Shutdown call and have not stopped yet. */

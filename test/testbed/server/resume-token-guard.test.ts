@@ -53,7 +53,7 @@ describe.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGI
 
 test('a watch of all nodes rejects a resume token that names a node of another network', async () => {
   const { node } = await startTestNetwork('line', 2);
-  await expect(stepReader(node('*').watchRumors({ resumeToken: '*{"alice":""}' })).next()).rejects.toThrow(
+  await expect(stepReader(node('*').watchRumors({ resumeToken: '*{"alice":"@0"}' })).next()).rejects.toThrow(
     FOREIGN_TOKEN,
   );
 });

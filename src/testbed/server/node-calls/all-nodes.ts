@@ -6,6 +6,7 @@
 // its own restart.
 
 import { setTimeout } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import type { CallContext } from 'nice-grpc-common';
 import { createNotices, Deduplicator } from '../../../../clients/typescript/src/deduplicator.js';
 import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
@@ -14,20 +15,20 @@ import { BestEffortCounter, readWatchPosition } from '../../../api/best-effort-c
 import { toMilliseconds } from '../../../api/messages/durations.js';
 import { toVersionVectorEntry } from '../../../api/messages/event-messages.js';
 import { toEntryFilter } from '../../../api/messages/log-messages.js';
-import { decodeResumeToken } from '../../../api/messages/resume-token.js';
 import type { NodeRoute } from '../../../api/node-route.js';
 import { bindService, createServiceClient, type RpcMethod, type ServiceHandlers } from '../../../api/rpc-method.js';
 import { GRPC_STATUS_CODES } from '../../../api/status-codes.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import * as api from '../../../gen/peerster/v1/node.js';
 import { Waiter } from '../../../node/control/change-notifier.js';
-import { isTruncated, peekEntry } from '../../../node/log-reader.js';
 import { SYSTEM_CLOCK } from '../../../system/system-clock.js';
 import type { Engine } from '../../engines/engine.js';
 import { createPacer } from '../../engines/time-slicing.js';
+import { Checkpoints, INITIAL_TOKEN, ResumeTokens, START_KEY } from './combined-tokens.js';
 import { foreignTokenError } from './resume-token-guard.js';
 import type { StreamedPositions } from './streamed-positions.js';
-import type { WatchStarts } from './watch-starts.js';
+import { UnreadScanner } from './unread-scanner.js';
+import { WatchStarts } from './watch-starts.js';
 
 const { fullName, methods } = api.NodeServiceDefinition;
 const { watchRumors, listMessages } = methods;
@@ -37,10 +38,7 @@ const SERVICE = { fullName, methods: { watchRumors, listMessages } };
 const RETRY_DELAY_MS = 50;
 /** Maximum time to wait for all nodes before confirming a watch, in milliseconds. A node's process may hang. */
 const START_TIMEOUT_MS = 1_000;
-/**
- * Maximum total size of the resume tokens in one response, in bytes. Every message has its own token, and the size of a
- * token grows with the number of nodes.
- */
+/** Maximum total size of the resume tokens in one response, in bytes. Every message has its own token. */
 const MAX_TOKEN_BYTES_PER_RESPONSE = 1_000_000;
 
 /** Number of per-node streams to open between yields to the event loop. */
@@ -51,25 +49,34 @@ interface WatchedNetwork {
   readonly engine: Engine;
   readonly streamedPositions: StreamedPositions;
   readonly nodeRoutes: { to(node: number): NodeRoute; endOfLog(node: number): string | undefined };
-  readonly watchStarts: WatchStarts;
   /** Signal that is aborted when the network starts to close. */
   readonly closing: AbortSignal;
   /** Throws CLOSED if the network is closing. */
   checkOpen(): void;
 }
 
+/** What the watches and the polls of one network share. */
+interface AllNodes {
+  readonly network: WatchedNetwork;
+  readonly starts: WatchStarts;
+  readonly checkpoints: Checkpoints;
+  /** The open watches that have a watch ID, by that ID. */
+  readonly watches: Map<string, AllNodesWatch>;
+}
+
 /**
  * Creates the methods of the pseudo-node `*`, which represents all nodes. Its ListMessages method only waits until
  * messages are available and does not return them.
  */
-export function createAllNodesMethods(hosted: WatchedNetwork): RpcMethod[] {
+export function createAllNodesMethods(network: WatchedNetwork): RpcMethod[] {
+  const all: AllNodes = { network, starts: new WatchStarts(), checkpoints: new Checkpoints(), watches: new Map() };
   const handlers: ServiceHandlers<typeof SERVICE> = {
     watchRumors: (request, call) => {
       if (request.reportCaughtUp)
         throw invalidRequest('report_caught_up requires a single node; specify a node name instead of "*"');
-      return new AllNodesWatch(hosted, request, call).responses();
+      return new AllNodesWatch(all, request, call).responses();
     },
-    listMessages: (request, call) => awaitMessage(hosted, request, call),
+    listMessages: (request, call) => awaitMessage(all, request, call),
   };
   return bindService(SERVICE, handlers);
 }
@@ -82,101 +89,14 @@ export function checkAllNodesMethod(path: string): void {
     throw invalidRequest(`${name} requires a single node; specify a node name (only ${watchRumors.name} accepts "*")`);
 }
 
-/** The combined resume token of a client that has not read anything yet. */
-const INITIAL_TOKEN = '*{}';
-/** The key of a combined resume token whose value is an ID from `WatchStarts`. No node has this name. */
-const START_KEY = '';
-
 /**
- * The resume tokens of all nodes, by node name. The combined token is `*` followed by a JSON object.
- *
- * If a node was unavailable when a watch of new messages started, its entry has the form `TOKEN@TIME`, with the time in
- * milliseconds since the Unix epoch. Messages that the node accepted before that time are not new.
+ * Parses a combined resume token. Throws INVALID_REQUEST if the token is malformed, and RESUME_TOKEN_EXPIRED if it is
+ * too old or names a node that has never been in this network.
  */
-class ResumeTokens {
-  private readonly byNode = new Map<string, string>();
-  /** Cached JSON fragment of each node. Every message needs all fragments, but only one changes per message. */
-  private readonly parts = new Map<string, string>();
-  private cachedText: string | undefined;
-
-  constructor(entries: readonly (readonly [node: string, text: string])[] = []) {
-    for (const [node, text] of entries) this.write(node, text);
-  }
-
-  get text(): string {
-    return (this.cachedText ??= `*{${[...this.parts.values()].join()}}`);
-  }
-
-  /** Returns the resume token of a node, or undefined if there is none yet. */
-  get(node: string): string | undefined {
-    return this.byNode.get(node)?.split('@')[0] || undefined;
-  }
-
-  /**
-   * Returns the time from when the watch found a node unavailable to when that node accepted a message, in
-   * milliseconds. Returns Infinity if the node was never unavailable. A negative result means that the message predates
-   * the watch.
-   */
-  ageOf(node: string, acceptedAt: number): number {
-    return acceptedAt - Number(this.absentAt(node) ?? Number.NEGATIVE_INFINITY);
-  }
-
-  markAbsent(node: string, at: number): void {
-    this.write(node, `${this.get(node) ?? ''}@${at}`);
-  }
-
-  set(node: string, token: string): void {
-    const absentAt = this.absentAt(node);
-    this.write(node, absentAt === undefined ? token : `${token}@${absentAt}`);
-  }
-
-  /** Deletes the entry of a removed node, so that the token does not grow without bound. */
-  remove(node: string): void {
-    this.byNode.delete(node);
-    this.parts.delete(node);
-    this.cachedText = undefined;
-  }
-
-  private absentAt(node: string): string | undefined {
-    return this.byNode.get(node)?.split('@')[1];
-  }
-
-  private write(node: string, text: string): void {
-    if (this.byNode.get(node) === text) return;
-    this.byNode.set(node, text);
-    this.parts.set(node, `${JSON.stringify(node)}:"${text}"`);
-    this.cachedText = undefined;
-  }
-}
-
-/** Matches the entry of one node: an optional resume token, followed by an optional `@TIME`. */
-const ENTRY_PATTERN = /^([\w~]{17})?(@\d{1,15}(\.\d+)?)?$/;
-const START_ID_PATTERN = /^[\w-]+$/;
-
-/**
- * Parses a combined resume token. Throws INVALID_REQUEST if the token is
- * malformed, and RESUME_TOKEN_EXPIRED if it names a node that has never been in this network.
- */
-function parseResumeTokens(text: string, engine: Engine): ResumeTokens {
-  const entries = text === '' ? [] : parseEntries(text);
-  if (entries.some(([name]) => name !== START_KEY && engine.find(name) === undefined)) throw foreignTokenError();
-  return new ResumeTokens(entries);
-}
-
-function parseEntries(text: string): [node: string, text: string][] {
-  try {
-    const entries = text.startsWith('*{')
-      ? Object.entries(JSON.parse(text.slice(1)) as Record<string, string>)
-      : undefined;
-    const isValid = ([key, value]: [string, unknown]): boolean =>
-      typeof value === 'string' && (key === START_KEY ? START_ID_PATTERN : ENTRY_PATTERN).test(value);
-    if (entries?.every(isValid) === true) return entries;
-  } catch {
-    // Malformed JSON is reported below.
-  }
-  throw invalidRequest(
-    'invalid resume_token: the token was not returned by a watch of all nodes. Omit it to watch new messages, or set from_beginning to start at the oldest message',
-  );
+function parseResumeTokens(text: string, { network, checkpoints }: AllNodes): ResumeTokens {
+  const tokens = new ResumeTokens(text, checkpoints);
+  if (tokens.nodes.some((name) => network.engine.find(name) === undefined)) throw foreignTokenError();
+  return tokens;
 }
 
 /** A response from one node, queued for the merged stream. */
@@ -188,6 +108,7 @@ interface QueuedResponse {
 }
 
 class AllNodesWatch {
+  private readonly hosted: WatchedNetwork;
   private readonly tokens: ResumeTokens;
   private readonly seen = new Map<string, Deduplicator>();
   /** The rumors that precede a watch of new messages, by node name. Filled until the subscription is confirmed. */
@@ -209,15 +130,34 @@ class AllNodesWatch {
   private hasEnded = false;
   /** Nodes whose first response must arrive before the subscription is confirmed. */
   private readonly starting = new Set<number>();
+  /** The resume token of the latest response. */
+  private sentToken: string | undefined;
+  /** Number of batches that have been taken from the nodes' streams. */
+  private batchCount = 0;
+  /** The scanner that this watch's polls share, so that a poll does not begin by examining every node. */
+  private scanner: UnreadScanner | undefined;
 
   constructor(
-    private readonly hosted: WatchedNetwork,
+    private readonly all: AllNodes,
     private readonly request: api.WatchRumorsRequest,
     private readonly call: CallContext,
   ) {
-    this.tokens = parseResumeTokens(request.resumeToken, hosted.engine);
+    this.hosted = all.network;
+    this.tokens = parseResumeTokens(request.resumeToken, all);
     this.isFromBeginning = request.fromBeginning || request.resumeToken !== '';
-    for (const [name, vector] of hosted.watchStarts.get(this.tokens.get(START_KEY) ?? '')) this.markOld(name, vector);
+    for (const [name, vector] of all.starts.get(this.tokens.get(START_KEY) ?? '')) this.markOld(name, vector);
+  }
+
+  /**
+   * Returns a predicate that reports whether the client has something to read. Returns undefined unless the poll has this
+   * watch's filter and latest token.
+   */
+  makeUnreadCheck({ pageToken, filter }: api.ListMessagesRequest): (() => boolean) | undefined {
+    if (pageToken !== this.sentToken || !isDeepStrictEqual(filter, this.request.filter)) return undefined;
+    const scanner = (this.scanner ??= createScanner(this.hosted, this.tokens, filter));
+    const { batchCount } = this;
+    // The stream can send a message, and advance the tokens past it, before the predicate runs again.
+    return () => this.batchCount > batchCount || this.hasEnded || scanner.hasUnread();
   }
 
   async *responses(): AsyncGenerator<api.WatchRumorsResponse> {
@@ -226,7 +166,10 @@ class AllNodesWatch {
     const wake = (): void => this.waiter.wake();
     // The nodes' streams count this watch's best-effort messages in a shared counter, which is discarded when its last
     // user closes it. Keep the counter open here, so that the count survives while all nodes are down.
-    const counter = BestEffortCounter.open(readWatchPosition(this.call));
+    const position = readWatchPosition(this.call);
+    const counter = BestEffortCounter.open(position);
+    const { watches } = this.all;
+    if (position.watchId !== '') watches.set(position.watchId, this);
     for (const each of [signal, closing]) each.addEventListener('abort', wake, { once: true });
     const stop = engine.observe({
       onNodeChange: (_, node) => {
@@ -246,15 +189,12 @@ class AllNodesWatch {
       await this.awaitStart();
       this.checkFailure(); // Report an invalid request before confirming the subscription.
       if (!this.isFromBeginning && this.start.size > 0)
-        this.tokens.set(START_KEY, this.hosted.watchStarts.add(this.tokens.text, this.start));
+        this.tokens.set(START_KEY, this.all.starts.add(this.tokens.toText(), this.start));
       this.isFromBeginning = true;
-      yield {
-        event: {
-          $case: 'subscribed',
-          value: { logReset: false, virtualTime: engine.time.isVirtual, versionVector: [] },
-        },
-        resumeToken: this.tokens.text,
-      };
+      yield this.respond({
+        $case: 'subscribed',
+        value: { logReset: false, virtualTime: engine.time.isVirtual, versionVector: [] },
+      });
       for (; !signal.aborted; await this.waiter.wait()) {
         this.hosted.checkOpen();
         this.checkFailure();
@@ -267,6 +207,8 @@ class AllNodesWatch {
       stop();
       this.hasEnded = true;
       counter.close();
+      this.scanner?.close();
+      if (watches.get(position.watchId) === this) watches.delete(position.watchId);
       for (const controller of this.streamControllers) controller.abort();
       for (const each of [signal, closing]) each.removeEventListener('abort', wake);
       for (const { onConsumed: taken } of this.queue.splice(0)) taken();
@@ -289,6 +231,10 @@ class AllNodesWatch {
     for (const node of this.starting) this.markAbsent(node);
   }
 
+  private respond(event: api.WatchRumorsResponse['event']): api.WatchRumorsResponse {
+    return { event, resumeToken: (this.sentToken = this.tokens.toText()) };
+  }
+
   private checkFailure(): void {
     if (this.failure !== undefined) throw this.failure;
   }
@@ -296,20 +242,21 @@ class AllNodesWatch {
   /** Converts a node's response to merged responses, in which every message carries the combined resume token. */
   private *read({ node, response: { event, resumeToken } }: QueuedResponse): Generator<api.WatchRumorsResponse> {
     const messages = event?.$case === 'batch' ? event.value.messages : [];
+    if (messages.length > 0) this.batchCount++;
     const fresh = messages.filter((message) => this.isNewAt(node, message) && this.deduplicatorFor(node).add(message));
-    const size = Math.max(1, Math.floor(MAX_TOKEN_BYTES_PER_RESPONSE / this.tokens.text.length));
+    const size = Math.max(1, Math.floor(MAX_TOKEN_BYTES_PER_RESPONSE / this.tokens.toText().length));
     for (let at = 0; at < fresh.length; at += size) {
       const part = fresh.slice(at, at + size).map((message) => {
         this.tokens.set(node, message.resumeToken);
-        return { ...message, node, resumeToken: this.tokens.text };
+        return { ...message, node, resumeToken: this.tokens.toText() };
       });
-      yield { event: { $case: 'batch', value: { messages: part } }, resumeToken: this.tokens.text };
+      yield this.respond({ $case: 'batch', value: { messages: part } });
     }
     this.tokens.set(node, resumeToken);
     // Send a progress response if messages were skipped, so that the client gets a new resume token. With the old
     // token, its next wait would return immediately, and virtual time would never advance.
     if (event?.$case === 'progress' || fresh.length < messages.length)
-      yield { event: { $case: 'progress', value: api.WatchProgress.create() }, resumeToken: this.tokens.text };
+      yield this.respond({ $case: 'progress', value: api.WatchProgress.create() });
   }
 
   /**
@@ -440,17 +387,17 @@ function isNodeStopped(error: unknown): boolean {
  * An emulated network advances only up to that message.
  */
 async function awaitMessage(
-  hosted: WatchedNetwork,
+  all: AllNodes,
   request: api.ListMessagesRequest,
   call: CallContext,
 ): Promise<api.ListMessagesResponse> {
-  const { engine } = hosted;
+  const { engine } = all.network;
   if (request.waitTimeout === undefined)
     throw invalidRequest('cannot list the messages of all nodes; watch them from the beginning instead');
   const limit = toMilliseconds(request.waitTimeout, 'wait_timeout');
   const hasMessage = engine.time.isVirtual
-    ? await awaitUnread(hosted, request, call, limit)
-    : await awaitBatch(hosted, request, call, limit);
+    ? await awaitUnread(all, request, call, limit)
+    : await awaitBatch(all, request, call, limit);
   const resumeToken = request.pageToken === '' ? INITIAL_TOKEN : request.pageToken;
   if (hasMessage) call.trailer.set(WATCH_READY_TRAILER_KEY, 'true');
   return { messages: [], nextPageToken: '', resumeToken, explanation: '' };
@@ -458,58 +405,36 @@ async function awaitMessage(
 
 /** Runs an emulated network until the client has a message to read. Returns false after `limit` milliseconds. */
 async function awaitUnread(
-  hosted: WatchedNetwork,
+  all: AllNodes,
   poll: api.ListMessagesRequest,
   call: CallContext,
   limit: number,
 ): Promise<boolean> {
-  const hasUnread = makeUnreadCheck(hosted, poll, call);
-  // Check before waiting, because even a wait that ends at once processes the events of the current instant. A client
-  // skips this poll if its stream has already delivered the message, so the run would then depend on real time.
-  return hasUnread() || hosted.engine.time.until(hasUnread, limit, AbortSignal.any([call.signal, hosted.closing]));
+  const { engine, streamedPositions, closing } = all.network;
+  // The log of a stopped node cannot be scanned, but the client may still have unread messages from that node.
+  if (streamedPositions.hasUnread(poll.pageToken, call)) return true;
+  const position = readWatchPosition(call);
+  const wait = async (hasMore: () => boolean): Promise<boolean> => {
+    // Remember a positive result, because the message can disappear from its log.
+    let hasMessage = false;
+    const hasUnread = (): boolean => (hasMessage ||= BestEffortCounter.hasUnread(position) || hasMore());
+    // Check before waiting, because even a wait that ends at once processes the events of the current instant. A client
+    // skips this poll if its stream has already delivered the message, so the run would then depend on real time.
+    return hasUnread() || engine.time.until(hasUnread, limit, AbortSignal.any([call.signal, closing]));
+  };
+  const check = all.watches.get(position.watchId)?.makeUnreadCheck(poll);
+  if (check !== undefined) return wait(check);
+  const scanner = createScanner(all.network, parseResumeTokens(poll.pageToken, all), poll.filter);
+  return wait(() => scanner.hasUnread()).finally(() => scanner.close());
 }
 
-/**
- * Returns a predicate that reports whether an in-process node has a message that the client has not read. Each
- * evaluation scans only the entries that were added since the previous one.
- */
-function makeUnreadCheck(hosted: WatchedNetwork, poll: api.ListMessagesRequest, call: CallContext): () => boolean {
-  const { engine, streamedPositions } = hosted;
-  const watch = readWatchPosition(call);
-  const { pageToken, filter } = poll;
-  const tokens = parseResumeTokens(pageToken, engine);
+function createScanner({ engine }: WatchedNetwork, tokens: ResumeTokens, filter?: api.MessageFilter): UnreadScanner {
   // Allow a topic in every mode. In the course mode, the client's WatchRumors call already rejects the topic.
-  const wanted = toEntryFilter(filter, true);
-  // The scan position of each log. The key is the log instead of the node, because a node can restart during the wait.
-  const scanned = new WeakMap<object, number>();
-  const hasMore = (): boolean =>
-    engine.names.some((name, node) => {
-      const control = engine.state(node) === 'up' ? engine.control(node) : undefined;
-      const log = engine.externalNode?.(node)?.record.log ?? control?.query((core) => core.log);
-      if (log === undefined || scanned.get(log) === log.end) return false;
-      const token = tokens.get(name);
-      const incarnation = control?.info.incarnation ?? engine.externalNode?.(node)?.incarnationId ?? '';
-      const start =
-        token === undefined ? { position: log.oldest, logReset: false } : decodeResumeToken(token, log, incarnation);
-      // The node's log was reset, so the client has something to read: messages from the previous log or a new resume
-      // token.
-      if (start.logReset || (token === undefined && isTruncated(log, wanted))) return true;
-      for (let from = Math.max(scanned.get(log) ?? start.position, log.oldest); ; ) {
-        const { entry, position } = peekEntry(log, from, wanted);
-        scanned.set(log, position);
-        if (entry === undefined) return false;
-        if (tokens.ageOf(name, engine.time.toWall(entry.at)) >= 0) return true;
-        from = position + 1;
-      }
-    });
-  // The log of a stopped node cannot be scanned, but the client may still have unread messages from that node.
-  let hasMessage = streamedPositions.hasUnread(pageToken, call);
-  // Remember a positive result, because later evaluations skip the entries that were already scanned.
-  return () => (hasMessage ||= BestEffortCounter.hasUnread(watch) || hasMore());
+  return new UnreadScanner(engine, tokens, toEntryFilter(filter, true));
 }
 
 async function awaitBatch(
-  hosted: WatchedNetwork,
+  all: AllNodes,
   poll: api.ListMessagesRequest,
   call: CallContext,
   limit: number,
@@ -524,7 +449,7 @@ async function awaitBatch(
     filter,
   });
   try {
-    for await (const { event } of new AllNodesWatch(hosted, request, { ...call, signal }).responses())
+    for await (const { event } of new AllNodesWatch(all, request, { ...call, signal }).responses())
       if (event?.$case === 'batch') return true;
     return false;
   } finally {
