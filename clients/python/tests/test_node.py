@@ -81,6 +81,11 @@ def test_messages_reads_all_pages(create_network: StartNetwork) -> None:
     for text in texts:
         node.send(text)
     assert [each.text for each in node.messages()] == texts
+    # The iterator has not fetched the last page yet, so it also finds a message that is sent in the meantime.
+    messages = node.iter_messages()
+    first = next(messages)
+    node.send("late")
+    assert [each.text for each in (first, *messages)] == [*texts, "late"]
 
 
 def test_shared_local_file_can_be_read_back(alice: Node, tmp_path: Path) -> None:

@@ -16,7 +16,7 @@ from peerster.v1 import node_pb2 as pb
 Content = str | Path | bytes
 """The path of a local file, or the contents of a file."""
 
-_UPLOAD_CHUNK_BYTES = 64 * 1024
+_UPLOAD_CHUNK_BYTES = 256 * 1024
 
 
 @contextmanager

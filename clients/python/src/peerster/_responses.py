@@ -25,12 +25,19 @@ from peerster.v1alpha import network_pb2 as npb
 
 Model = TypeVar("Model")
 _Converter = Callable[[Any], Any]
+_UNIX_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 
 
 def convert(model: type[Model], message: ProtoMessage, **overrides: object) -> Model:
     """Builds a dataclass from a protobuf message. ``overrides`` supplies the fields that the message does not have."""
     readers = _field_readers(model, type(message))  # type: ignore[arg-type]
-    return model(**{name: read(message) for name, read in readers.items()}, **overrides)
+    # The constructor of a frozen dataclass makes one call per field, which takes longer than reading the fields.
+    result = object.__new__(model)
+    fields = vars(result)
+    for name, read in readers.items():
+        fields[name] = read(message)
+    fields.update(overrides)
+    return result
 
 
 def version_vector(entries: Sequence[pb.VersionVectorEntry]) -> dict[str, int]:
@@ -115,10 +122,14 @@ def _field_readers(model: type, message_type: type[ProtoMessage]) -> dict[str, _
 def _field_reader(hint: Any, field: Any) -> _Converter:
     get = attrgetter(field.name)
     if NoneType in get_args(hint):
-        convert_present = _value_converter(get_args(hint)[0], field)
-        return lambda message: convert_present(get(message)) if message.HasField(field.name) else None
+        read, name = _field_reader(get_args(hint)[0], field), field.name
+        return lambda message: read(message) if message.HasField(name) else None
     convert_value = _value_converter(hint, field)
-    return lambda message: convert_value(get(message))
+    return get if convert_value is _unchanged else lambda message: convert_value(get(message))
+
+
+def _unchanged(value: Any) -> Any:
+    return value
 
 
 def _value_converter(hint: Any, field: Any) -> _Converter:
@@ -134,9 +145,9 @@ def _value_converter(hint: Any, field: Any) -> _Converter:
         }
         return lambda number: members.get(number) or hint["UNSPECIFIED"]
     if field.message_type is None:
-        return lambda value: value
+        return _unchanged
     if hint is datetime:
-        return lambda timestamp: timestamp.ToDatetime(timezone.utc)
+        return lambda timestamp: _UNIX_EPOCH + timedelta(0, timestamp.seconds, timestamp.nanos // 1000)
     if hint is float:
         return lambda duration: duration.ToNanoseconds() / 1e9
     return partial(convert, hint)

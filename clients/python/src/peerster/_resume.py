@@ -106,7 +106,7 @@ class _Sequence:
         self._last_id = max(self._last_id, last)
 
     def is_in_earlier_log(self, rumor_id: int) -> bool:
-        return any(ids.first <= rumor_id <= ids.last for ids in self._earlier)
+        return bool(self._earlier) and any(ids.first <= rumor_id <= ids.last for ids in self._earlier)
 
     def add_gap(self, gap: pb.Gap) -> bool:
         """Removes the IDs that earlier logs have covered from a gap, and returns whether any ID remains."""
@@ -145,18 +145,18 @@ class Deduplicator:
 
     def add(self, message: pb.NodeMessage) -> bool:
         """Records an entry and returns whether the watch must deliver it."""
-        if message.kind == pb.MESSAGE_KIND_RESET:
+        kind, epoch, rumor_id = message.kind, message.epoch, message.id  # Each read of a protobuf field is slow.
+        if kind == pb.MESSAGE_KIND_RESET:
             self._starts_mid_log = False
             for sequence in self._nodes[message.node].values():
                 sequence.start_new_log()
-        if not message.epoch or message.kind not in (pb.MESSAGE_KIND_RUMOR, pb.MESSAGE_KIND_GAP):
+        if not epoch or kind not in (pb.MESSAGE_KIND_RUMOR, pb.MESSAGE_KIND_GAP):
             return True
-        key = (message.epoch, message.origin)
-        sequence = self._sequence(message.node, key)
-        if message.kind == pb.MESSAGE_KIND_GAP:
+        sequence = self._sequence(message.node, (epoch, message.origin))
+        if kind == pb.MESSAGE_KIND_GAP:
             return sequence.add_gap(message.gap)
-        sequence.record(message.id, message.id)
-        return not sequence.is_in_earlier_log(message.id)
+        sequence.record(rumor_id, rumor_id)
+        return not sequence.is_in_earlier_log(rumor_id)
 
     def _sequence(self, node: str, key: _Key) -> _Sequence:
         sequences = self._nodes[node]

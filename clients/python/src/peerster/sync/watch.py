@@ -107,6 +107,8 @@ class _BaseWatch(Iterator[_Item]):
         foreground = is_foreground(is_loop, client.thread) if self._advance_time is None else self._advance_time
         if not foreground:
             client.uses_real_time.set()
+        if self._items and not subscription.is_closed:
+            return take_first(self._items)
         advances_time, timeout = foreground and subscription.is_virtual, self._timeout
         if timeout is None and foreground:
             timeout = client.default_timeout or (DEFAULT_VIRTUAL_TIMEOUT_SECONDS if advances_time else None)
