@@ -65,6 +65,8 @@ const STALL_TIMEOUT_MS = 1_000;
 const SEARCH_INTERVAL_MS = 100;
 /** Fraction of the budget that an eviction frees beyond the need, so that evictions are rare. */
 const HEADROOM_FRACTION = 1 / 16;
+/** Fraction of the budget up to which calls may take memory that only makes them faster. */
+const SPARE_FRACTION = 1 / 16;
 
 /** The open accounts of all servers in this process, by ID. */
 const accountsById = new Map<string, CallAccount>();
@@ -191,6 +193,15 @@ export abstract class CallAccount {
   /** Sets the size of a part of the account, and ends the call if it does not fit. */
   resize(part: Part, bytes: number): void {
     if (!this.tryResize(part, bytes) && this.isOpen) this.evict();
+  }
+
+  /**
+   * Replaces the charge for the call's queue with `bytes` that the call could do without, and returns true. Unless the
+   * budget is almost unused, releases the charge and returns false instead.
+   */
+  tryTakeSpare(bytes: number): boolean {
+    this.resize('queue', 0);
+    return this.budget.usedBytes + bytes <= SPARE_FRACTION * this.budget.limitBytes && this.tryResize('queue', bytes);
   }
 
   /** Ends the call with RESOURCE_EXHAUSTED. */

@@ -12,14 +12,13 @@ import {
   linkSync,
   lstatSync,
   mkdtempSync,
-  readdirSync,
   readlinkSync,
   renameSync,
   rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
+import { readdir, rename, rm } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
@@ -57,8 +56,17 @@ export function makePartialFilePath(directory: string): string {
 
 /** Removes the partial files that killed nodes left in `directory`. Errors are ignored. */
 export function removeAbandonedFiles(directory: string): void {
+  removeAbandoned(directory, tryListDirectory(directory));
+}
+
+/** Like `removeAbandonedFiles`, but does not block while it lists the directory, which may be large. Never rejects. */
+export async function removeAbandonedFilesInBackground(directory: string): Promise<void> {
+  removeAbandoned(directory, await readdir(directory).catch(() => []));
+}
+
+function removeAbandoned(directory: string, names: readonly string[]): void {
   try {
-    for (const name of readdirSync(directory)) if (isAbandoned(directory, name)) rmSync(join(directory, name));
+    for (const name of names) if (isAbandoned(directory, name)) rmSync(join(directory, name));
   } catch {
     // Another node removed the file first, or the directory belongs to another user.
   }

@@ -173,3 +173,21 @@ describe('file RPCs', () => {
     expect(readdirSync(directory).sort()).toEqual(['_Downloads', '_SharedFiles']);
   });
 });
+
+test('ReadFile sends large pieces only while the memory budget of calls is almost unused', {
+  tags: ['slow'],
+}, async () => {
+  const { client, server } = await start('ann');
+  const bytes = seededBytes(2 * MiB);
+  const { file } = await client.shareFile(uploadRequests('film', bytes));
+  const readSizes = async (): Promise<number[]> => {
+    const pieces: Uint8Array[] = [];
+    for await (const { data } of client.readFile({ metahash: file?.metahash ?? '' })) pieces.push(data);
+    expect(isEqual(Buffer.concat(pieces), bytes)).toBe(true);
+    return [...new Set(pieces.map(({ length }) => length))];
+  };
+  expect(await readSizes()).toEqual([MiB / 2]);
+  // With large pieces, this budget would not be enough for eight readers.
+  Object.assign(server.memory.budget, { limitBytes: 4 * MiB });
+  expect(await Promise.all(Array.from({ length: 8 }, readSizes))).toEqual(Array.from({ length: 8 }, () => [MiB / 16]));
+});

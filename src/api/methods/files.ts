@@ -12,7 +12,9 @@ import type {
   ShareFileRequest,
 } from '../../gen/peerster/v1/node.js';
 import { followDownload, followSearch, startDownload, type TransferProgress } from '../../node/control/follow-files.js';
+import { DEFAULT_PIECE_BYTES } from '../../node/control/node-control.js';
 import { requireScope } from '../access/scope.js';
+import { findAccount } from '../call-budget.js';
 import { toSearchEndReason, toSearchMatch } from '../messages/event-messages.js';
 import { paginate } from '../messages/pages.js';
 import type { NodeHandler, ServiceContext } from '../service-context.js';
@@ -59,8 +61,17 @@ export const deleteFile: NodeHandler<'deleteFile'> = async ({ control }, { metah
   return {};
 };
 
-export const readFile: NodeHandler<'readFile'> = async function* ({ control }, { metahash }) {
-  for await (const data of control.files.content(metahash.toLowerCase())) yield { data };
+/**
+ * Size of a ReadFile response while the server has memory to spare. The node and the client pay mostly per response, but
+ * a hundred readers with responses of this size would exhaust the memory budget of calls.
+ */
+const LARGE_PIECE_BYTES = 524_288;
+
+export const readFile: NodeHandler<'readFile'> = async function* ({ control }, { metahash }, call) {
+  const account = findAccount(call);
+  const maxPieceBytes = (): number =>
+    account?.tryTakeSpare(LARGE_PIECE_BYTES) ? LARGE_PIECE_BYTES : DEFAULT_PIECE_BYTES;
+  for await (const data of control.files.content(metahash.toLowerCase(), maxPieceBytes)) yield { data };
 };
 
 /**

@@ -90,16 +90,15 @@ interface CatalogStore {
 export class FileCatalog {
   /** The files of each name, which have different metahashes. */
   private readonly byName = new Map<string, readonly LocalFile[]>();
-  private count: number;
+  private readonly byMetahash = new Map<string, Set<LocalFile>>();
+  private count = 0;
 
   /** @param isDownloading Returns whether a running download is fetching the file. */
   constructor(
     private readonly store: CatalogStore,
     private readonly isDownloading: (file: LocalFile) => boolean,
   ) {
-    const { restoredFiles } = store;
-    for (const file of restoredFiles) this.byName.set(file.name, [...this.filesNamed(file.name), file]);
-    this.count = restoredFiles.length;
+    for (const file of store.restoredFiles) this.index(file.name, [...this.filesNamed(file.name), file]);
   }
 
   *all(): Iterable<LocalFile> {
@@ -112,12 +111,18 @@ export class FileCatalog {
 
   find(metahash: string): LocalFile | undefined {
     let partial: LocalFile | undefined;
-    for (const file of this.all()) {
-      if (file.metahash !== metahash) continue;
+    for (const file of this.byMetahash.get(metahash) ?? []) {
       if (file.isComplete) return file;
       partial = file;
     }
     return partial;
+  }
+
+  /** Returns the files that have this metahash and this name. An undefined value matches every file. */
+  select(metahash: string | undefined, name: string | undefined): readonly LocalFile[] {
+    if (name !== undefined)
+      return this.filesNamed(name).filter((file) => file.metahash === (metahash ?? file.metahash));
+    return [...(metahash === undefined ? this.all() : (this.byMetahash.get(metahash) ?? []))];
   }
 
   /** Adds the file of an unfinished download, and keeps other content under its name. Check `hasRoomFor` first. */
@@ -157,10 +162,21 @@ export class FileCatalog {
   }
 
   private set(name: string, files: readonly LocalFile[]): void {
+    this.index(name, files);
+    this.store.recordFiles(name, files);
+  }
+
+  private index(name: string, files: readonly LocalFile[]): void {
+    const { byMetahash } = this;
+    for (const file of this.filesNamed(name)) {
+      const copies = byMetahash.get(file.metahash) as Set<LocalFile>;
+      copies.delete(file);
+      if (copies.size === 0) byMetahash.delete(file.metahash);
+    }
+    for (const file of files) byMetahash.set(file.metahash, (byMetahash.get(file.metahash) ?? new Set()).add(file));
     this.count += files.length - this.filesNamed(name).length;
     if (files.length === 0) this.byName.delete(name);
     else this.byName.set(name, files);
-    this.store.recordFiles(name, files);
   }
 }
 

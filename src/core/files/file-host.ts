@@ -31,7 +31,7 @@ export interface FileHost {
   readonly restoredFiles: readonly LocalFile[];
   /**
    * Reports the files that now have a name, if any. The host persists the change atomically. If the name has lost a
-   * file, the host later frees the blocks that no file in `FileSharing.listUsedMetahashes` uses.
+   * file, the host later frees the blocks that no other file and no running download uses.
    */
   recordFiles(name: string, files: readonly LocalFile[]): void;
   /**

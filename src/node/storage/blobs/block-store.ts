@@ -3,9 +3,10 @@
 // All blocks are stored in one file of fixed-size slots (see volume.ts). Slots are grouped into pages,
 // which are the unit of caching. A new block goes into a page in memory and is written to the file shortly afterward.
 //
-// New blocks are appended. `collectGarbage` removes unused blocks by mark and sweep, and then compacts the file by
-// moving the last blocks into the free slots. A block is synced in its new slot before the journal refers to that slot,
-// and the file is truncated last, so a crash at any point loses no block that is in use.
+// New blocks are appended. `collectGarbage` removes the blocks that have no references and that its caller does not
+// mark. Once enough slots are free, it compacts the file by moving the last blocks into them. A block is synced in its
+// new slot before the journal refers to that slot, and the file is truncated last, so a crash at any point loses no
+// block that is in use.
 //
 // Invariant: the slots below `savedSlots` are in the file, and the page of every other used slot is in memory.
 //
@@ -28,6 +29,11 @@ const RETRY_DELAY_MS = 1_000;
 const MAX_CACHED_PAGES = 4;
 /** Number of dirty pages at which the store applies backpressure. */
 const MAX_UNSAVED_PAGES = 12;
+/**
+ * Fraction and number (64 MiB) of freed slots, either of which starts a compaction. A compaction rewrites the whole
+ * index and the whole journal, so deleting a small file from a large store must not start one each time.
+ */
+const COMPACTION_THRESHOLD = { fraction: 1 / 128, slots: 8_192 };
 
 /**
  * Callbacks from the store to its node. They run in a microtask, so an exception in a callback crashes the process
@@ -41,6 +47,7 @@ interface StoreCallbacks {
 }
 
 const CLOSED_ERROR = new Error('the node is closing');
+const ERASED_SLOT = Buffer.alloc(CHUNK_BYTES);
 
 interface Page {
   readonly bytes: Buffer;
@@ -74,6 +81,8 @@ export class BlockStore {
   private isClosed = false;
   /** One byte per slot, which is 1 if the block is in use. Defined only during the mark phase of a collection. */
   private marks: Uint8Array | undefined;
+  /** Number of blocks that have been removed since the last compaction. */
+  private removedCount = 0;
   /** Resolves when the compaction in progress ends. Until then, reads wait and new blocks stay in `postponed`. */
   private compaction: Promise<void> | undefined;
   private readonly postponed = new Map<string, Uint8Array>();
@@ -145,17 +154,27 @@ export class BlockStore {
   ): Promise<Buffer> {
     return this.withStableSlots(async () => {
       let end = 0;
-      for (const { slot, bytes } of this.findExtents(hashes) ?? throwUnreadable(new Error('a chunk is missing')))
+      for (const { slot, bytes } of this.findExtents(hashes) ?? throwMissing())
         await this.copy(slot, 0, target.subarray(end, (end += bytes)));
       return target.subarray(0, end);
     });
   }
 
+  /** Changes the reference count of a block. Must not be called during a compaction. Throws DISK_FAILED. */
+  addReferences(hash: string, count: number): void {
+    const { blocks } = this.volume;
+    blocks.addReferences((blocks.get(hash) ?? throwMissing()).slot, count);
+  }
+
+  clearReferences(): void {
+    this.volume.blocks.clearReferences();
+  }
+
   /**
-   * Removes the blocks that are not in use and shrinks the file. Collections must not overlap.
+   * Removes the blocks that are not in use, and shrinks the file if enough slots are free. Collections must not overlap.
    *
-   * @param mark Must call `lengthOf` for every block that is in use. Blocks that other callers look up or add in the
-   *   meantime are also kept, so downloads and uploads can continue.
+   * @param mark Must call `lengthOf` for every block that is in use and has no references. Blocks that other callers
+   *   look up or add in the meantime are also kept, so downloads and uploads can continue.
    * @throws DISK_FAILED
    */
   async collectGarbage(mark: () => Promise<void>): Promise<void> {
@@ -167,15 +186,17 @@ export class BlockStore {
       this.marks = undefined;
     }
     if (this.isClosed) throwUnwritable(CLOSED_ERROR);
-    const used: number[] = [];
-    for (let slot = 0; slot < this.slots; slot++) if (marks[slot] !== 0) used.push(slot);
-    let hasGarbage = this.slots - used.length >= SLOTS_PER_PAGE;
-    this.volume.blocks.remap((slot) => {
-      hasGarbage ||= marks[slot] === 0;
-      return marks[slot] === 0 ? -1 : slot;
-    });
-    if (!hasGarbage) return;
-    const work = this.compact(used);
+    const { blocks } = this.volume;
+    const removed = blocks.removeUnreferenced((slot) => marks[slot] === 0);
+    this.removedCount += removed.length;
+    // Slots are also free after a restart, but no compaction can release the padding of the last page.
+    const freed = Math.max(this.removedCount, this.slots - blocks.size - (SLOTS_PER_PAGE - 1));
+    if (freed === 0) return;
+    const isDue = freed >= Math.min(COMPACTION_THRESHOLD.fraction * this.slots, COMPACTION_THRESHOLD.slots);
+    // If erasing fails, the disk may be full, and then even a small compaction helps.
+    if (!isDue && (await this.erase(removed))) return;
+    if (this.isClosed) throwUnwritable(CLOSED_ERROR);
+    const work = this.compact();
     this.compaction = work.catch(() => {}).then(() => this.endCompaction());
     await this.compaction;
     await work.catch((error: Error) =>
@@ -295,9 +316,28 @@ export class BlockStore {
     }
   }
 
-  /** Moves the blocks in the slots `used`, which are in ascending order, to the start of the file. */
-  private async compact(used: readonly number[]): Promise<void> {
+  /**
+   * Overwrites free slots, which must be in ascending order, so that a restart does not find their blocks again. Returns
+   * false if a write fails.
+   */
+  private async erase(slots: readonly number[]): Promise<boolean> {
+    try {
+      for (const slot of slots) {
+        await this.saveSlots(slot + 1);
+        await this.file.write(ERASED_SLOT, slot * CHUNK_BYTES);
+      }
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  /** Moves all blocks to the start of the file. */
+  private async compact(): Promise<void> {
     const { blocks, journal } = this.volume;
+    // Drop the entries of removed blocks first. They would come back to life when their slots are used again.
+    blocks.remap((slot) => slot);
+    const used = blocks.listUsedSlots();
     await Promise.allSettled([...this.operations, ...Array.from(this.pages.values(), ({ loading }) => loading)]);
     // If the last compaction replaced the journal but could not sync the directory, a power failure can bring back the
     // old journal. Finish that sync first, because the old journal may refer to slots that this compaction frees.
@@ -313,6 +353,7 @@ export class BlockStore {
     if (targets.size > 0) blocks.remap(newSlotOf);
     await journal?.syncReplacement();
     if (targets.size > 0) await this.truncate(used.length);
+    this.removedCount = 0;
   }
 
   /** Copies the blocks after the first `used.length` slots into the free slots. Returns the new slots by old slot. */
@@ -476,6 +517,10 @@ function pageOf(slot: number): number {
 function throwUnwritable(error: Error): never {
   const advice = isDiskFullError(error) ? '; free up disk space' : '';
   throw new PeersterError('DISK_FAILED', `cannot write to the chunk store: ${describeDiskError(error)}${advice}`);
+}
+
+function throwMissing(): never {
+  throwUnreadable(new Error('a chunk is missing'));
 }
 
 function throwUnreadable(error: Error): never {

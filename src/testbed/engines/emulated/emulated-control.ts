@@ -11,14 +11,15 @@ import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
-import type {
-  FileControl,
-  MessageRequest,
-  NodeControl,
-  NodeInfo,
-  PeerChange,
-  StorageControl,
-  StoredResponse,
+import {
+  DEFAULT_PIECE_BYTES,
+  type FileControl,
+  type MessageRequest,
+  type NodeControl,
+  type NodeInfo,
+  type PeerChange,
+  type StorageControl,
+  type StoredResponse,
 } from '../../../node/control/node-control.js';
 import { NodeControlBase } from '../../../node/control/node-control-base.js';
 import type { NodeClock } from '../../../system/system-clock.js';
@@ -157,9 +158,6 @@ export class EmulatedNodeControl extends NodeControlBase implements NodeControl 
   }
 }
 
-/** Maximum number of bytes per message when the contents of a file are streamed to a client. */
-const READ_BYTES = 65_536;
-
 type RunCommand = <T>(command: (node: Node) => T) => T;
 
 /** The file API of an emulated node, backed by an in-memory store without directories. */
@@ -207,7 +205,7 @@ class EmulatedFileControl implements FileControl {
 }
 
 async function* inPieces(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  for (let at = 0; at < bytes.length; at += READ_BYTES) yield bytes.subarray(at, at + READ_BYTES);
+  for (let at = 0; at < bytes.length; at += DEFAULT_PIECE_BYTES) yield bytes.subarray(at, at + DEFAULT_PIECE_BYTES);
 }
 
 /** Wraps an emulated node's storage so that virtual time advances while a caller waits for the disk. */

@@ -10,8 +10,8 @@ import { CHUNK_BYTES } from '../../../core/hashing/blocks.js';
 import { fromHex, toHex } from '../../../core/hashing/hash.js';
 import { sha256 } from '../../../core/hashing/sha256.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
+import { FileReferences, visitBlocks } from '../../../node/storage/blobs/file-references.js';
 import { HashTreeBuilder } from '../../../node/storage/blobs/hash-tree-builder.js';
-import { walkHashTree } from '../../../node/storage/blobs/walk.js';
 
 /** Schedules an action on the node's file subsystem as a later step of the node. */
 type Defer = (input: (files: FileSharing) => void) => void;
@@ -23,6 +23,8 @@ interface StoredBlock {
   readonly bytes: Uint8Array;
   /** Position of the block on the disk, in insertion order. */
   readonly slot: number;
+  /** Number of references from complete files. See `FileReferences`. */
+  references: number;
 }
 
 /**
@@ -39,6 +41,8 @@ export class MemoryDisk implements FileHost {
   private readonly assembling = new Set<number>();
   /** Index of the most recently read group of blocks. */
   private lastRead = -1;
+  /** Created by the first collection, because most emulated nodes never delete a file. */
+  private usage: { readonly files: FileReferences; readonly unreferenced: Set<string> } | undefined;
 
   constructor(
     private readonly defer: Defer,
@@ -53,25 +57,36 @@ export class MemoryDisk implements FileHost {
   restore(previous: MemoryDisk): void {
     this.blocks = previous.blocks;
     this.files = previous.files;
+    this.usage = previous.usage;
   }
 
   recordFiles(name: string, files: readonly LocalFile[]): void {
     const previous = this.files.get(name) ?? [];
     if (files.length === 0) for (const each of [this.files, this.results]) each.delete(name);
     else this.files.set(name, files);
+    this.usage?.files.record(name, files);
     if (previous.some((old) => files.every(({ metahash }) => metahash !== old.metahash)))
       this.defer((sharing) => this.collectGarbage(sharing));
   }
 
   /** Frees the blocks that no file or download uses. */
-  collectGarbage(files: FileSharing): void {
+  collectGarbage({ running }: FileSharing): void {
+    this.usage ??= { files: new FileReferences(this.restoredFiles), unreferenced: new Set(this.blocks.keys()) };
+    const { files, unreferenced } = this.usage;
+    const addReferences = (hash: string, count: number): void => {
+      if (((this.blocks.get(hash) as StoredBlock).references += count) > 0) unreferenced.delete(hash);
+      else unreferenced.add(hash);
+    };
+    this.walk(files.update({ addReferences }));
     const used = new Set<string>();
-    for (const root of files.listUsedMetahashes()) {
-      const walk = walkHashTree(root, (hash) => used.add(hash));
-      for (let step = walk.next(); step.done !== true; step = walk.next(this.blocks.get(step.value)?.bytes))
-        used.add(step.value);
-    }
-    for (const hash of this.blocks.keys()) if (!used.has(hash)) this.blocks.delete(hash);
+    for (const root of files.listUncounted(Array.from(running, ({ spec }) => spec.metahash)))
+      this.walk(visitBlocks(root, (hash) => used.add(hash)));
+    for (const hash of unreferenced)
+      if (!used.has(hash)) for (const each of [unreferenced, this.blocks]) each.delete(hash);
+  }
+
+  private walk(walk: Generator<string, void, Uint8Array | undefined>): void {
+    for (let step = walk.next(); step.done !== true; ) step = walk.next(this.blocks.get(step.value)?.bytes);
   }
 
   lengthOf(hash: string): number {
@@ -90,7 +105,9 @@ export class MemoryDisk implements FileHost {
   }
 
   put(hash: string, bytes: Uint8Array): void {
-    if (!this.blocks.has(hash)) this.blocks.set(hash, { bytes: new Uint8Array(bytes), slot: this.blocks.size });
+    if (this.blocks.has(hash)) return;
+    this.blocks.set(hash, { bytes: new Uint8Array(bytes), slot: this.blocks.size, references: 0 });
+    this.usage?.unreferenced.add(hash);
   }
 
   addChunks(): void {

@@ -14,7 +14,7 @@ import { DownloadWriter } from '../../../../src/node/storage/blobs/file-store.js
 import { indexFile } from '../../../../src/node/storage/blobs/stored-file.js';
 import { openTemporaryVolume, SLOTS_PER_PAGE } from '../../../../src/node/storage/blobs/volume.js';
 import { OpenFile } from '../../../../src/system/open-file.js';
-import { makePartialFilePath } from '../../../../src/system/partial-files.js';
+import { makePartialFilePath, removeAbandonedFilesInBackground } from '../../../../src/system/partial-files.js';
 import { sha256 } from '../../../../src/system/sha256.js';
 import { seededBytes } from '../../../support/bytes.js';
 import { captureAsyncError } from '../../../support/capture-error.js';
@@ -304,8 +304,7 @@ describe('indexFile and DownloadWriter', () => {
     expect(readdirSync(join(directory, 'got'))).toEqual([]);
   });
 
-  test('DownloadWriter removes partial files left by killed nodes when it saves a download', async () => {
-    const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
+  test('removeAbandonedFilesInBackground removes only the partial files left by killed nodes', async () => {
     const { pid } = spawnSync(process.execPath, ['-e', '']); // This process ID belongs to a process that has exited.
     const own = basename(makePartialFilePath(directory));
     const [dead, elsewhere, longGone] = [
@@ -319,8 +318,8 @@ describe('indexFile and DownloadWriter', () => {
       writeFileSync(join(directory, name), 'a part');
     const aDayAgo = Date.now() / 1_000 - 90_000;
     for (const name of [own, longGone, '.peerster-mine']) utimesSync(join(directory, name), aDayAgo, aDayAgo);
-    await saveFile(metahash, 'copy', join(directory, 'got'));
-    expect(readdirSync(directory).sort()).toEqual([elsewhere, own, '.peerster-mine', 'film', 'got'].sort());
+    await removeAbandonedFilesInBackground(directory);
+    expect(readdirSync(directory).sort()).toEqual([elsewhere, own, '.peerster-mine'].sort());
   });
 
   test('DownloadWriter fails and leaves no partial file if the downloads directory cannot be created', async () => {
