@@ -14,7 +14,7 @@ test('a worker thread keeps the partial files of the other threads in its proces
   writeFileSync(partial, 'a part');
   const contents = `require('./partial-files.ts').removeAbandonedFiles(${JSON.stringify(directory)})`;
   const { outputFiles } = await build({
-    stdin: { contents, resolveDir: 'src/node/storage' },
+    stdin: { contents, resolveDir: 'src/system' },
     bundle: true,
     platform: 'node',
     write: false,
