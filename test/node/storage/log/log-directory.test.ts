@@ -27,6 +27,18 @@ async function writeLog(ids: readonly number[]): Promise<void> {
   await close(store);
 }
 
+test('the progress marker stays a single file as it advances, and returns after it was deleted', async () => {
+  const disk = openLogDirectory(directory);
+  const markers = `${directory}/log.progress`;
+  const record = async (end: number): Promise<string[]> => {
+    await new Promise<void>((resolve) => disk.recordProgress({ end, nextOwnId: 1 }, resolve));
+    return readdirSync(markers);
+  };
+  expect([await record(1), await record(2), await record(2)]).toEqual([['1.1'], ['2.1'], ['2.1']]);
+  rmSync(markers, { recursive: true });
+  expect([await record(3), await record(4)]).toEqual([['3.1'], ['4.1']]);
+});
+
 describe('LogStore on a real directory', () => {
   test('LogStore restores its messages and continues numbering them after the log is reopened', async () => {
     await writeLog(range(1, 100));
