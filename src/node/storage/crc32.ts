@@ -7,5 +7,12 @@ export function portableCrc32(bytes: Uint8Array, seed: number): number {
   return CRC32.buf(bytes, seed) >>> 0;
 }
 
-/** Computes a CRC-32, with zlib if it is available. The seed must be an unsigned 32-bit integer. */
-export const crc32: typeof portableCrc32 = globalThis.process?.getBuiltinModule?.('node:zlib').crc32 ?? portableCrc32;
+const nativeCrc32 = globalThis.process?.getBuiltinModule?.('node:zlib').crc32 ?? portableCrc32;
+
+/** Length from which zlib's speed makes up for the fixed cost of a native call. */
+const MIN_NATIVE_BYTES = 256;
+
+/** Computes a CRC-32. The seed must be an unsigned 32-bit integer. */
+export function crc32(bytes: Uint8Array, seed: number): number {
+  return bytes.length < MIN_NATIVE_BYTES ? portableCrc32(bytes, seed) : nativeCrc32(bytes, seed);
+}

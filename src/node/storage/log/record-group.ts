@@ -32,8 +32,9 @@ interface OpenSegment {
 
 const EMPTY = new Uint8Array(0);
 
-/** Bounds on the initial size of a group's buffer, which follows the size of the previous group to avoid growing. */
-const INITIAL_GROUP_BYTES = { min: 4_096, max: 2_097_152 };
+const INITIAL_BUFFER_BYTES = 4_096;
+/** Size up to which a later group reuses a buffer. It bounds the memory that an idle log keeps after a burst. */
+const MAX_REUSED_BYTES = 1_048_576;
 
 /** A batch of records that are written together and share one sync (group commit). */
 export class RecordGroup {
@@ -41,22 +42,19 @@ export class RecordGroup {
   readonly waiters: SaveWaiter[] = [];
   /** Position after the last message in the group. Set when the group stops accepting records. */
   endPosition = 0;
-  private bytes: Uint8Array;
   private used: number;
 
   /**
    * @param at File offset at which the write starts.
    * @param prefix Bytes to write before the group: a file header, or an unsynced tail that must be rewritten.
-   * @param previousSize Size of the previous group, in bytes.
+   * @param bytes A buffer with room for the prefix and the header. It may contain the data of an earlier group.
    */
   constructor(
     readonly segment: OpenSegment,
     readonly at: number,
     private readonly prefix: Uint8Array = EMPTY,
-    previousSize = 0,
+    private bytes: Uint8Array = new Uint8Array(INITIAL_BUFFER_BYTES + 2 * prefix.length),
   ) {
-    const expected = Math.min(previousSize + (previousSize >>> 2), INITIAL_GROUP_BYTES.max);
-    this.bytes = new Uint8Array(Math.max(INITIAL_GROUP_BYTES.min, expected, 2 * prefix.length));
     this.bytes.set(prefix);
     this.used = prefix.length + GROUP_HEADER_BYTES;
   }
@@ -98,6 +96,13 @@ export class RecordGroup {
     writeUint32(this.bytes, at + RECORD_FRAME_BYTES, this.used - at);
     this.frame(at, at + GROUP_HEADER_BYTES, isSynced && at === 0 ? RecordKind.groupAfterSync : RecordKind.group);
     return this.bytes.subarray(0, this.size);
+  }
+
+  /** Gives up the buffer of a saved group. Returns the buffer if a later group should reuse it. */
+  release(): Uint8Array | undefined {
+    const { bytes } = this;
+    this.bytes = EMPTY;
+    return bytes.length <= MAX_REUSED_BYTES ? bytes : undefined;
   }
 
   private frame(at: number, end: number, kind: number): void {

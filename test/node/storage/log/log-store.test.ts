@@ -4,7 +4,7 @@ import { crc32 as zlibCrc32 } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { rumor } from '../../../../src/core/protocol/packet.js';
 import { summarize } from '../../../../src/core/rumors/log-entry.js';
-import { portableCrc32 } from '../../../../src/node/storage/crc32.js';
+import { crc32, portableCrc32 } from '../../../../src/node/storage/crc32.js';
 import {
   findRecordEnd,
   GROUP_HEADER_BYTES,
@@ -33,6 +33,21 @@ const MESSAGES: readonly StoredEntry[] = [
 ];
 
 describe('LogStore', () => {
+  test('LogStore keeps groups of different sizes apart although they reuse buffers', () => {
+    const disk = new TestLogDisk();
+    const { store } = openLog(disk);
+    let end = 1;
+    for (const [index, count] of [300, 1, 2, 600, 40, 1, 5, 900, 3].entries()) {
+      for (const id of range(end, end + count - 1)) store.append(message(id));
+      end += count;
+      store.flush();
+      // Every other group is filled while the previous write is still in flight.
+      if (index % 2 === 1) disk.run();
+    }
+    disk.run();
+    expect(openLog(disk.afterKill()).read.texts).toEqual(textsOf(range(1, end - 1)));
+  });
+
   test('LogStore restores every kind of message unchanged and at its original position', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
@@ -222,6 +237,12 @@ test('crc32 matches zlib for any length, offset and seed', () => {
     for (let end = at; end < bytes.length; end++)
       for (const seed of [0, 0xdead_beef])
         expect(portableCrc32(bytes.subarray(at, end), seed)).toBe(zlibCrc32(bytes.subarray(at, end), seed));
+});
+
+test.each([255, 256, 5_000])('both implementations of crc32 agree on %d bytes', (length) => {
+  const bytes = seededBytes(length);
+  const expected = zlibCrc32(bytes, 0xdead_beef);
+  expect([crc32(bytes, 0xdead_beef), portableCrc32(bytes, 0xdead_beef)]).toEqual([expected, expected]);
 });
 
 test.each([0, 0xdead_beef, 2 ** 32 + 5])('a group header verifies with seed %d and reveals its low 32 bits', (seed) => {
