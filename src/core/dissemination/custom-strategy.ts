@@ -169,12 +169,17 @@ export function checkStrategy(strategy: Strategy | undefined, source: string): S
   if (typeof strategy !== 'object' || strategy === null) throw invalidStrategyError(source, String(strategy));
   if ('then' in strategy) throw invalidStrategyError(source, 'a promise');
   const names = [...Object.keys(strategy), ...Object.getOwnPropertyNames(Object.getPrototypeOf(strategy) ?? {})];
-  const unknown = names.find((name) => /^on[A-Z]/.test(name) && !CALLBACK_NAMES.includes(name));
+  const unknown = names.find((name) => looksLikeCallback(name) && !CALLBACK_NAMES.includes(name));
   if (unknown === undefined) return strategy;
   const suggestion = suggestSpelling(unknown, CALLBACK_NAMES);
   const advice =
     suggestion === undefined ? `valid callbacks: ${CALLBACK_NAMES.join(', ')}` : `did you mean "${suggestion}"?`;
   throw invalidRequest(`${source}: unknown strategy callback "${unknown}"; ${advice}`);
+}
+
+/** Reports whether a name was probably meant as a callback, such as `onTick`, `onrumor` or `on_rumor`, but not `online`. */
+function looksLikeCallback(name: string): boolean {
+  return /^on[A-Z]/.test(name) || (/^on/i.test(name) && suggestSpelling(name, CALLBACK_NAMES) !== undefined);
 }
 
 function invalidStrategyError(source: string, found: string): PeersterError {

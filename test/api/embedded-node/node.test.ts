@@ -55,6 +55,10 @@ describe('EmbeddedNode', () => {
       async () => Promise.resolve({}),
       'strategy: the strategy must be an object such as { onRumor(rumor, from) { … } }, got a promise',
     ],
+    [
+      () => ({ online: true, on_rumor: () => {} }),
+      'strategy: unknown strategy callback "on_rumor"; did you mean "onRumor"?',
+    ],
     [() => ({ onRumour: () => {} }), 'strategy: unknown strategy callback "onRumour"; did you mean "onRumor"?'],
   ])('EmbeddedNode.open rejects a factory that returns an invalid strategy: %s', async (create, message) => {
     const strategy = create as unknown as () => object;
