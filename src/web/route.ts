@@ -15,7 +15,7 @@ export interface PageRoute {
 
 export const NETWORK_LIST_FRAGMENT = '#networks';
 export const LESSON_LIST_FRAGMENT = '#lessons';
-/** URL fragment of the strategy editor. The form `#strategy=…` also encodes a challenge and a strategy. */
+/** URL fragment of the strategy editor. `#strategy/2` opens a draft, and `#strategy=…` encodes a challenge and code. */
 export const STRATEGY_FRAGMENT = '#strategy';
 
 export const route = signal(parseRoute(''));

@@ -17,14 +17,13 @@ Object.assign(globalThis, { peerster: api });
 render(<Playground api={api} />, document.body);
 
 function Playground({ api }: { readonly api: Api }) {
-  const fragment = `#${route.value.page}`;
-  if (!fragment.startsWith(STRATEGY_FRAGMENT)) return <App api={api} />;
+  if (!`#${route.value.page}`.startsWith(STRATEGY_FRAGMENT)) return <App api={api} />;
   // If a server served the playground, the header leads back to that server's networks.
   const isServed = document.querySelector<HTMLMetaElement>('meta[name="services"]')?.content !== '';
   return (
     <>
       <Header api={api} currentRoute={route.value} home={isServed ? './' : ''} />
-      <StrategyEditor fragment={fragment} workerSource={EMULATOR_SOURCE} />
+      <StrategyEditor workerSource={EMULATOR_SOURCE} />
     </>
   );
 }

@@ -5,7 +5,7 @@ import { closeBrackets, closeBracketsKeymap } from '@codemirror/autocomplete';
 import { defaultKeymap, history, historyKeymap, indentWithTab } from '@codemirror/commands';
 import { javascriptLanguage } from '@codemirror/lang-javascript';
 import { bracketMatching, indentOnInput, syntaxHighlighting } from '@codemirror/language';
-import { type Extension, StateEffect, StateField, type Text } from '@codemirror/state';
+import { EditorState, type Extension, StateEffect, StateField, type Text } from '@codemirror/state';
 import {
   Decoration,
   type DecorationSet,
@@ -33,21 +33,17 @@ interface CodeEditorProps {
 export function CodeEditor({ source, onEdit, error, shouldRevealError }: CodeEditorProps) {
   const container = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView | undefined>(undefined);
-  const latest = useRef({ source, onEdit });
-  latest.current = { source, onEdit };
+  const latestOnEdit = useRef(onEdit);
+  latestOnEdit.current = onEdit;
+  useLayoutEffect(() => () => view.current?.destroy(), []);
   useLayoutEffect(() => {
+    if (view.current?.state.doc.toString() === source) return;
     const reportEdits = EditorView.updateListener.of(({ docChanged, state }) => {
-      if (docChanged) latest.current.onEdit(state.doc.toString());
+      if (docChanged) latestOnEdit.current(state.doc.toString());
     });
-    const parent = container.current as HTMLElement;
-    const editor = new EditorView({ parent, doc: latest.current.source, extensions: [EXTENSIONS, reportEdits] });
-    view.current = editor;
-    return () => editor.destroy();
-  }, []);
-  useLayoutEffect(() => {
-    const editor = view.current as EditorView;
-    const { doc } = editor.state;
-    if (doc.toString() !== source) editor.dispatch({ changes: { from: 0, to: doc.length, insert: source } });
+    view.current ??= new EditorView({ parent: container.current as HTMLElement });
+    // A new state has no undo history. Otherwise, Undo would replace this draft with the previously displayed code.
+    view.current.setState(EditorState.create({ doc: source, extensions: [EXTENSIONS, reportEdits] }));
   }, [source]);
   useEffect(() => {
     const editor = view.current as EditorView;

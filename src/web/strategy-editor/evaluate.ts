@@ -48,6 +48,8 @@ export interface StrategyError {
   readonly message: string;
   /** Line number in the strategy, starting at 1. Undefined if the error has no location. */
   readonly line?: number | undefined;
+  /** A sentence on how to fix the error, if the message alone would mislead. */
+  readonly hint?: string | undefined;
 }
 
 /**
@@ -61,14 +63,12 @@ export type EvaluationMessage = number | StrategyEvaluation | StrategyError;
  *
  * @param load Runs the strategy module, which is at the start of this worker's source code.
  */
-export function serveEvaluation(load: (exports: StrategyExports) => void): void {
+export function serveEvaluation(load: () => StrategyExports): void {
   addEventListener('message', ({ data: challenge, ports: [port] }) => {
     const reply = (message: EvaluationMessage): void => port?.postMessage(message);
     const run = async (): Promise<StrategyEvaluation> => {
       reply(0);
-      const module: StrategyExports = {};
-      load(module);
-      return evaluateStrategy(module, challenge, reply);
+      return evaluateStrategy(load(), challenge, reply);
     };
     const fail = (error: unknown): void => reply(toStrategyError(error, load.toString().split('\n').length));
     addEventListener('unhandledrejection', ({ reason }) => fail(reason));
@@ -120,8 +120,9 @@ async function runChallenge(
 }
 
 function strategyOf({ default: create, parameters = {} }: StrategyExports, log: SendLog): NamedStrategy {
-  if (typeof create !== 'function')
-    throw new Error('no strategy is exported; add "export default (node) => ({ onRumor(rumor, from) { … } })"');
+  const example = '"export default (node) => ({ onRumor(rumor, from) { … } })"';
+  if (create === undefined) throw new Error(`no strategy is exported; add ${example}`);
+  if (typeof create !== 'function') throw new Error(`the default export must be a function, for example ${example}`);
   const run = (act: () => unknown): void => {
     if (act() instanceof Promise)
       throw new Error('strategy callbacks must not be async; use node.after to schedule work for later');

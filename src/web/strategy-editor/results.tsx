@@ -2,6 +2,7 @@
 
 import { ChartLine, CircleCheck, CircleX, FlaskConical, History, TriangleAlert } from 'lucide-preact';
 import type { ComponentChildren } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { NetworkReport } from '../../testbed/recording/network-report.js';
 import { formatValue } from '../../testbed/report/format.js';
 import { formatNumber, formatPercent } from '../../text/format.js';
@@ -36,9 +37,17 @@ export function Results({ challenge, outcome, isOutdated, url, next }: ResultsPr
     </span>
   );
   const actions = isOutdated ? <Badge icon={History}>Code changed since this run</Badge> : share;
+  const content = useRef<HTMLDivElement>(null);
+  // Heartbeats must not scroll the page, so only the start and the end of a run count as a change.
+  const phase = typeof outcome === 'number' ? 'running' : outcome;
+  const wasRunning = useRef(false);
+  useLayoutEffect(() => {
+    if (phase === 'running' || (wasRunning.current && phase !== undefined)) reveal(content.current as HTMLElement);
+    wasRunning.current = phase === 'running';
+  }, [phase]);
   return (
     <Card title="Results" icon={ChartLine} class="strategy-results" actions={actions}>
-      <div aria-live="polite">
+      <div aria-live="polite" ref={content}>
         {outcome === undefined ? (
           <EmptyState icon={FlaskConical} title="No results yet">
             Run your strategy to compare it with the built-in tree and mongering strategies.
@@ -53,6 +62,13 @@ export function Results({ challenge, outcome, isOutdated, url, next }: ResultsPr
       </div>
     </Card>
   );
+}
+
+/** Scrolls to the card if its progress or verdict is off screen. On a phone, the card is below the editor. */
+function reveal(content: HTMLElement): void {
+  const { top, bottom } = (content.querySelector('.callout') ?? content).getBoundingClientRect();
+  const visible = (content.closest('main') as HTMLElement).getBoundingClientRect();
+  if (top < visible.top || bottom > visible.bottom) content.closest('.card')?.scrollIntoView();
 }
 
 function Progress({ finished }: { readonly finished: number }) {
@@ -86,13 +102,11 @@ function Verdict({ tone, title, children }: VerdictProps) {
   );
 }
 
-function Failure({ error: { message, line } }: { readonly error: StrategyError }) {
+function Failure({ error: { message, line, hint } }: { readonly error: StrategyError }) {
   return (
     <Verdict tone="bad" title={line === undefined ? 'The strategy failed to run' : `Error on line ${line}`}>
       <p>{asSentence(message)}</p>
-      {/SyntaxError/.test(message) && (
-        <p>The editor accepts only plain JavaScript. Remove any imports and type annotations.</p>
-      )}
+      {hint !== undefined && <p>{hint}</p>}
     </Verdict>
   );
 }

@@ -3,7 +3,7 @@
 
 import type { Challenge } from './challenges.js';
 import type { EvaluationMessage, StrategyError, StrategyEvaluation } from './evaluate.js';
-import { findRejectedLine, findSyntaxError, toScript } from './source.js';
+import { findRejectedLine, findSyntaxError, toFunction } from './source.js';
 
 /** Source code of the iframe's script, injected by scripts/build/page.mjs. */
 declare const STRATEGY_FRAME: string;
@@ -34,7 +34,7 @@ export async function evaluateInSandbox(
   if (syntaxError !== undefined) return syntaxError;
   if (signal.aborted) return CANCELED;
   // The strategy comes first so that line numbers in errors match the editor.
-  const program = new Blob([`function peersterStrategy(exports) {"use strict";${toScript(source)}\n}\n`, workerSource]);
+  const program = new Blob([toFunction('peersterStrategy', source), workerSource]);
   const frame = document.createElement('iframe');
   frame.hidden = true;
   frame.setAttribute('sandbox', 'allow-scripts');

@@ -1,30 +1,33 @@
 // The strategy editor, in which users write a custom dissemination strategy, compare it with the built-in strategies
 // and share it as a link.
 import { useSignal } from '@preact/signals';
-import { ArrowRight, BookOpen, CircleX, CodeXml, Play } from 'lucide-preact';
-import { useEffect, useMemo } from 'preact/hooks';
+import { ArrowRight, BookOpen, CircleX, CodeXml, Play, Trash2 } from 'lucide-preact';
+import { useEffect, useLayoutEffect, useMemo } from 'preact/hooks';
+import { route, STRATEGY_FRAGMENT } from '../route.js';
 import { Callout, Card, Page, Tabs } from '../ui/components.js';
+import { IconButton } from '../ui/controls.js';
 import { useTitle } from '../ui/hooks.js';
 import { asSentence } from '../ui/text.js';
 import { CHALLENGES } from './challenges.js';
 import { CodeEditor } from './code-editor.js';
+import { listDrafts } from './drafts.js';
 import type { StrategyError } from './evaluate.js';
 import { Results } from './results.js';
 import { findSyntaxError } from './source.js';
 import { Workspace } from './workspace.js';
 
 interface StrategyEditorProps {
-  /** The URL fragment, which may contain a shared strategy. */
-  readonly fragment: string;
   /** Source code of the worker that runs the strategy in the emulator. */
   readonly workerSource: string;
 }
 
 /** The strategy editor page. */
-export function StrategyEditor({ fragment, workerSource }: StrategyEditorProps) {
+export function StrategyEditor({ workerSource }: StrategyEditorProps) {
   useTitle('Strategy editor');
   const workspace = useMemo(() => new Workspace(workerSource), [workerSource]);
-  useEffect(() => void workspace.openLink(fragment), [workspace, fragment]);
+  useLayoutEffect(() => {
+    if (location.hash.startsWith(STRATEGY_FRAGMENT)) void workspace.openFragment(location.hash);
+  }, [workspace, route.value]);
   useEffect(() => {
     const runOnShortcut = ({ key, ctrlKey, metaKey, repeat }: KeyboardEvent): void => {
       if (key === 'Enter' && (ctrlKey || metaKey) && !repeat) void workspace.run();
@@ -35,7 +38,7 @@ export function StrategyEditor({ fragment, workerSource }: StrategyEditorProps) 
       workspace.cancel();
     };
   }, [workspace]);
-  const { challenge, outcome, isOutdated, url, link } = workspace;
+  const { challenge, outcome, isOutdated, url } = workspace;
   const next = CHALLENGES[CHALLENGES.indexOf(challenge) + 1];
   const nextButton = next && (
     <button type="button" onClick={() => void workspace.run(next)}>
@@ -48,14 +51,7 @@ export function StrategyEditor({ fragment, workerSource }: StrategyEditorProps) 
         title="Strategy editor"
         description="Your code runs on every node and decides where to forward each message."
       >
-        {link.value === 'loaded' && (
-          <Callout title="Shared strategy.">This code came from a link. It does not run until you click Run.</Callout>
-        )}
-        {link.value instanceof Error && (
-          <Callout tone="bad" role="alert" title="Cannot load the shared strategy.">
-            {asSentence(link.value.message)}
-          </Callout>
-        )}
+        <Notice workspace={workspace} />
         <div class="strategy-editor">
           <Goals workspace={workspace} />
           <Code workspace={workspace} />
@@ -64,6 +60,26 @@ export function StrategyEditor({ fragment, workerSource }: StrategyEditorProps) 
         </div>
       </Page>
     </main>
+  );
+}
+
+function Notice({ workspace }: { readonly workspace: Workspace }) {
+  const notice = workspace.notice.value;
+  if (notice === undefined) return null;
+  if (notice instanceof Error)
+    return (
+      <Callout tone="bad" role="alert" title="Cannot load the shared strategy.">
+        {asSentence(notice.message)}
+      </Callout>
+    );
+  return notice.kind === 'shared' ? (
+    <Callout title="Shared strategy.">
+      This code came from a link. It does not run until you click Run, and editing it starts a new draft.
+    </Callout>
+  ) : (
+    <Callout role="status" title={`Saved as draft ${notice.draft}.`}>
+      Your other code is unchanged. To open it, choose its draft above the editor.
+    </Callout>
   );
 }
 
@@ -97,6 +113,7 @@ function Code({ workspace }: { readonly workspace: Workspace }) {
   );
   return (
     <Card title="Your strategy" icon={CodeXml} class="strategy-code" actions={actions}>
+      <DraftPicker workspace={workspace} />
       <CodeEditor
         source={source}
         onEdit={(text) => workspace.edit(text)}
@@ -111,6 +128,36 @@ function Code({ workspace }: { readonly workspace: Workspace }) {
         <span class="keyboard-hint">Tab indents. Esc, then Tab leaves the editor.</span>
       </div>
     </Card>
+  );
+}
+
+/** Switches between the saved drafts. Hidden unless there is code other than the displayed code. */
+function DraftPicker({ workspace }: { readonly workspace: Workspace }) {
+  const current = workspace.draft.value;
+  const drafts = [...new Set([...listDrafts(), current])];
+  if (drafts.length === 1) return null;
+  return (
+    <div class="draft-picker">
+      <select
+        aria-label="Draft"
+        value={current ?? ''}
+        onChange={({ currentTarget }) => workspace.openDraft(Number(currentTarget.value))}
+      >
+        {drafts.map((draft) => (
+          <option key={draft} value={draft ?? ''}>
+            {draft === undefined ? 'From the link' : `Draft ${draft}`}
+          </option>
+        ))}
+      </select>
+      {current !== undefined && (
+        <IconButton
+          label="Delete this draft"
+          icon={Trash2}
+          class="ghost"
+          onClick={() => confirm(`Delete draft ${current}? Its code cannot be restored.`) && workspace.discard(current)}
+        />
+      )}
+    </div>
   );
 }
 

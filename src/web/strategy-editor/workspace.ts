@@ -1,10 +1,10 @@
-// The state of the strategy editor: the code, the selected challenge and the latest run.
+// The state of the strategy editor: the code and its draft, the selected challenge and the latest run.
 
 import { effect, signal } from '@preact/signals';
 import { decodeReplay, encodeReplay } from '../network/replay.js';
 import { STRATEGY_FRAGMENT } from '../route.js';
-import { readStored, writeStored } from '../ui/browser.js';
 import { CHALLENGES, type Challenge } from './challenges.js';
+import { deleteDraft, FIRST_DRAFT, listDrafts, readDraft, saveEdit } from './drafts.js';
 import type { EvaluationMessage, StrategyError } from './evaluate.js';
 import { evaluateInSandbox } from './sandbox.js';
 
@@ -17,8 +17,8 @@ const DEFAULT_STRATEGY = `export default (node) => ({
 });
 `;
 
-/** Key in local storage under which the code is kept, so that it survives navigation to another view. */
-const DRAFT_KEY = 'peerster.strategy';
+/** An explanation of where the code came from or where it is saved, or the error that prevented opening a link. */
+type Notice = { readonly kind: 'shared' } | { readonly kind: 'copied'; readonly draft: number } | Error;
 
 interface Run {
   readonly source: string;
@@ -29,11 +29,12 @@ interface Run {
 
 /** Holds a strategy and runs it. Changing the code or the challenge cancels a run that is in progress. */
 export class Workspace {
-  readonly source = signal(readDraft());
+  readonly source = signal(readDraft(FIRST_DRAFT) ?? DEFAULT_STRATEGY);
+  /** Number of the draft that the code belongs to. Undefined if the code came from a link and has not been edited. */
+  readonly draft = signal<number | undefined>(FIRST_DRAFT);
   /** Name of the selected challenge. */
   readonly goal = signal(CHALLENGES[0].name);
-  /** The result of opening a shared link. Undefined if there was no link. */
-  readonly link = signal<'loaded' | Error | undefined>(undefined);
+  readonly notice = signal<Notice | undefined>(undefined);
   private readonly latest = signal<Run | undefined>(undefined);
   private stop = new AbortController();
 
@@ -65,29 +66,51 @@ export class Workspace {
     return typeof outcome === 'object' && 'message' in outcome && !this.isOutdated ? outcome : undefined;
   }
 
-  /** Replaces the code and saves it in local storage. */
+  /** Replaces the code and saves it in its draft, or in a new draft if saving would overwrite other code. */
   edit(source: string): void {
     if (source === this.source.value) return;
+    const draft = saveEdit(this.draft.value, this.source.value, source);
+    if (draft !== this.draft.value) this.notice.value = draft === FIRST_DRAFT ? undefined : { kind: 'copied', draft };
+    this.draft.value = draft;
     this.source.value = source;
-    writeStored(DRAFT_KEY, source);
-    // Otherwise, reloading the page would replace the edited code with the code in the URL.
-    if (location.hash !== STRATEGY_FRAGMENT) history.replaceState(null, '', STRATEGY_FRAGMENT);
+    this.updateUrl(draft);
   }
 
-  /** Loads the challenge and the code from a URL fragment, if it contains any. Does not run the code. */
-  async openLink(fragment: string): Promise<void> {
-    this.link.value = undefined;
-    if (!fragment.includes('=')) return;
+  openDraft(draft: number): void {
+    this.notice.value = undefined;
+    this.draft.value = draft;
+    this.source.value = readDraft(draft) ?? DEFAULT_STRATEGY;
+    this.updateUrl(draft);
+  }
+
+  /** Deletes a draft and opens the first remaining draft. */
+  discard(draft: number): void {
+    deleteDraft(draft);
+    this.openDraft(listDrafts()[0] ?? FIRST_DRAFT);
+  }
+
+  /** Opens the draft or the shared strategy in a URL fragment. Does not run the code. */
+  async openFragment(fragment: string): Promise<void> {
+    if (!fragment.includes('='))
+      return this.openDraft(Number(/\/([1-9]\d{0,8})$/.exec(fragment)?.[1] ?? listDrafts()[0] ?? FIRST_DRAFT));
     try {
       const text = new TextDecoder().decode(await decodeReplay(fragment));
       if (location.hash !== fragment) return; // The user has edited the code or followed another link.
       const source = text.slice(1).replace(/\r\n?/g, '\n');
       this.goal.value = (CHALLENGES[Number(text[0])] ?? CHALLENGES[0]).name;
       this.source.value = source;
-      if (source !== readDraft()) this.link.value = 'loaded';
+      // A run puts the user's own code in the URL, so a reload must find its draft again.
+      this.draft.value = listDrafts().find((draft) => readDraft(draft) === source);
+      this.notice.value = this.draft.value === undefined ? { kind: 'shared' } : undefined;
     } catch (error) {
-      this.link.value = error as Error;
+      this.notice.value = error as Error;
     }
+  }
+
+  /** Puts a draft in the URL, so that reloading the page opens the same code. */
+  private updateUrl(draft: number): void {
+    const fragment = draft === FIRST_DRAFT ? STRATEGY_FRAGMENT : `${STRATEGY_FRAGMENT}/${draft}`;
+    if (location.hash !== fragment) history.replaceState(null, '', fragment);
   }
 
   /** Selects a challenge, runs the code against it and stores both in the page's URL. */
@@ -109,7 +132,7 @@ export class Workspace {
     if (stopped.aborted) return;
     // If the user has followed a link during the run, the URL has already changed, but the editor cancels the run only
     // when it is unmounted. Stop here, or the link to the result would overwrite the new URL.
-    if (location.hash !== origin && location.hash !== STRATEGY_FRAGMENT) return this.cancel();
+    if (location.hash !== origin) return this.cancel();
     history.replaceState(null, '', link);
     this.latest.value = { source, challenge, outcome: result, url: location.href };
   }
@@ -119,9 +142,4 @@ export class Workspace {
     this.stop.abort();
     if (typeof this.latest.peek()?.outcome === 'number') this.latest.value = undefined;
   }
-}
-
-function readDraft(): string {
-  const draft = readStored(DRAFT_KEY);
-  return typeof draft === 'string' && draft.trim() !== '' ? draft : DEFAULT_STRATEGY;
 }

@@ -75,6 +75,20 @@ export function writeStored(key: string, value: unknown): void {
   }
 }
 
+/** Removes a value from local storage. Does nothing if storage is unavailable. */
+export function removeStored(key: string): void {
+  if (listStoredKeys(key).length > 0) localStorage.removeItem(key);
+}
+
+/** Returns the keys in local storage that start with `prefix`, or no keys if storage is unavailable. */
+export function listStoredKeys(prefix: string): readonly string[] {
+  try {
+    return Object.keys(localStorage).filter((key) => key.startsWith(prefix));
+  } catch {
+    return [];
+  }
+}
+
 /** Makes the browser save a blob, or the content at a URL, as a file. */
 export function saveAs(name: string, source: Blob | string): void {
   const href = source instanceof Blob ? URL.createObjectURL(source) : source;

@@ -92,13 +92,85 @@ test('the strategy editor shows the line of a syntax or runtime error and stops 
   await page.goto(`${server.url}playground.html#strategy`);
   await runStrategy(page, FLOOD.replace('peer of', 'peer off'), 'Error on line 3');
   await resultsOf(page).getByText('SyntaxError').waitFor();
-  await page.getByText('Remove any imports and type annotations').waitFor();
   await runStrategy(page, FLOOD.replace('node.peers', 'node.friends'), 'Error on line 3');
   await waitForError(page, 'for (const', 'TypeError: node.friends is not iterable');
   await runStrategy(page, FLOOD.replace('onRumor', 'onRumors'), 'Error on line 2');
   await waitForError(page, 'onRumors(', 'did you mean "onRumor"');
   await runStrategy(page, FLOOD.replace('for (const', 'for (;;); for (const'), 'The strategy failed to run');
   await expect.poll(() => page.workers().length).toBe(1); // Only the playground's emulator worker remains.
+});
+
+test('the hints of the editor fit the error, and a strategy may export other declarations', async ({
+  server,
+  page,
+}) => {
+  await page.goto(`${server.url}playground.html#strategy`);
+  await runStrategy(page, FLOOD.replace('peer);', 'peer;'), 'Error on line 3');
+  expect(await resultsOf(page).textContent()).not.toMatch(/import|TypeScript/);
+  await runStrategy(page, `import fs from 'fs';\n${FLOOD}`, 'Error on line 1');
+  await resultsOf(page).getByText('The editor cannot import modules').waitFor();
+  await runStrategy(page, FLOOD.replace('from)', 'from: Peer)'), 'Error on line 2');
+  await resultsOf(page).getByText('Remove the TypeScript types').waitFor();
+  await runStrategy(page, 'export default { onRumor() {} };', 'Error on line 1');
+  await waitForError(page, 'export default', 'the default export must be a function');
+  await runStrategy(page, FLOOD.replace('onRumor', 'onrumor'), 'Error on line 2');
+  await waitForError(page, 'onrumor(', 'did you mean "onRumor"');
+  await runStrategy(page, `export function helper() {}\n${FLOOD}`, 'Goal reached');
+});
+
+test('editing a shared strategy starts a new draft, and Undo cannot carry code from one draft to another', async ({
+  server,
+  page,
+}) => {
+  const editor = `${server.url}playground.html#strategy`;
+  const field = page.getByRole('textbox', { name: 'Strategy code' });
+  const drafts = page.getByRole('combobox', { name: 'Draft' });
+  await page.goto(editor);
+  await field.fill('// mine');
+  await page.goto(editor + (await encodeReplay(Buffer.from('0// shared'), '=')));
+  await page.getByText('This code came from a link').waitFor();
+  await field.press('End');
+  await field.press('!');
+  await page.getByText('Saved as draft 2').waitFor();
+  await page.reload();
+  await expect.poll(() => codeOf(page)).toBe('// shared!');
+  await drafts.selectOption('Draft 1');
+  await expect.poll(() => codeOf(page)).toBe('// mine');
+  await field.press('Control+z');
+  await drafts.selectOption('Draft 2');
+  await expect.poll(() => codeOf(page)).toBe('// shared!');
+  page.once('dialog', (dialog) => void dialog.accept());
+  await page.getByRole('button', { name: 'Delete this draft' }).click();
+  await expect.poll(() => codeOf(page)).toBe('// mine');
+  expect(await drafts.count()).toBe(0);
+});
+
+test('a keystroke in an older tab keeps the code that a newer tab has saved', async ({ server, page: older }) => {
+  const newer = await older.context().newPage();
+  for (const page of [older, newer]) await page.goto(`${server.url}playground.html#strategy`);
+  await newer.getByRole('textbox', { name: 'Strategy code' }).fill('// newer');
+  await older.waitForFunction(() => localStorage.getItem('peerster.strategy')?.includes('newer'), null, {
+    polling: 50,
+  });
+  await older.getByRole('textbox', { name: 'Strategy code' }).press(';');
+  await older.getByText('Saved as draft 2').waitFor();
+  for (const page of [older, newer]) await page.reload();
+  await expect.poll(() => codeOf(newer)).toBe('// newer');
+  await expect.poll(() => codeOf(older)).toMatch(/^;export default/);
+});
+
+test('on a phone, Run scrolls to its progress and to its result', async ({ server, pages }) => {
+  const page = await pages.open({ viewport: { width: 360, height: 640 }, hasTouch: true });
+  const isOnScreen = async (text: string): Promise<boolean> => {
+    const box = await resultsOf(page).getByText(text).boundingBox();
+    return box !== null && box.y > 0 && box.y + box.height < 640;
+  };
+  await page.goto(`${server.url}playground.html#strategy`);
+  await page.getByRole('textbox', { name: 'Strategy code' }).fill('for (;;);');
+  await page.getByRole('button', { name: 'Run' }).tap();
+  expect(await isOnScreen('Running your strategy')).toBe(true);
+  await runStrategy(page, FLOOD, 'Goal reached');
+  expect(await isOnScreen('Goal reached')).toBe(true);
 });
 
 test('editing a running strategy cancels the run, keeps the edit and shows no stale result', async ({

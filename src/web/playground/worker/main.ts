@@ -4,7 +4,7 @@ import { type StrategyExports, serveEvaluation } from '../../strategy-editor/eva
 import { startEmulator } from './emulator.js';
 
 /** The user's strategy module. Defined only if strategy-editor/sandbox.ts has prepended it to this bundle. */
-declare const peersterStrategy: ((exports: StrategyExports) => void) | undefined;
+declare const peersterStrategy: (() => StrategyExports) | undefined;
 
 // The worker's global scope serves as its message port to the main thread.
 if (typeof peersterStrategy === 'undefined') startEmulator(globalThis);
