@@ -2,6 +2,7 @@
 
 import { BookOpen, ChevronRight, CodeXml, GraduationCap, PanelRight, Waypoints } from 'lucide-preact';
 import type { Api } from './api/api.js';
+import { RestartLessonButton } from './lessons/lesson-card.js';
 import { parseLessonName } from './lessons/lessons.js';
 import { REPLAY_FRAGMENT } from './network/replay.js';
 import { areSidePanelsOpen } from './network/session.js';
@@ -26,6 +27,7 @@ export function Header({ api, currentRoute, home = '' }: HeaderProps) {
     { id: 'strategy', label: 'Strategy editor', Icon: CodeXml, href: api.strategyEditorUrl },
   ];
   const { network, node } = currentRoute;
+  const lesson = parseLessonName(network ?? '')?.lesson;
   return (
     <header class="app-header">
       <div class="app-bar">
@@ -53,6 +55,7 @@ export function Header({ api, currentRoute, home = '' }: HeaderProps) {
       {network !== undefined && (
         <div class="location-bar">
           <Breadcrumbs network={network} node={node} />
+          {lesson !== undefined && node === undefined && <RestartLessonButton lesson={lesson} />}
           {node === undefined && (
             <button
               type="button"

@@ -6,6 +6,7 @@ import { Hourglass, Info, MousePointerClick, Pause, Zap } from 'lucide-preact';
 import { useCallback, useEffect, useMemo } from 'preact/hooks';
 import { type Api, describeError } from './api/api.js';
 import { LessonCard } from './lessons/lesson-card.js';
+import { adaptClicksToLesson } from './lessons/lesson-clicks.js';
 import { type Lesson, LessonRunner } from './lessons/lesson-runner.js';
 import { findCuts, handleLinkClick, handleNodeClick } from './network/commands.js';
 import { summarizeFaults } from './network/fault-summary.js';
@@ -17,7 +18,7 @@ import { MessageSidebar, Panels } from './network/panels.js';
 import { areSidePanelsOpen, NetworkSession } from './network/session.js';
 import { Timeline } from './network/timeline.js';
 import { Badge, Callout } from './ui/components.js';
-import { ConnectionBanner, ConnectionPlaceholder } from './ui/controls.js';
+import { AreCommandsLocked, ConnectionBanner, ConnectionPlaceholder } from './ui/controls.js';
 import { useAnimationFrame, useTitle } from './ui/hooks.js';
 
 interface NetworkViewProps {
@@ -50,6 +51,8 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   useAnimationFrame(useCallback((elapsed) => session.model.tick(elapsed), [session]));
   if (!session.isLoaded.value) return <ConnectionPlaceholder of={session.watcher} what="the network" />;
   const isStale = session.watcher.state.value.kind !== 'live';
+  const handlers = createClickHandlers(session);
+  const isLocked = runner?.isLocked === true;
   const { outcome, cause } = session.replayFailure ?? {};
   return (
     <div
@@ -64,14 +67,18 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
             {cause}
           </Callout>
         )}
-        {runner === undefined ? <Caption session={session} /> : <LessonCard runner={runner} />}
-        <GraphView session={session} handlers={createClickHandlers(session, runner)} />
+        {runner === undefined ? <Caption session={session} /> : <LessonCard runner={runner} session={session} />}
+        <GraphView session={session} handlers={runner ? adaptClicksToLesson(handlers, runner, session) : handlers} />
         {session.cluster.isEnabled && <ClusterSummary session={session} />}
         <Legend session={session} />
-        {areSidePanelsOpen.value && <Timeline session={session} />}
+        <AreCommandsLocked value={isLocked}>
+          {areSidePanelsOpen.value && <Timeline session={session} />}
+        </AreCommandsLocked>
       </div>
       {areSidePanelsOpen.value ? (
-        <Panels session={session} />
+        <AreCommandsLocked value={isLocked}>
+          <Panels session={session} />
+        </AreCommandsLocked>
       ) : (
         lesson === undefined && <MessageSidebar session={session} />
       )}
@@ -128,7 +135,7 @@ const NODE_CLICK_HINTS = {
  * Returns the graph's click handlers. If the side panels are open, a click selects a node or link. Otherwise, a click
  * performs the default action, such as publishing a rumor or cutting a link.
  */
-function createClickHandlers(session: NetworkSession, runner: LessonRunner | undefined): GraphClickHandlers {
+function createClickHandlers(session: NetworkSession): GraphClickHandlers {
   const { selection, model, statusText } = session;
   const linkAction = (link: string): string => (findCuts(model, link).length > 0 ? 'heal' : 'cut');
   if (areSidePanelsOpen.value)
@@ -138,21 +145,12 @@ function createClickHandlers(session: NetworkSession, runner: LessonRunner | und
       describeNodeClick: () => 'Select to see its actions',
       describeLinkClick: (link) => `Select to ${linkAction(link)} this link`,
     };
-  const isGuessing = runner?.lesson.initialTraceMs !== undefined;
   const act = (command: Promise<void>): void =>
     void command.catch((error: unknown) => (statusText.value = describeError(error)));
-  const handlers: GraphClickHandlers = {
-    onNode: (node) =>
-      isGuessing ? runner.selectSuspect(model.nodes.nameOf(node)) : act(handleNodeClick(session, node)),
-    onLink: (link) => act(handleLinkClick(session, link)),
-    describeNodeClick: (node) =>
-      isGuessing ? 'Click to guess this node' : NODE_CLICK_HINTS[model.changes.states[node] ?? 'removed'],
-    describeLinkClick: (link) => `Click to ${linkAction(link)} this link`,
-  };
-  if (runner === undefined || !session.cluster.isEnabled) return handlers;
   return {
-    ...handlers,
-    onNode: (node) => selection.selectNode(node === selection.node.value ? undefined : node),
-    describeNodeClick: (node) => `Click to ${node === selection.node.value ? 'hide' : 'show'} its member list`,
+    onNode: (node) => act(handleNodeClick(session, node)),
+    onLink: (link) => act(handleLinkClick(session, link)),
+    describeNodeClick: (node) => NODE_CLICK_HINTS[model.changes.states[node] ?? 'removed'],
+    describeLinkClick: (link) => `Click to ${linkAction(link)} this link`,
   };
 }

@@ -21,6 +21,7 @@ join: ${SEED_NODE}
 links: { delay: 80-160 ms }
 warmUp: 0
 `,
+  actions: [`${SEED_NODE} crashed`, `${PAUSED_NODE} paused`, `${PAUSED_NODE} resumed`],
   steps: [
     {
       caption: `Each node starts with only the address of the seed, ${SEED_NODE}. It discovers the others and picks a few neighbors.`,
@@ -35,11 +36,8 @@ warmUp: 0
     },
     {
       caption: `${SEED_NODE} has crashed, but no node knows that yet. Its neighbors wait for its keepalives, time out, and tell the others.`,
-      isComplete: ({ model }) => isNoticedOrRunning(model, SEED_NODE),
-      conclude: ({ model }) =>
-        stateOf(model, SEED_NODE) === 'up'
-          ? undefined
-          : ['Every node notices', 'Every node noticed, and the cluster carries on.'],
+      isComplete: ({ model }) => isNoticed(model, SEED_NODE),
+      conclude: () => ['Every node notices', 'Every node noticed, and the cluster carries on.'],
     },
     {
       caption: `What will the nodes conclude if ${PAUSED_NODE} only pauses?`,
@@ -50,11 +48,9 @@ warmUp: 0
     },
     {
       caption: `${PAUSED_NODE} is frozen, as in a long garbage collection. Click any node to see which members it considers alive.`,
-      isComplete: ({ model }) => isNoticedOrRunning(model, PAUSED_NODE),
-      conclude: ({ model }) =>
-        stateOf(model, PAUSED_NODE) === 'up'
-          ? undefined
-          : ['It has failed', `A pause is as silent as a crash, so ${PAUSED_NODE} is marked as failed.`],
+      // After a reload, the node may have resumed already. The next step then ends at once and drops this verdict.
+      isComplete: ({ model }) => stateOf(model, PAUSED_NODE) === 'up' || isNoticed(model, PAUSED_NODE),
+      conclude: () => ['It has failed', `A pause is as silent as a crash, so ${PAUSED_NODE} is marked as failed.`],
     },
     {
       caption: `What will happen when ${PAUSED_NODE} resumes?`,
@@ -86,8 +82,8 @@ function listsAllRunningNodes(model: NetworkModel): boolean {
   return informed === running && detections.every(({ state }) => state !== 'up');
 }
 
-/** Reports whether no running node lists a stopped node as alive. Also true if the user has started the node again. */
-function isNoticedOrRunning(model: NetworkModel, name: string): boolean {
+/** Reports whether no running node lists a stopped node as alive. */
+function isNoticed(model: NetworkModel, name: string): boolean {
   const detection = measureAgreement(model).detections.find(({ member }) => member === model.nodes.find(name));
-  return stateOf(model, name) === 'up' || detection?.noticed === detection?.total;
+  return detection?.noticed === detection?.total;
 }

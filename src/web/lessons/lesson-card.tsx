@@ -1,32 +1,31 @@
 // Components for lessons: the caption above the graph, the answer buttons, trial results and the link to the next lesson.
 
-import { ArrowRight, GraduationCap } from 'lucide-preact';
-import { useEffect } from 'preact/hooks';
-import { linkTo } from '../route.js';
+import { ArrowRight, GraduationCap, RotateCcw } from 'lucide-preact';
+import { useEffect, useLayoutEffect } from 'preact/hooks';
+import { areSidePanelsOpen, type NetworkSession } from '../network/session.js';
+import { linkTo, redirect } from '../route.js';
 import { Badge, Callout } from '../ui/components.js';
-import { CommandButton, CommandError, useCommand } from '../ui/controls.js';
-import type { LessonRunner, TrialResult } from './lesson-runner.js';
-import { LESSONS, lessonNetworkName } from './lessons.js';
+import { CommandButton } from '../ui/controls.js';
+import type { Lesson, LessonRunner, TrialResult } from './lesson-runner.js';
+import { LESSONS, lessonNetworkName, randomSeed } from './lessons.js';
+import { markAlteredCopies, showNextAlteredRumor } from './lying-node.js';
 import { recordProgress } from './progress.js';
 
 /** Displays the caption, answer buttons and trial results for the current step of a lesson. */
-export function LessonCard({ runner }: { readonly runner: LessonRunner }) {
-  const { lesson, model, step, results, isFinished, choice, caption, session } = runner;
-  const { answer: given, isRight, text = '' } = runner.feedback.value ?? {};
-  const answering = useCommand(); // All buttons share one command so that only one answer is processed at a time.
-  useEffect(() => runner.update(), [runner, model.now, model.version.value]);
+export function LessonCard({ runner, session }: { readonly runner: LessonRunner; readonly session: NetworkSession }) {
+  const { lesson, model, step, results, isFinished, isAnswered, isDisturbed, choice, caption } = runner;
+  const { answer: given, isRight, text = '' } = runner.verdict ?? {};
+  const hasTools = areSidePanelsOpen.value;
+  useLayoutEffect(() => runner.update(), [runner, model.now, model.version.value]);
+  // Without the timeline, the user could not resume a paused playback, and the lesson would wait forever.
+  useEffect(() => void (hasTools || model.playback.goLive()), [model, hasTools]);
   // If this fails, the next network status update triggers a retry.
   useEffect(() => void runner.start().catch(() => {}), [runner, model.info.value]);
   useEffect(() => void (session.mentionedWords.value = `${caption} ${text}`.split(/\W+/)), [session, caption, text]);
-  const hasInitialTrace = model.isWatched && model.lastEventAt >= (lesson.initialTraceMs ?? Number.POSITIVE_INFINITY);
-  const needsExample = hasInitialTrace && session.textComparison.value === undefined;
-  // Errors are ignored because the connection banner reports a lost connection, and reconnecting triggers a retry.
-  useEffect(() => void (needsExample && runner.showNextAlteredRumor().catch(() => {})), [runner, needsExample]);
+  useAlteredCopies(runner, session);
   useEffect(() => {
     if (step !== lesson.steps[0]) recordProgress(lesson, isFinished ? 'completed' : 'started');
   }, [isFinished, lesson, step]);
-  const isRuledOut = (answer: string) => choice.value !== undefined && choice.value !== answer;
-  const choose = (answer: string) => answering.run(() => runner.answer(answer));
   return (
     <section class="caption lesson-card" aria-label={lesson.title}>
       {isFinished ? (
@@ -48,16 +47,68 @@ export function LessonCard({ runner }: { readonly runner: LessonRunner }) {
       </div>
       {results.value.length > 0 && <Results results={results.value} />}
       <div class="answers">
-        {step.answers?.map((answer) => (
-          <CommandButton key={answer} disabled={isRuledOut(answer)} onCommand={() => choose(answer)}>
-            {answer}
-          </CommandButton>
-        ))}
-        <CommandError of={answering} />
+        {!isDisturbed &&
+          step.answers?.map((answer) => (
+            <CommandButton
+              key={answer}
+              disabled={isAnswered && choice.value !== answer}
+              onCommand={() => runner.answer(answer)}
+            >
+              {answer}
+            </CommandButton>
+          ))}
+        {isDisturbed && !isFinished && (
+          <button type="button" onClick={() => restartLesson(lesson)}>
+            Start over
+          </button>
+        )}
         {isFinished && <NextLesson runner={runner} />}
       </div>
+      {hasTools && !isFinished && !isDisturbed && (
+        <small class="quiet">
+          {runner.isLocked
+            ? 'Tools cannot change the network until the lesson is complete.'
+            : 'While Tools is open, a click only selects. Close Tools to follow the lesson.'}
+        </small>
+      )}
     </section>
   );
+}
+
+/** Button for the page header that restarts a lesson. Narrow screens show only its icon. */
+export function RestartLessonButton({ lesson }: { readonly lesson: Lesson }) {
+  return (
+    <button
+      type="button"
+      class="small restart-lesson"
+      aria-label="Restart lesson"
+      onClick={() => restartLesson(lesson)}
+    >
+      <RotateCcw />
+      <span>Restart lesson</span>
+    </button>
+  );
+}
+
+/** Opens a lesson on a new network. The old network is left alone, because other users may have its URL. */
+function restartLesson(lesson: Lesson): void {
+  redirect(linkTo(lessonNetworkName(lesson, randomSeed())));
+}
+
+/** In a lesson with an initial trace, shows a first altered rumor and then marks the copies of any displayed rumor. */
+function useAlteredCopies(runner: LessonRunner, { model, textComparison, displayedRumor }: NetworkSession): void {
+  const hasTrace = model.isWatched && model.lastEventAt >= (runner.lesson.initialTraceMs ?? Number.POSITIVE_INFINITY);
+  const hasExample = textComparison.value !== undefined;
+  // Errors are ignored because the connection banner reports a lost connection, and reconnecting triggers a retry.
+  useEffect(() => {
+    if (hasTrace && !hasExample) showNextAlteredRumor(runner).catch(() => {});
+  }, [runner, hasTrace, hasExample]);
+  useEffect(() => {
+    const stop = new AbortController();
+    if (hasTrace && hasExample && displayedRumor !== undefined)
+      markAlteredCopies(runner, displayedRumor, stop.signal).catch(() => {});
+    return () => stop.abort();
+  }, [runner, hasTrace, hasExample, displayedRumor, displayedRumor?.revision]);
 }
 
 /** Link to the next lesson, displayed when a lesson is complete. */

@@ -19,8 +19,9 @@ import type { Api } from '../api/api.js';
 import { linkTo } from '../route.js';
 import { Badge, Page } from '../ui/components.js';
 import { useTitle } from '../ui/hooks.js';
+import { INTRO_LESSON } from './introduction.js';
 import type { Lesson } from './lesson-runner.js';
-import { INTRO_LESSON, LESSONS, lessonNetworkName } from './lessons.js';
+import { LESSONS, lessonNetworkName } from './lessons.js';
 import { progressOf } from './progress.js';
 
 /** Icons by lesson ID. A lesson that is not listed gets a generic icon. */

@@ -1,15 +1,17 @@
 // The lesson types and `LessonRunner`, the state machine that steps through a lesson. A step ends when its `isComplete`
 // condition holds for the network model or, if it has no condition, when the user answers. Events can be late by any
 // amount, so a condition that nothing has happened must use `NetworkWatcher.hasEventsUntil`.
+//
+// A question is about a network in which only the lesson acts. The page therefore locks its own controls until the lesson
+// is complete. Other clients can still change the network, so the runner also compares the recorded actions with
+// `Lesson.actions`. After any other action, it stops advancing and shows no verdict.
 
 import { signal } from '@preact/signals';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
-import { originOf } from '../../text/origin.js';
+import type { Api } from '../api/api.js';
 import type { NetworkModel } from '../network/model/network-model.js';
-import type { NetworkSession, RumorTextComparison } from '../network/session.js';
-
-/** Duration of each comparison trial in network time, in milliseconds. */
-const TRIAL_DURATION_MS = 5_000;
+import type { NetworkSession } from '../network/session.js';
+import { listActions } from './observations.js';
 
 /**
  * An interactive tutorial on a small network. The user predicts what will happen and then watches the result. The nodes
@@ -30,6 +32,15 @@ export interface Lesson {
    * altered during that time, and the user clicks a node to guess which node altered them.
    */
   readonly initialTraceMs?: number;
+  /** Whether the user may change the network before the lesson is complete. */
+  readonly allowsChanges?: true;
+  /**
+   * The actions of the network file and of the steps, in order, as `listActions` names them. Omitted if no other action
+   * can invalidate a verdict.
+   */
+  readonly actions?: readonly string[];
+  /** Derives the network's seed from the seed in its name. By default, the two are equal. */
+  readonly chooseSeed?: (api: Api, seed: number) => Promise<number>;
   /** Returns the contents of the lesson's network file. */
   networkFile(seed: number): string;
 }
@@ -56,12 +67,17 @@ type LessonSession = Pick<
   'api' | 'name' | 'model' | 'watcher' | 'textComparison' | 'mentionedWords' | 'selectRumor'
 >;
 
-/** One of several network configurations that a lesson runs for comparison. */
-interface Trial {
-  readonly label: string;
-  readonly file: string;
+/** The conclusion of a step, compared with the user's answer. */
+interface Feedback {
+  /** The user's answer. Undefined if the question was answered before a reload or in another tab. */
+  readonly answer: string | undefined;
+  readonly isRight: boolean;
+  readonly text: string;
+  /** Network time from which the conclusion holds, in milliseconds. */
+  readonly since: number;
 }
 
+/** The result of one of several network configurations that a lesson runs for comparison. */
 export interface TrialResult {
   readonly label: string;
   /** Number of nodes that received the message. */
@@ -74,9 +90,13 @@ export interface TrialResult {
 export class LessonRunner {
   /** The user's answer to the open question. In a lesson with an initial trace, the answer is the name of a node. */
   readonly choice = signal<string | undefined>(undefined);
-  /** The conclusion of the previous step or of a wrong guess. The answer is undefined after a page reload. */
-  readonly feedback = signal<{ answer: string | undefined; isRight: boolean; text: string } | undefined>(undefined);
+  /** The conclusion of the previous step or of a wrong guess. */
+  readonly feedback = signal<Feedback | undefined>(undefined);
   private readonly stepIndex = signal(0);
+  /** The latest step whose answer has been sent, or undefined if sending it failed. */
+  private readonly answeredStep = signal<LessonStep | undefined>(undefined);
+  /** The attempt to start the clock, unless it has failed. */
+  private starting: Promise<void> | undefined;
   /** Results of the comparison trials that have finished so far. */
   readonly results = signal<readonly TrialResult[]>([]);
 
@@ -101,120 +121,113 @@ export class LessonRunner {
     return this.stepIndex.value === this.lesson.steps.length - 1;
   }
 
+  /** Whether the network has been changed in a way that the lesson does not expect. */
+  get isDisturbed(): boolean {
+    const { actions } = this.lesson;
+    return actions !== undefined && listActions(this.model).some((action, index) => action !== actions[index]);
+  }
+
+  /** Whether the page must not let the user change the network, except by answering. */
+  get isLocked(): boolean {
+    return !this.lesson.allowsChanges && !this.isFinished && !this.isDisturbed;
+  }
+
+  /** Whether a click on a node is a guess. */
+  get isGuessing(): boolean {
+    return this.lesson.initialTraceMs !== undefined && !this.isFinished;
+  }
+
+  /** Whether the current step's question has been answered. */
+  get isAnswered(): boolean {
+    return this.answeredStep.value === this.step;
+  }
+
+  /** The feedback, if it describes the displayed network. */
+  get verdict(): Feedback | undefined {
+    const { model } = this;
+    const feedback = this.feedback.value;
+    const isInFuture = !model.playback.isLive.value && model.now < (feedback?.since ?? 0);
+    return isInFuture || this.isDisturbed ? undefined : feedback;
+  }
+
   /** Caption of the current step. */
   get caption(): string {
+    if (this.isDisturbed && !this.isFinished)
+      return 'This network was changed outside the lesson, so the questions no longer apply.';
     const { caption } = this.step;
     return typeof caption === 'string' ? caption : caption(this);
   }
 
   /** Advances past all completed steps. Call this whenever the network model changes. */
   update(): void {
-    while (this.model.isWatched && this.step.isComplete?.(this) === true) this.conclude(1);
+    if (!this.model.isWatched || this.isDisturbed) return;
+    while (this.step.isComplete?.(this) === true) this.conclude(1, this.model.now);
   }
 
   /** Replaces the feedback with the conclusion of the current step, and advances by the given number of steps. */
-  private conclude(steps: number): void {
+  private conclude(steps: number, since = 0): void {
     const answer = this.choice.value;
     const conclusion = this.step.conclude?.(this);
-    this.feedback.value = conclusion && { answer, isRight: answer === conclusion[0], text: conclusion[1] };
+    this.feedback.value = conclusion && { answer, isRight: answer === conclusion[0], text: conclusion[1], since };
     if (this.step.conclude !== undefined) this.choice.value = undefined;
     this.stepIndex.value += steps;
   }
 
   /** Answers the open question, unless it has been answered. A step with a single button has no question. */
   async answer(answer: string): Promise<void> {
-    const { step, choice } = this;
-    if (choice.value !== undefined) return;
-    if (step.answers?.length !== 1) choice.value = answer;
-    await step.onAnswer?.(this).catch((error: unknown) => {
-      choice.value = undefined;
+    const { step } = this;
+    if (this.isAnswered || !step.answers?.includes(answer)) return;
+    this.feedback.value = undefined;
+    if (step.answers.length > 1) {
+      this.choice.value = answer;
+      this.answeredStep.value = step;
+      this.model.playback.goLive();
+    }
+    try {
+      await this.start(); // An action must not precede the faults that the network file schedules at time 0.
+      await step.onAnswer?.(this);
+    } catch (error) {
+      // Allow a retry, but keep the choice. If only the response was lost, the lesson continues with this answer.
+      if (this.step === step) this.answeredStep.value = undefined;
       throw error;
-    });
+    }
     if (step.isComplete === undefined) this.conclude(1);
   }
 
   selectSuspect(node: string): void {
+    if (!this.isGuessing) return;
     this.choice.value = node;
-    if (!this.isFinished) this.conclude(this.step.isComplete?.(this) === true ? 1 : 0);
+    this.conclude(this.step.isComplete?.(this) === true ? 1 : 0);
   }
 
   /**
-   * Starts the network's clock unless it has already been started. Call this after the UI has subscribed to events, so
-   * that no events are missed.
+   * Starts the network's clock unless it has already been started, and continues a start that has failed halfway. Call
+   * this after the UI has subscribed to events, so that no events are missed.
    */
   async start(): Promise<void> {
     const { api, name: network, model } = this.session;
-    const { speed, initialTraceMs } = this.lesson;
-    if (model.info.value?.speed !== 0 || fromDuration(model.info.value.time) !== 0) return;
-    if (initialTraceMs !== undefined) await api.networks.advance({ network, duration: toDuration(initialTraceMs) });
-    await api.networks.setSpeed({ network, speed });
+    const { speed, initialTraceMs = 0 } = this.lesson;
+    const remainingMs = initialTraceMs - fromDuration(model.info.value?.time);
+    if (model.info.value?.speed !== 0 || remainingMs < 0) return;
+    const startClock = async (): Promise<void> => {
+      if (remainingMs > 0) await api.networks.advance({ network, duration: toDuration(remainingMs) });
+      await api.networks.setSpeed({ network, speed });
+    };
+    // After a success, the model reports a stopped clock until the next poll, so only a failure allows a new attempt.
+    this.starting ??= startClock().catch((error: unknown) => {
+      this.starting = undefined;
+      throw error;
+    });
+    await this.starting;
   }
 
+  /** Publishes the lesson's rumor. The request ID makes a retry, or an answer in a second tab, publish nothing. */
   publishFrom(node: string): Promise<unknown> {
     const { api, name: network } = this.session;
-    return api.node({ network, node }).sendMessage({ text: `hello from ${node}` });
+    return api.node({ network, node }).sendMessage({ text: `hello from ${node}`, requestId: 'lesson' });
   }
 
   heal(): Promise<unknown> {
     return this.session.api.networks.healFaults({ network: this.session.name });
-  }
-
-  /** Replays the spread of the next altered rumor, wrapping around after the last one. */
-  async showNextAlteredRumor(): Promise<void> {
-    const { session, model } = this;
-    const alteredRumors = await this.findAlteredRumors();
-    const shown = session.textComparison.value?.rumor;
-    const altered = alteredRumors[(alteredRumors.findIndex(({ rumor }) => rumor === shown) + 1) % alteredRumors.length];
-    if (altered === undefined) return;
-    session.textComparison.value = altered;
-    session.selectRumor(altered.rumor.key);
-    model.playback.playFrom(altered.rumor.publishedAt, this.lesson.speed);
-  }
-
-  /** Runs the trials sequentially at maximum speed and appends each result to `results`. */
-  async compare(trials: readonly Trial[]): Promise<void> {
-    this.results.value = [];
-    for (const trial of trials) this.results.value = [...this.results.value, await this.runTrial(trial)];
-  }
-
-  private async runTrial({ label, file }: Trial): Promise<TrialResult> {
-    const { networks } = this.session.api;
-    const created = await networks.createNetwork({
-      seed: BigInt(this.seed),
-      temporary: true,
-      shape: { case: 'networkFile', value: file },
-    });
-    const network = created.network?.name ?? '';
-    await networks.advance({ network, duration: toDuration(TRIAL_DURATION_MS) });
-    const { report } = await networks.getReport({ network });
-    await networks.deleteNetwork({ network });
-    const { upNodeCount = 0, residue = 1, packets = [] } = report ?? {};
-    const datagrams = packets.reduce((sum, kind) => sum + Number(kind.packetCount), 0);
-    return { label, reached: Math.round(upNodeCount * (1 - residue)), nodes: upNodeCount, packetCount: datagrams };
-  }
-
-  /** Fetches every node's messages and returns the rumors whose text differs between nodes. */
-  private async findAlteredRumors(): Promise<readonly RumorTextComparison[]> {
-    const { api, name: network } = this.session;
-    const { nodes, rumors } = this.model;
-    const lists = await Promise.all(nodes.names.map((node) => api.node({ network, node }).listMessages({})));
-    // The model applies packet events at once, but queues deliveries until the next render. Wait for that queue, or the
-    // rumors that were delivered last could be missing below.
-    await this.model.enqueueUpdate(() => {});
-    const altered = rumors.newest.flatMap((rumor) => {
-      const texts = lists.map(
-        ({ messages }) => messages.find((each) => originOf(each) === rumor.origin && each.id === rumor.id)?.text,
-      );
-      const isOriginal = new Map(
-        texts.flatMap((text, node) =>
-          text === undefined ? [] : [[node, text === texts[rumor.source ?? -1]] as const],
-        ),
-      );
-      return rumor.source !== undefined && [...isOriginal.values()].includes(false) ? [{ rumor, isOriginal }] : [];
-    });
-    const unevenness = ({ isOriginal }: RumorTextComparison): number =>
-      Math.abs([...isOriginal.values()].filter(Boolean).length - isOriginal.size / 2);
-    // Show the clearest examples first. A rumor is clearest if about half of the nodes have an altered copy.
-    return altered.sort((a, b) => unevenness(a) - unevenness(b));
   }
 }

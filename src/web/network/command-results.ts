@@ -69,6 +69,11 @@ export function describeConnectivity(network: TopologyModel): string {
   return `There is no path from ${listNames(network.nodes.namesOf(second))} to the other nodes. ${consequence}`;
 }
 
+/** Reports whether every running node has a path to every other running node. */
+export function isConnected(network: TopologyModel): boolean {
+  return findComponents(buildAdjacency(network)).length === 1;
+}
+
 function pluralize(names: readonly string[], one: string, several: string): string {
   return names.length === 1 ? one : several;
 }

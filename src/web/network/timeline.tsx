@@ -3,10 +3,10 @@
 
 import { useSignal } from '@preact/signals';
 import { Keyboard, Pause, Play, Radio, SkipBack, SkipForward } from 'lucide-preact';
-import { useEffect } from 'preact/hooks';
+import { useContext, useEffect } from 'preact/hooks';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import { NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
-import { CommandButton, CommandError, IconButton, Table, useCommand } from '../ui/controls.js';
+import { AreCommandsLocked, CommandButton, CommandError, IconButton, Table, useCommand } from '../ui/controls.js';
 import { isKeyHandledByTarget, useSampled } from '../ui/hooks.js';
 import { formatTime } from '../ui/text.js';
 import { TimelineMarks } from './cluster/timeline-marks.js';
@@ -199,7 +199,7 @@ function VirtualTimeControls({ session }: { readonly session: NetworkSession }) 
   const command = useCommand();
   const speed = session.model.info.value?.speed ?? 0;
   return (
-    <fieldset class="buttons virtual-time" aria-label="Virtual time">
+    <fieldset class="buttons virtual-time" aria-label="Virtual time" disabled={useContext(AreCommandsLocked)}>
       <label>
         Speed{' '}
         <select

@@ -3,8 +3,8 @@
 
 import { type ReadonlySignal, type Signal, signal, useSignal } from '@preact/signals';
 import { Check, Copy, type LucideIcon, Upload } from 'lucide-preact';
-import type { ComponentChildren } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { type ComponentChildren, createContext } from 'preact';
+import { useContext, useEffect, useRef } from 'preact/hooks';
 import { type ConnectionState, describeError, isConnectionError } from '../api/api.js';
 import { NETWORK_LIST_FRAGMENT } from '../route.js';
 import { Callout, ErrorState, LoadingState } from './components.js';
@@ -18,6 +18,9 @@ interface Command {
   /** Runs an action unless another is in progress. Resolves to true if the action ran and succeeded. */
   run(action: () => Promise<unknown>): Promise<boolean>;
 }
+
+/** Disables the command buttons and forms inside it if its value is true. */
+export const AreCommandsLocked = createContext(false);
 
 /** Number of times that a view has regained its connection. */
 const reconnections = signal(0);
@@ -93,6 +96,7 @@ export function CommandButton({
   title,
 }: CommandButtonProps) {
   const command = useCommand();
+  const isLocked = useContext(AreCommandsLocked);
   const press = (): void => void command.run(onCommand);
   return (
     <>
@@ -100,7 +104,7 @@ export function CommandButton({
         type="button"
         class={className}
         title={title}
-        disabled={disabled}
+        disabled={disabled || isLocked}
         aria-disabled={command.isRunning.value}
         onClick={isRepeatable ? press : ignoreDoubleClick(press)}
       >
@@ -143,6 +147,7 @@ interface CommandFormProps {
 /** Form that runs an asynchronous command on submit and displays any error inline. */
 export function CommandForm({ class: className, label, disabled = false, onCommand, children }: CommandFormProps) {
   const command = useCommand();
+  const isLocked = useContext(AreCommandsLocked);
   return (
     <form
       class={className}
@@ -152,7 +157,7 @@ export function CommandForm({ class: className, label, disabled = false, onComma
       }}
     >
       {children}
-      <button disabled={disabled || command.isRunning.value} onClick={ignoreDoubleClick(() => {})}>
+      <button disabled={disabled || isLocked || command.isRunning.value} onClick={ignoreDoubleClick(() => {})}>
         {label}
       </button>
       <CommandError of={command} />
@@ -175,6 +180,7 @@ interface ConfirmButtonProps {
 /** Button that asks for confirmation before running an irreversible command. */
 export function ConfirmButton({ question, confirmLabel, onCommand, class: className, children }: ConfirmButtonProps) {
   const isConfirming = useSignal(false);
+  const isLocked = useContext(AreCommandsLocked);
   const container = useRef<HTMLSpanElement>(null);
   const wasConfirming = useRef(false);
   // The clicked button is no longer in the DOM, so focus the last of the buttons that replaced it. In the confirmation
@@ -187,7 +193,7 @@ export function ConfirmButton({ question, confirmLabel, onCommand, class: classN
   if (!isConfirming.value)
     return (
       <span ref={container}>
-        <button type="button" class={className} onClick={() => (isConfirming.value = true)}>
+        <button type="button" class={className} disabled={isLocked} onClick={() => (isConfirming.value = true)}>
           {children}
         </button>
       </span>

@@ -102,6 +102,8 @@ interface PageOptions extends BrowserContextOptions {
   readonly draws?: boolean;
   /** Whether the tool panels are open initially. Defaults to true. */
   readonly hasTools?: boolean;
+  /** Seed of the page's `Math.random`. Defaults to the default seed. */
+  readonly seed?: number;
 }
 
 /** Opens browser pages for a test and collects their errors. Any error that the test does not expect fails the test. */
@@ -115,11 +117,16 @@ class Pages {
   constructor(private readonly browser: Browser) {}
 
   /** Opens a page in a new browser context, which shares no storage with other pages. */
-  async open({ draws = false, hasTools = true, ...options }: PageOptions = {}): Promise<Page> {
+  async open({
+    draws = false,
+    hasTools = true,
+    seed = chooseDefaultSeed(),
+    ...options
+  }: PageOptions = {}): Promise<Page> {
     const context = await this.browser.newContext({ viewport: SIZE, ...options });
     this.contexts.push(context);
     // Pages with the same seed would share a lesson network, because its name contains the seed.
-    await context.addInitScript(seedMathRandom, chooseDefaultSeed() + this.contexts.length);
+    await context.addInitScript(seedMathRandom, seed + this.contexts.length);
     await context.addInitScript(throttleRendering, { interval: FRAME_INTERVAL_MS, draws });
     await context.addInitScript(findContradictions);
     if (hasTools) await context.addInitScript(openTools);

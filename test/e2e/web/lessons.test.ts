@@ -85,3 +85,78 @@ test("an interactive lesson shows the result of each of the user's guesses and k
   const completed = page.getByRole('listitem').filter({ has: page.getByText('Completed', { exact: true }) });
   expect(await completed.getByRole('link').allTextContents()).toEqual(['Survive a partition']);
 });
+
+/** Clicks a node or a link of the graph with the mouse. */
+async function clickGraph(page: Page, name: RegExp): Promise<void> {
+  const handle = page.getByRole('button', { name }).first();
+  // The handle has no size. It marks the position at which the canvas draws the node or link.
+  const { x, y } = await handle.evaluate((element) => element.getBoundingClientRect().toJSON() as DOMRect);
+  await page.mouse.click(x, y);
+}
+
+test('while a prediction is open, neither the graph nor the tools change the network', async ({ pages, server }) => {
+  const page = await pages.open({ hasTools: false });
+  await page.goto(`${server.url}#/lesson-cut-1001`);
+  for (const name of [/\(cut\)/, /\(cut\)/, /^west2/]) await clickGraph(page, name);
+  await page.getByRole('button', { name: 'Tools' }).click();
+  for (const name of ['Heal', 'Send', '+1 s'])
+    expect(await page.getByRole('button', { name, exact: true }).isDisabled(), name).toBe(true);
+  await page.getByRole('button', { name: 'Pause playback' }).click();
+  await page.getByRole('button', { name: 'Only the west' }).click();
+  await page.getByText('Correct. Your answer: Only the west').waitFor();
+  await page.getByText('Delivered (5 of 10)').waitFor();
+  await page.getByRole('slider', { name: 'Playback position' }).press('Home');
+  await page.getByText('Correct.').waitFor({ state: 'hidden' }); // The rumor has not been published yet.
+  await page.getByRole('button', { name: 'Tools' }).click();
+  await page.getByText('Correct. Your answer: Only the west').waitFor();
+});
+
+test('a lesson whose network another client has changed gives no verdict, and can be restarted', async ({
+  pages,
+  server,
+}) => {
+  // A restart draws a seed, which must not lead to the network of an earlier test.
+  const page = await pages.open({ seed: 1_002 });
+  await page.goto(`${server.url}#/lesson-cut-1002`);
+  await page
+    .getByRole('button', { name: /\(cut\)/ })
+    .first()
+    .waitFor({ state: 'attached' });
+  await callApi(server.url, 'NetworkService/HealFaults', { network: 'lesson-cut-1002' });
+  await page.getByText('This network was changed outside the lesson').waitFor();
+  expect(await page.locator('.answers button').allTextContents()).toEqual(['Start over']);
+  await page.getByRole('button', { name: 'Restart lesson' }).click();
+  await page.getByRole('button', { name: 'Only the west' }).click();
+  await page.getByText('Correct. Your answer: Only the west').waitFor();
+});
+
+test('an answer counts if its response is lost or late, and a reload continues at the open question', async ({
+  page,
+  pages,
+  server,
+}) => {
+  pages.expected.push(/ERR_FAILED/);
+  await page.route('**/SendMessage', (call) => call.fetch().then(() => call.abort()));
+  await page.route('**/HealFaults', (call) => void call.fetch()); // The response never arrives.
+  await page.goto(`${server.url}#/lesson-cut-1003`);
+  await page.getByRole('button', { name: 'None' }).click();
+  await page.getByText('Not quite. Your answer: None. Only the west has the rumor').waitFor();
+  await page.reload();
+  await page.getByRole('button', { name: 'Yes' }).click();
+  await page.getByText('Correct. Your answer: Yes').waitFor();
+});
+
+test('the lesson about a lying node labels altered copies, and takes a guess while the tools are open', async ({
+  page,
+  server,
+}) => {
+  await page.goto(`${server.url}#/lesson-liar-1001`);
+  await page
+    .getByRole('button', { name: /\(altered\)/ })
+    .first()
+    .waitFor({ state: 'attached' });
+  await page.locator('.handles').getByRole('button', { name: /^ann/ }).press('Enter');
+  await page.getByText('Not quite. Your answer: ann').waitFor();
+  await page.locator('.handles').getByRole('button', { name: /^bob/ }).press('Enter');
+  await page.getByText('Correct. Your answer: bob').waitFor();
+});

@@ -7,15 +7,12 @@ import { expect, test } from 'vitest';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import type { NetworkEvent } from '../../../src/gen/web/peerster/v1alpha/network_pb.js';
 import { Api } from '../../../src/web/api/api.js';
+import { INTRO_LESSON } from '../../../src/web/lessons/introduction.js';
 import { type Lesson, LessonRunner } from '../../../src/web/lessons/lesson-runner.js';
-import {
-  INTRO_LESSON,
-  LESSONS,
-  lessonNetworkName,
-  openLesson,
-  parseLessonName,
-} from '../../../src/web/lessons/lessons.js';
+import { LESSONS, lessonNetworkName, openLesson, parseLessonName } from '../../../src/web/lessons/lessons.js';
+import { showNextAlteredRumor } from '../../../src/web/lessons/lying-node.js';
 import { describeAgreement, measureAgreement } from '../../../src/web/network/cluster/agreement.js';
+import { neighborsOf } from '../../../src/web/network/model/changes.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
 import type { NetworkWatcher } from '../../../src/web/network/model/network-watcher.js';
 import type { RumorTextComparison } from '../../../src/web/network/session.js';
@@ -78,8 +75,8 @@ class LessonDriver {
 
   /** The feedback followed by the caption. */
   get text(): string {
-    const { feedback, caption } = this.runner;
-    const { answer, isRight, text = '' } = feedback.value ?? {};
+    const { verdict, caption } = this.runner;
+    const { answer, isRight, text = '' } = verdict ?? {};
     return `${answer === undefined ? '' : `${isRight ? 'Right' : 'Wrong'}: ${answer}. `}${text} ${caption}`;
   }
 
@@ -124,11 +121,16 @@ class LessonDriver {
 test('the introductory lesson advances as rumors spread and a link is cut and healed', { tags: ['slow'] }, async () => {
   const driver = await LessonDriver.start(INTRO_LESSON);
   const { api, name: network } = driver;
-  const selection = { senders: { names: ['n1'] }, receivers: { names: ['n2'] } };
+  const selection = { senders: { names: ['n1'] }, receivers: { names: ['*'] } };
   await driver.advance(3_000);
   expect(driver.runner.caption).toContain('Click a node to start a rumor');
   await driver.runner.publishFrom('n2');
   await driver.advanceUntil('Click a link to cut it');
+  await api.networks.addFaults({ network, faults: [{ selection, kind: { case: 'linkFailure', value: {} } }] });
+  await driver.advanceUntil('There is no path from n1 to the other nodes');
+  await driver.runner.heal();
+  await driver.advanceUntil('All links work again. Click a link to cut it');
+  selection.receivers.names = driver.model.nodes.namesOf(neighborsOf(driver.model.changes, 0).slice(0, 1));
   await api.networks.addFaults({ network, faults: [{ selection, kind: { case: 'linkFailure', value: {} } }] });
   await driver.advanceUntil('Click a node to see whether its rumor still reaches every node');
   await driver.runner.publishFrom('n1');
@@ -148,9 +150,11 @@ test('the lesson on random spreading reports that the rumor missed some nodes', 
   await driver.advanceUntil('Wrong: All 20. The rumor reached 1');
   const { text } = driver;
   expect(text).toMatch(/1\d of 20 nodes and stopped/);
-  await driver.runner.publishFrom('n2'); // The user clicks a node.
-  await driver.advance(STEP_MS);
+  await driver.advance(10_000);
   expect(driver.text).toBe(text);
+  await driver.runner.publishFrom('n2'); // The graph now displays another rumor, which the verdict does not describe.
+  await driver.advance(STEP_MS);
+  expect(driver.text).toBe(' Random forwarding is cheap but unreliable.');
 });
 
 test.for(LESSONS.filter(({ initialTraceMs }) => initialTraceMs === undefined))(
@@ -209,12 +213,35 @@ test('the lesson on traffic compares three trial runs and then deletes their net
   await expect(driver.api.networks.getNetwork({ network: 'net1' })).rejects.toThrow('no network exists yet');
 });
 
+test('the lesson on traffic replaces a seed with which the rumor would reach every node by luck', {
+  tags: ['slow'],
+}, async () => {
+  const lesson = LESSONS[3] as Lesson;
+  const { api } = await LessonDriver.start(lesson, 0);
+  for (let seed = 1, replaced = 0; replaced < 2; seed++) {
+    const network = lessonNetworkName(lesson, seed);
+    await openLesson(api, lesson, seed);
+    await api.networks.advance({ network, duration: toDuration(5_000) });
+    expect((await api.networks.listRumors({ network })).rumors[0]?.replicaCount, network).toBeLessThan(20);
+    if ((await api.networks.getNetwork({ network })).network?.seed !== BigInt(seed)) replaced++;
+    await api.networks.deleteNetwork({ network });
+  }
+});
+
+test('a lesson continues a start that failed after its initial trace', { tags: ['slow'] }, async () => {
+  const lesson = { ...(LESSONS[0] as Lesson), initialTraceMs: 1_000 };
+  const driver = await LessonDriver.start(LESSONS[0] as Lesson);
+  await driver.advance(999);
+  await new LessonRunner(lesson, driver).start();
+  expect((await driver.api.networks.getNetwork({ network: driver.name })).network?.speed).toBe(lesson.speed);
+});
+
 test('the lesson about a lying node ends when the user selects the node that alters messages', {
   tags: ['slow'],
 }, async () => {
   const driver = await LessonDriver.start(LESSONS[4] as Lesson);
   const frames = setInterval(() => driver.model.tick(STEP_MS));
-  await driver.runner.showNextAlteredRumor().finally(() => clearInterval(frames));
+  await showNextAlteredRumor(driver.runner).finally(() => clearInterval(frames));
   const { rumor, isOriginal } = driver.textComparison.value as RumorTextComparison;
   const { nodes } = driver.model;
   const altered = nodes.names.filter((_, node) => isOriginal.get(node) === false);
@@ -227,7 +254,7 @@ test('the lesson about a lying node ends when the user selects the node that alt
   expect(driver.text).toContain('Wrong: ann. Node ann forwards messages unchanged');
   driver.runner.selectSuspect('bob');
   driver.runner.selectSuspect('cem');
-  expect(driver.text).toContain('Right: bob. Node bob received');
+  expect(driver.text).toContain('Right: bob. Node bob had');
   expect(driver.runner.isFinished).toBe(true);
 });
 

@@ -1,7 +1,7 @@
 // Tests the stored progress in the lessons.
 
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { INTRO_LESSON } from '../../../src/web/lessons/lessons.js';
+import { INTRO_LESSON } from '../../../src/web/lessons/introduction.js';
 import { recordProgress } from '../../../src/web/lessons/progress.js';
 import { readStored } from '../../../src/web/ui/browser.js';
 import { stubStorage } from '../stub-storage.js';

@@ -51,10 +51,16 @@ export function GraphOverlay(props: GraphOverlayProps) {
       : [...model.displayedTopology.links];
   const cut = links.length === 0 ? undefined : findCutLinks(model, model.displayedTopology);
   const { seedNodes } = session.cluster;
+  const { rumor: compared, isOriginal } = session.textComparison.value ?? {};
+  const isAltered = (node: number): boolean =>
+    isOriginal?.get(node) === false &&
+    compared === session.displayedRumor &&
+    compared?.isStoredAt(node, model.now) === true;
   const labelOf = (node: number): string =>
-    `${shortenName(model.nodes.nameOf(node))}${seedNodes.includes(node) ? ' (seed)' : ''}`;
+    `${shortenName(model.nodes.nameOf(node))}${seedNodes.includes(node) ? ' (seed)' : ''}${isAltered(node) ? ' (altered)' : ''}`;
   const mentioned = nodes.filter((node) => session.mentionedWords.value.includes(model.nodes.nameOf(node)));
-  const sides = chooseLabelSides(renderer, nodes, mentioned, model.isSelfOrganizing ? undefined : links, labelOf);
+  const facesOutward = model.isSelfOrganizing || compared !== undefined;
+  const sides = chooseLabelSides(renderer, nodes, mentioned, facesOutward ? undefined : links, labelOf);
   return (
     <div
       class="handles"
@@ -155,7 +161,8 @@ const ZOOM_PX = { width: 144, height: 56 };
  * cross as few links as possible. Nodes with no room for a label are omitted from the result.
  *
  * @param mentioned The nodes whose labels are placed first, and on top of other nodes if there is no room.
- * @param links The links to avoid. If undefined, labels face outward, so that they stay in place while links change.
+ * @param links The links to avoid. If undefined, labels face outward, so that they stay in place while links or
+ *   labels change.
  */
 function chooseLabelSides(
   renderer: GraphRenderer,
