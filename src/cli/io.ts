@@ -8,7 +8,7 @@ import { closeSync, fstatSync, type Stats, writeFileSync, writeSync } from 'node
 import { createRequire } from 'node:module';
 import type * as tty from 'node:tty';
 import { PeersterError } from '../core/protocol/errors.js';
-import { setBlocking } from '../system/line-writer.js';
+import { setBlocking } from '../system/patches/standard-streams.js';
 import type { Parser } from './parser/declarations.js';
 
 /** The environment variables, standard streams and stop signal of a command. Tests substitute a fake. */

@@ -6,6 +6,7 @@
 import { fstatSync, writeSync } from 'node:fs';
 import { LIMITS } from '../core/protocol/limits.js';
 import { isDiskFullError } from './disk-full.js';
+import { openStandardStream, openWindowsPipe, setBlocking, writeToPipe } from './patches/standard-streams.js';
 
 /**
  * Writes lines to a file descriptor in order, batching the lines of one event-loop iteration. Writes are synchronous
@@ -121,11 +122,7 @@ export class LineWriter {
     }
   }
 
-  /**
-   * Starts writing the queue, unless a write is in progress. Node.js overrides `_write` on the stream with a blocking
-   * call, so this method calls the asynchronous original. `fs.write` is no alternative, because the process cannot exit
-   * while a thread of its pool is blocked.
-   */
+  /** Starts writing the queue, unless a write is in progress. */
   private writeInBackground(pipe: NodeJS.WriteStream): void {
     if (this.isWriting || this.queue.length === 0) return;
     const first = this.queue[0] as Buffer;
@@ -133,19 +130,14 @@ export class LineWriter {
     const bytes = first.subarray(0, MAX_BACKGROUND_WRITE_BYTES);
     if (bytes.length < first.length) this.queue.splice(0, 1, bytes, first.subarray(bytes.length));
     this.isWriting = true;
-    (Object.getPrototypeOf(pipe) as NodeJS.WriteStream)._write.call(
-      pipe,
-      bytes,
-      'buffer' as BufferEncoding,
-      (error) => {
-        this.isWriting = false;
-        // A pipe fails only if its reader is gone, which Windows reports with various codes.
-        if (error) return void this.onWriteError({ code: 'EPIPE' });
-        this.queue.shift();
-        this.queuedBytes -= bytes.length;
-        this.writeInBackground(pipe);
-      },
-    );
+    writeToPipe(pipe, bytes, (error) => {
+      this.isWriting = false;
+      // A pipe fails only if its reader is gone, which Windows reports with various codes.
+      if (error) return void this.onWriteError({ code: 'EPIPE' });
+      this.queue.shift();
+      this.queuedBytes -= bytes.length;
+      this.writeInBackground(pipe);
+    });
   }
 
   private onWriteError(error: Pick<NodeJS.ErrnoException, 'code' | 'errno'>): boolean {
@@ -167,38 +159,6 @@ export class LineWriter {
   private drop(lines: number, reason: string): void {
     this.droppedLines += lines;
     if (!this.isBroken) this.onLoss(lines, reason);
-  }
-}
-
-/**
- * Sets whether writes to a standard stream block. Node.js writes to terminals synchronously, so Ctrl-S or a stalled
- * SSH connection would stop the whole process, including its signal handlers. There is no public API for the mode.
- * Node.js reopens a terminal for each stream if it can, so the change does not affect the shell.
- */
-export function setBlocking(stream: NodeJS.WriteStream, isBlocking: boolean): void {
-  if (process.platform === 'win32') return;
-  (stream as StandardStream)._handle?.setBlocking?.(isBlocking);
-}
-
-/** A standard stream with the undocumented properties that Node.js sets on it. */
-interface StandardStream extends NodeJS.WriteStream {
-  readonly _type?: string;
-  readonly _handle?: { setBlocking?(isBlocking: boolean): void };
-}
-
-function openStandardStream(fd: 1 | 2): StandardStream {
-  return (fd === 1 ? process.stdout : process.stderr).on('error', () => {});
-}
-
-/** Prepares a standard stream for background writes. Returns undefined unless the stream is a usable pipe. */
-function openWindowsPipe(fd: 1 | 2): StandardStream | undefined {
-  try {
-    const stream = openStandardStream(fd);
-    if (stream._type !== 'pipe') return undefined;
-    stream._handle?.setBlocking?.(false);
-    return stream;
-  } catch {
-    return undefined;
   }
 }
 

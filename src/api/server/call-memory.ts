@@ -27,6 +27,10 @@ import { limitError, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
+import { runAfterParsing } from '../../system/patches/after-parsing.js';
+import { replaceDecompression, streamOfCall } from '../../system/patches/grpc-call.js';
+import { interceptStreams } from '../../system/patches/server-events.js';
+import { interceptChunks, observeWrites } from '../../system/patches/stream-traffic.js';
 import { processMemory } from '../../system/process-memory.js';
 import { getRequiredScope, isPublic } from '../access/method-scopes.js';
 import {
@@ -38,7 +42,7 @@ import {
   findAccount,
 } from '../call-budget.js';
 import { mapStream, type RequestBytes, type RpcMethod, type RpcMethodInfo } from '../rpc-method.js';
-import { endCall, interceptStreams, type LibraryCall, runAfterParsing } from './grpc-streams.js';
+import { endCall } from './grpc-streams.js';
 import { pathOf, rejectRequest } from './http-handler.js';
 
 /** Fraction of the process's memory that calls may use, up to `LIMITS.callBytes`. */
@@ -172,16 +176,10 @@ abstract class MeteredCall extends CallAccount {
    * @param sizeAfter Returns the charged size of the body after a chunk has arrived.
    */
   protected meterBody(body: Readable, sizeAfter = (chunk: Buffer) => this.receivedBytes + chunk.length): void {
-    // The first request of a connection can already have buffered data when the server emits the request.
-    for (const chunk of Reflect.get(body, 'readableBuffer') as Iterable<Buffer>) this.setReceived(sizeAfter(chunk));
-    // Node.js passes each incoming chunk to `push`. A `data` listener would miss the chunks that a paused stream
-    // buffers.
-    const push = body.push.bind(body);
-    body.push = (chunk: Buffer | null) => {
-      if (chunk === null) return push(chunk);
+    interceptChunks(body, (chunk) => {
       this.setReceived(sizeAfter(chunk));
-      return !this.isOpen || push(chunk);
-    };
+      return this.isOpen;
+    });
   }
 
   /**
@@ -266,7 +264,10 @@ class GrpcCall extends MeteredCall {
       this.stream,
       (chunk) => this.receivedBytes + chunk.length + this.messageOverhead * counter.count(chunk),
     );
-    this.meterWrites();
+    observeWrites(this.stream, (bytes) => {
+      this.onSent(bytes);
+      this.waiter.wake();
+    });
     if (/gzip|deflate/.test(String(headers['grpc-encoding']))) compressedCalls.set(this.stream, this);
     return this.isOpen;
   }
@@ -330,18 +331,6 @@ class GrpcCall extends MeteredCall {
   protected closeConnection(): void {
     this.stream.session?.close();
   }
-
-  /** Observes the completion of each write. The gRPC library writes one message at a time, with a callback. */
-  private meterWrites(): void {
-    const write = this.stream.write.bind(this.stream);
-    const meteredWrite = (message: Buffer, callback: (error?: Error | null) => void): boolean =>
-      write(message, (error) => {
-        this.onSent(message.length);
-        this.waiter.wake();
-        callback(error);
-      });
-    this.stream.write = meteredWrite as typeof write;
-  }
 }
 
 /** The accounts of the gRPC calls that have announced compression. */
@@ -349,18 +338,16 @@ const compressedCalls = new WeakMap<ServerHttp2Stream, GrpcCall>();
 
 /**
  * Charges compressed messages by their inflated size. The library would inflate all messages at once as they arrive,
- * before any interceptor receives them, and has no option to limit that. No earlier interceptor may wrap the call,
- * because this one replaces a private method of the library's own call object.
+ * before any interceptor receives them, and has no option to limit that. No earlier interceptor may wrap the call.
  */
-export const meterInflation: ServerInterceptor = (_method, intercepted) => {
-  const call = intercepted as LibraryCall;
-  const account = compressedCalls.get(call.stream);
+export const meterInflation: ServerInterceptor = (_method, call) => {
+  const account = compressedCalls.get(streamOfCall(call));
   if (account !== undefined)
-    call.decompressMessage = (message, encoding) => {
+    replaceDecompression(call, (message, encoding) => {
       const contents = message.subarray(PREFIX_BYTES);
       return encoding === 'identity' ? contents : account.inflate(contents);
-    };
-  return intercepted as ServerInterceptingCall;
+    });
+  return call as ServerInterceptingCall;
 };
 
 /** Finds the message boundaries in a gRPC request body without buffering the body. */

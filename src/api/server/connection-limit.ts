@@ -11,14 +11,17 @@
 // call never makes its connection busy. It has a short deadline, and all anonymous calls share one fixed limit.
 
 import type { IncomingMessage, RequestListener, Server } from 'node:http';
-import type { Http2Server, ServerHttp2Stream } from 'node:http2';
+import type { ServerHttp2Stream } from 'node:http2';
 import type { Socket, Server as TcpServer } from 'node:net';
 import { limitError, type PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
+import { runAfterParsing } from '../../system/patches/after-parsing.js';
+import { isRequestTooLarge } from '../../system/patches/grpc-call.js';
+import { interceptStreams, onSessionWithSocket } from '../../system/patches/server-events.js';
 import { isPublic } from '../access/method-scopes.js';
 import { type Connection, DispatchGuard } from './dispatch-guard.js';
-import { endCall, interceptStreams, runAfterParsing } from './grpc-streams.js';
+import { endCall } from './grpc-streams.js';
 import { rejectRequest } from './http-handler.js';
 
 interface ConnectionLimitOptions {
@@ -72,12 +75,8 @@ export class ConnectionLimit {
    */
   watchGrpc(listener: TcpServer, streamingPaths: ReadonlySet<string> = new Set()): void {
     this.guard.watch(listener);
-    // `evict` needs the real socket of a session, which the `session` event does not provide. Node.js emits that event
-    // from within its own `connection` listener, so the session belongs to the socket that was accepted last.
-    let accepted: Socket;
-    listener.prependListener('connection', (socket: Socket) => (accepted = socket));
-    (listener as Http2Server).on('session', (session) => {
-      this.sockets.set(session, accepted);
+    onSessionWithSocket(listener, (session, socket) => {
+      this.sockets.set(session, socket);
       this.add(session);
     });
     interceptStreams(listener, (stream, { ':path': path = '' }) => {
@@ -205,10 +204,4 @@ export class ConnectionLimit {
       `too many streaming calls on this connection (limit: ${LIMITS.streamsPerConnection}); close unused watches, or open another connection`,
     );
   }
-}
-
-/** Reports whether the gRPC library refused a call because of its size. The library has no hook for this case. */
-function isRequestTooLarge({ sentHeaders, sentTrailers }: ServerHttp2Stream): boolean {
-  const message = (sentTrailers ?? sentHeaders)?.['grpc-message'];
-  return typeof message === 'string' && message.startsWith('Received%20message') && message.includes('larger');
 }

@@ -11,8 +11,9 @@ import type { Server, Socket } from 'node:net';
 import { inspect } from 'node:util';
 import { setLogger } from '@grpc/grpc-js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
+import { runAfterParsing } from '../../system/patches/after-parsing.js';
+import { wrapListeners } from '../../system/patches/server-events.js';
 import { emitWarning } from '../status.js';
-import { runAfterParsing } from './grpc-streams.js';
 
 export type Connection = Socket | Http2Session;
 
@@ -46,12 +47,7 @@ export class DispatchGuard {
 
   /** Guards all current and future listeners of a TCP, TLS, HTTP/1.1 or HTTP/2 server. */
   watch(server: Server): void {
-    const emit = server.emit.bind(server);
-    server.emit = (event: string, ...args: unknown[]): boolean => {
-      if (!DISPATCH_EVENTS.has(event)) return emit(event, ...args);
-      this.run(args[0] as Subject, () => emit(event, ...args));
-      return true;
-    };
+    wrapListeners(server, DISPATCH_EVENTS, (subject, dispatch) => this.run(subject as Subject, dispatch));
   }
 
   /** Calls `dispatch`. If it throws, logs the exception and closes the connection of `subject`. */

@@ -1,12 +1,6 @@
-// Intercepts and ends gRPC calls at the HTTP/2 layer, below the gRPC library.
+// Sets the receive windows and ends gRPC calls at the HTTP/2 layer, below the gRPC library.
 
-import {
-  constants,
-  type Http2Server,
-  type Http2Session,
-  type IncomingHttpHeaders,
-  type ServerHttp2Stream,
-} from 'node:http2';
+import { constants, type Http2Server, type Http2Session, type ServerHttp2Stream } from 'node:http2';
 import type { Server } from 'node:net';
 import {
   Metadata,
@@ -17,22 +11,9 @@ import {
 } from '@grpc/grpc-js';
 import { Status } from 'nice-grpc-common';
 import type { PeersterError } from '../../core/protocol/errors.js';
-import { LIMITS } from '../../core/protocol/limits.js';
+import { runAfterParsing } from '../../system/patches/after-parsing.js';
+import { streamOfCall } from '../../system/patches/grpc-call.js';
 import { STATUS_DETAILS_KEY, toStatus } from '../status.js';
-
-/** Passes a call to the current `stream` listeners of a server only if it is still open and `admit` returns true. */
-export function interceptStreams(
-  server: Server,
-  admit: (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => boolean,
-): void {
-  const accept = server.listeners('stream');
-  server.removeAllListeners('stream');
-  server.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, ...rest: unknown[]) => {
-    // A reset can arrive together with the headers, and the gRPC library throws if it responds to a closed stream.
-    if (stream.closed || stream.destroyed) stream.resume();
-    else if (admit(stream, headers)) for (const each of accept) each.call(server, stream, headers, ...rest);
-  });
-}
 
 /** HTTP/2 receive windows, in bytes. The default of 64 KiB per round trip would throttle a distant client. */
 const WINDOW_BYTES = { stream: 1_048_576, connection: 8_388_608 };
@@ -44,39 +25,13 @@ export function raiseReceiveWindows(listener: Server): void {
   server.on('session', (session) => session.setLocalWindowSize(WINDOW_BYTES.connection));
 }
 
-/**
- * Lets a client cancel all calls of a connection at once. By default, Node.js ends a connection after a burst of 1,000
- * cancellations, as a defense against Rapid Reset (CVE-2023-44487). The gRPC library does not pass on these options,
- * and Node.js 20 ignores them.
- */
-export function raiseResetLimit(listener: Server): void {
-  const key = Object.getOwnPropertySymbols(listener).find(({ description }) => description === 'options');
-  const limit = { streamResetBurst: 2 * LIMITS.callsPerConnection, streamResetRate: LIMITS.callsPerConnection };
-  if (key !== undefined) Object.assign(Reflect.get(listener, key) as object, limit);
-}
-
-/** The gRPC library's object for a call, as the first interceptor receives it, with the private members that we use. */
-export interface LibraryCall extends ServerInterceptingCallInterface {
-  readonly stream: ServerHttp2Stream;
-  /** Returns the contents of a message, which starts with its prefix. Throws a status to end the call. */
-  decompressMessage(message: Buffer, encoding: string): Buffer | Promise<Buffer>;
-}
-
-const libraryCalls = new WeakMap<ServerHttp2Stream, LibraryCall>();
+const libraryCalls = new WeakMap<ServerHttp2Stream, ServerInterceptingCallInterface>();
 
 /** Lets `endCall` end a call through the library. No earlier interceptor may wrap the call. */
 export const registerCall: ServerInterceptor = (_method, call) => {
-  libraryCalls.set((call as LibraryCall).stream, call as LibraryCall);
+  libraryCalls.set(streamOfCall(call), call);
   return call as ServerInterceptingCall;
 };
-
-/**
- * Runs code that ends streams or sessions after the current input has been parsed. On Node.js 20, doing so from within the
- * parser can free the stream that it is working on, which corrupts the heap.
- */
-export function runAfterParsing(action: () => void): void {
-  setImmediate(action);
-}
 
 /** Time in which a call's status is written, in milliseconds. An earlier ping or reset could overtake the status. */
 const RESET_DELAY_MS = 100;

@@ -1,8 +1,6 @@
 // The gRPC server. Binds a port, serves a list of RPC methods, and applies connection limits and access control.
 
-import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Http2Session, ServerHttp2Stream } from 'node:http2';
-import type { AddressInfo, Server } from 'node:net';
 import { logVerbosity, ServerInterceptingCall, type ServerInterceptor, setLogVerbosity } from '@grpc/grpc-js';
 import {
   type CallContext,
@@ -15,6 +13,10 @@ import { formatAddress } from '../../core/protocol/address.js';
 import { type ErrorCode, invalidSetting } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
+import { avoidCopy, streamOfCall } from '../../system/patches/grpc-call.js';
+import { raiseResetLimit } from '../../system/patches/reset-limit.js';
+import { type BoundPort, findListeners, interceptStreams } from '../../system/patches/server-events.js';
+import { deferSessionShutdown } from '../../system/patches/session-shutdown.js';
 import { DEADLINE_METADATA_KEY } from '../call-context.js';
 import {
   type CallObserver,
@@ -30,16 +32,9 @@ import { type BindOptions, checkBindHost, MAX_CONNECTION_LIMIT, toBindError } fr
 import { CallMemory, meterInflation, meterMethod } from './call-memory.js';
 import { ConnectionLimit } from './connection-limit.js';
 import { removeDistantDeadline } from './distant-deadlines.js';
-import {
-  interceptStreams,
-  type LibraryCall,
-  raiseReceiveWindows,
-  raiseResetLimit,
-  registerCall,
-} from './grpc-streams.js';
+import { raiseReceiveWindows, registerCall } from './grpc-streams.js';
 import { type Heartbeats, withHeartbeats } from './heartbeats.js';
 import type { PortAccess } from './port-access.js';
-import { deferSessionShutdown } from './session-shutdown.js';
 import type { SharedPort } from './shared-port.js';
 import { ShutdownGrace } from './shutdown-grace.js';
 
@@ -139,7 +134,7 @@ export async function listen(
       return true;
     });
     raiseReceiveWindows(listener);
-    raiseResetLimit(listener);
+    raiseResetLimit(listener, LIMITS.callsPerConnection);
     memory.watchGrpc(listener);
     connections.watchGrpc(listener, streamingPaths);
     deferSessionShutdown(listener);
@@ -197,18 +192,6 @@ function toRawDefinition({
   return { path, requestStream, responseStream, ...codec, options: {} };
 }
 
-/**
- * Returns the ArrayBuffer of a large response that fills its buffer. nice-grpc passes the result to `Buffer.from`, which
- * copies a Uint8Array, once for every watcher, but only wraps an ArrayBuffer.
- */
-function avoidCopy(bytes: Uint8Array): Uint8Array {
-  const canWrap = bytes.length >= MIN_WRAPPED_BYTES && bytes.length === bytes.buffer.byteLength;
-  return canWrap ? (bytes.buffer as unknown as Uint8Array) : bytes;
-}
-
-/** Size from which `Buffer.from` allocates memory for a copy, instead of using its pool. */
-const MIN_WRAPPED_BYTES = Buffer.poolSize / 2;
-
 /** Adapts a method with a single response to the gRPC library, which expects a promise instead of a stream. */
 function toUnaryHandler({ call }: RpcMethod) {
   return (requests: RequestBytes, context: CallContext): Promise<Uint8Array> =>
@@ -243,35 +226,6 @@ async function close(server: GrpcListener, shutdown: AbortController, grace: Shu
   server.forceShutdown();
 }
 
-/** Diagnostics channel on which Node.js reports each server that starts listening (since 20.16 and 22.3). */
-const LISTEN_CHANNEL = 'tracing:net.server.listen:asyncStart';
-
-/** A bound port and its listeners, one for each address of the host. */
-interface BoundPort {
-  readonly port: number;
-  /** The listening servers. Empty if this version of Node.js does not report them. */
-  readonly listeners: readonly Server[];
-}
-
-/**
- * Calls `bind` and returns the port together with its listeners, which the gRPC libraries do not expose.
- *
- * The connection injector of grpc-js is not sufficient. It hides the HTTP/2 sessions and streams, which access control,
- * the connection limit and the memory budget intercept. nice-grpc also provides no access to the injector.
- */
-async function findListeners(bind: () => Promise<number>): Promise<BoundPort> {
-  const servers: Server[] = [];
-  const onListen = (message: unknown): void => void servers.push((message as { readonly server: Server }).server);
-  subscribe(LISTEN_CHANNEL, onListen);
-  try {
-    const port = await bind();
-    // Filter by port, because unrelated servers may have started listening at the same time.
-    return { port, listeners: servers.filter((server) => (server.address() as AddressInfo | null)?.port === port) };
-  } finally {
-    unsubscribe(LISTEN_CHANNEL, onListen);
-  }
-}
-
 /** Copies the deadline of a call, if it has one, into the metadata, because nice-grpc's context omits deadlines. */
 const passDeadline: ServerInterceptor = (_method, call) => {
   const deadline = Number(call.getDeadline());
@@ -297,7 +251,7 @@ const passDeadline: ServerInterceptor = (_method, call) => {
  */
 const confirmStreamEnds: ServerInterceptor = (method, call) => {
   if (!method.requestStream || method.responseStream) return call as ServerInterceptingCall;
-  const { stream } = call as LibraryCall;
+  const stream = streamOfCall(call);
   return new ServerInterceptingCall(call, {
     start: (next) => next({ onReceiveHalfClose: (pass) => confirmEnd(stream, pass) }),
   });

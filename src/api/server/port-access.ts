@@ -5,15 +5,16 @@ import type { Http2Server, Http2Session, IncomingHttpHeaders, ServerHttp2Stream 
 import type { Server, Socket } from 'node:net';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
+import { interceptStreams } from '../../system/patches/server-events.js';
 import { AccessControl } from '../access/access-control.js';
 import { type AccessScope, limitScope, SCOPE_METADATA_KEY } from '../access/scope.js';
 import { TokenFile } from '../access/token-file.js';
-import { endCall, interceptStreams } from '../server/grpc-streams.js';
 import { SharedPort, type SharedPortOptions } from '../server/shared-port.js';
 import { ensureCertificates } from '../tls/certificate-authority.js';
 import { CertificateDirectory } from '../tls/certificate-directory.js';
 import { createSecureServer } from '../tls/secure-server.js';
 import type { ConnectionLimit } from './connection-limit.js';
+import { endCall } from './grpc-streams.js';
 
 /** The certificate directory and the token file with which a port authenticates clients. */
 export interface AccessOptions {

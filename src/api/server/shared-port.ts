@@ -4,6 +4,7 @@
 import type { Server as HttpServer } from 'node:http';
 import type { Server, Socket } from 'node:net';
 import type { Server as SecureServer, TLSSocket } from 'node:tls';
+import { enableTimeouts, takeOverConnections } from '../../system/patches/server-events.js';
 import type { ConnectionLimit } from './connection-limit.js';
 
 /**
@@ -14,8 +15,6 @@ const HTTP2_PREFIX = 'PRI';
 const TLS_PREFIX = '\x16';
 /** Maximum wait for the first bytes of a new connection, in milliseconds. It equals the clients' connect timeout. */
 const DETECTION_TIMEOUT_MS = 20_000;
-
-type Accept = (this: Server, socket: Socket) => void;
 
 export interface SharedPortOptions {
   /** The gRPC server's listeners, one for each bound address. */
@@ -35,13 +34,9 @@ export class SharedPort {
   private readonly handshakes = new Map<string, Socket>();
 
   constructor(private readonly options: SharedPortOptions) {
-    const [first] = options.listeners as readonly [Server];
-    const accept = first.listeners('connection') as Accept[];
-    this.acceptGrpc = (socket) => accept.forEach((each) => each.call(first, socket));
-    for (const listener of options.listeners) {
-      listener.removeAllListeners('connection');
-      this.share(listener);
-    }
+    // All listeners belong to one gRPC server, so the first listener can serve the connections of the others.
+    [this.acceptGrpc] = options.listeners.map(takeOverConnections) as [(socket: Socket) => void];
+    for (const listener of options.listeners) this.share(listener);
     if (options.secure === undefined) return;
     options.connections.guard.watch(options.secure);
     options.secure.on('secureConnection', (socket) => this.onSecured(socket));
@@ -53,8 +48,7 @@ export class SharedPort {
 
   /** Dispatches all future connections that do not use HTTP/2 to `http`. */
   serveHttp(http: HttpServer): void {
-    // A Node.js HTTP server tracks connections and enforces timeouts only after `listening` is emitted.
-    http.emit('listening');
+    enableTimeouts(http);
     this.http = http;
   }
 

@@ -2,7 +2,7 @@
 
 import { Random } from '../../../core/protocol/random.js';
 import { LimitMonitor } from '../../../node/limit-monitor.js';
-import { setBlocking } from '../../../system/line-writer.js';
+import { setBlocking } from '../../../system/patches/standard-streams.js';
 import { describeDemoNetwork } from '../../../testbed/demo/description.js';
 import { runDemo } from '../../../testbed/demo/run-demo.js';
 import type { DeliveryBoard } from '../../../testbed/report/terminal/board.js';

@@ -6,7 +6,8 @@
 
 import type { Http2Server, Http2Session } from 'node:http2';
 import type { Server } from 'node:net';
-import { interceptStreams, runAfterParsing } from './grpc-streams.js';
+import { runAfterParsing } from './after-parsing.js';
+import { interceptStreams } from './server-events.js';
 
 /** Replaces `close` and `destroy` in each session of a server with versions that are safe to call at any time. */
 export function deferSessionShutdown(listener: Server): void {
