@@ -3,12 +3,10 @@
 package peerster
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -71,7 +69,7 @@ func StartNode(ctx context.Context, name string, flags ...string) (*Node, error)
 		return nil, err
 	}
 	node.name, node.gossipAddress = ready["name"].(string), ready["gossipAddress"].(string)
-	node.process = &nodeProcess{launcher: launcher, args: pinPorts(args, ready), private: private, links: newNodeLinks(), turn: make(chan struct{}, 1)}
+	node.process = &nodeProcess{launcher: launcher, args: restartArgs(args, ready), private: private, links: newNodeLinks(), turn: make(chan struct{}, 1)}
 	node.process.current.Store(process)
 	node.exits = exits
 	return node, nil
@@ -102,26 +100,14 @@ func (d privateDirectory) remove() {
 	_ = os.RemoveAll(string(d))
 }
 
-// pinPorts returns args with additional flags that select the ports that the node chose at startup. If a flag is
-// repeated, the node uses the last value.
-func pinPorts(args []string, ready map[string]any) []string {
-	pin := func(address any, names ...string) {
-		bound, _ := address.(string)
-		if match := portPattern.FindStringSubmatch(bound); match != nil {
-			value := lastFlagValue(args, names...)
-			host := value[:strings.LastIndex(value, ":")+1] // The reported host can differ from the host that the node binds.
-			args = append(slices.Clip(args), "--"+names[0]+"="+host+match[1])
-		}
+// restartArgs returns the arguments that start a node again with the name and the ports that it chose at startup.
+func restartArgs(args []string, ready map[string]any) []string {
+	flags, _ := ready["restartFlags"].([]any)
+	for _, flag := range flags {
+		args = append(args, flag.(string))
 	}
-	pin(ready["uiAddress"], "ui-port", "UIPort")
-	pin(cmp.Or(ready["boundAddress"], ready["gossipAddress"]), "gossip-addr", "gossipAddr")
-	pin(ready["webUrl"], "gui-port", "GUIPort")
-	pin(ready["metricsUrl"], "metrics")
 	return args
 }
-
-// portPattern matches the port of an address or a URL.
-var portPattern = regexp.MustCompile(`:(\d+)(?:$|/)`)
 
 // lastFlagValue returns the last value of a flag that has any of the given names, with one or two dashes.
 // The value follows an equals sign or is the next argument.

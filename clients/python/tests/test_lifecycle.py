@@ -54,6 +54,9 @@ def test_restart_starts_the_same_node(tmp_path: Path, monkeypatch: pytest.Monkey
         node.restart()
         changed = {key for key, value in node.process.ready_message.items() if before[key] != value}
         assert changed <= {"pid", "incarnation"}
+        command = list(node.process.command)
+        node.restart()
+        assert node.process.command == command
         assert [message.text for message in node.messages()] == ["kept"]
 
 

@@ -16,7 +16,7 @@ import pytest
 
 import peerster_program
 from peerster import Node, PeersterError, aio
-from peerster._program import Process, find_program, pin_node_flags
+from peerster._program import Process, find_program
 
 READY = """echo '{"ready":true}'; read -r line"""
 
@@ -117,22 +117,6 @@ def test_stopped_process_leaks_no_file_descriptors() -> None:
     script = f"{start}; process.wait_for_start(); process.stop()"
     run = subprocess.run([sys.executable, "-W", "always", "-c", script], capture_output=True, text=True, timeout=60)
     assert (run.returncode, run.stderr) == (0, "")
-
-
-@pytest.mark.parametrize(
-    ("flags", "bound"),
-    [
-        ([], "127.0.0.1:5001"),
-        (["--gossipAddr", "0.0.0.0:0"], "0.0.0.0:5001"),
-        (["--gossip-addr=0.0.0.0:0"], "0.0.0.0:5001"),
-        (["-gossipAddr=[::]:5001"], "[::]:5001"),
-    ],
-)
-def test_restart_binds_the_original_host_instead_of_the_advertised_host(flags: list[str], bound: str) -> None:
-    ready = {"name": "alice", "uiAddress": "127.0.0.1:10001", "gossipAddress": "10.0.0.7:5001"}
-    command = pin_node_flags(["peerster", "node", "--gossip-addr=127.0.0.1:0", *flags], ready)
-    assert command[-3:] == ["--name=alice", "--ui-port=10001", f"--gossip-addr={bound}"]
-    assert pin_node_flags(command, ready) == command
 
 
 @pytest.mark.parametrize(("parent", "is_clone"), [("clients/python/src", True), ("venv/lib/site-packages", False)])

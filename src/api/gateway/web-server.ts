@@ -30,6 +30,7 @@ interface WebOptions {
 export interface WebServer {
   /** URL at which a browser on this machine can open the web UI. */
   readonly url: string;
+  readonly port: number;
   /** Gives open requests a short grace period, then closes all connections. Resolves within 0.2 s. */
   close(): Promise<void>;
 }
@@ -66,6 +67,7 @@ export async function serveWeb(grpc: ListeningServer, { page, port, origins = []
   };
   return {
     url: `${grpc.access?.tls === undefined ? 'http' : 'https'}://${formatAddress({ host: toLoopback(grpc.host), port: bound })}`,
+    port: bound,
     close,
   };
 }

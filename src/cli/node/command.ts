@@ -37,6 +37,7 @@ import { exitStatusOf } from '../run-command.js';
 import { Daemon, type LogFormatter } from '../serving/daemon.js';
 import { findWebUiFile } from '../serving/web-files.js';
 import { createNodeParser, type NodeArguments, type NodeOutputFormat, parseNodeArguments } from './flags.js';
+import { formatRestartFlags } from './restart-flags.js';
 import { warmUp } from './warm-up.js';
 
 /** The `peerster node` command, which runs until it receives a stop signal or a Shutdown call. */
@@ -281,7 +282,7 @@ class NodeRunner {
   }
 
   /** Announces that the node is ready, with the startup log line and the output for -v and --ready. */
-  private announce(node: UdpNode, { access }: ListeningServer, metrics: NodeMetricsServer | undefined): void {
+  private announce(node: UdpNode, { access, port }: ListeningServer, metrics: NodeMetricsServer | undefined): void {
     const { format, output, verbose, ready, logsStartup, strategy, course, cluster, guiPort, ui } = this.options;
     const { lineWriter, logWriter, isInteractive } = this.outputs;
     const { name, gossipAddress, uiAddress, incarnation } = node.info;
@@ -310,6 +311,7 @@ class NodeRunner {
     if (verbose) lineWriter.write(formatRunning(name, output));
     const { tls, tokenFile } = access ?? {};
     const boundAddress = this.options.advertise === undefined ? undefined : node.boundAddress;
+    const ports = { ui: port, gui: this.web?.port, metrics: metrics?.port };
     if (ready)
       lineWriter.write(
         formatReady(
@@ -323,6 +325,7 @@ class NodeRunner {
             tls,
             tokenFile,
             incarnation,
+            restartFlags: formatRestartFlags(this.options, node, ports),
           },
           output,
         ),

@@ -162,6 +162,23 @@ test('a node with -output=none -log-level=warn prints only the -ready line and w
   expect(node.stderr).toMatch(/^\S+ warn .* stopped with 1 message .*\n$/);
 });
 
+test.each([
+  ['--gossip-addr=0.0.0.0:0', '0.0.0.0'],
+  ['-gossipAddr=localhost:0', 'localhost'],
+])('with %s, the restart flags keep the host and give the bound ports', async (flag, host) => {
+  const node = programs.start(['node', flag, '--ui-port=0', '--gui-port=0', '--metrics=0', '--ready']);
+  await node.ready();
+  const { name, gossipAddress, uiAddress, metricsUrl, restartFlags } = JSON.parse(node.lines[0] ?? '');
+  const portOf = (address: string) => address.split(':').at(-1);
+  expect(restartFlags).toEqual([
+    `--name=${name}`,
+    `--gossip-addr=${host}:${portOf(gossipAddress)}`,
+    `--ui-port=${portOf(uiAddress)}`,
+    `--gui-port=${portOf(uiAddress)}`,
+    `--metrics=${new URL(metricsUrl).host}`,
+  ]);
+});
+
 test('network serve supports --json and serves metrics', async () => {
   const server = programs.start(['network', 'serve', '--port=0', '--json', '--metrics=0']);
   await server.until(({ lines }) => lines.length > 0);

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import select
 import shutil
 import signal
@@ -19,8 +18,7 @@ from contextlib import contextmanager
 from functools import cached_property
 from io import BufferedReader
 from pathlib import Path
-from typing import cast
-from urllib.parse import urlsplit
+from typing import Any, cast
 
 import grpc
 
@@ -85,21 +83,6 @@ def private_node_paths(flags: Sequence[str]) -> dict[str, str]:
     return {flag: name for flag, name in paths.items() if flag not in given}
 
 
-def pin_node_flags(command: Sequence[str], ready: Mapping[str, str]) -> list[str]:
-    """Returns a command that starts a node again with the name and ports from its ready message."""
-    # Take the bind host from the flags, because the ready message can replace a wildcard address.
-    host = re.findall(r"(?:^|\0)--?(?:gossip-addr|gossipAddr)[=\0]([^\0]*):", "\0".join(command))[-1]
-    gossip_port = ready.get("boundAddress", ready["gossipAddress"]).rpartition(":")[2]
-    ui_port = ready["uiAddress"].rpartition(":")[2]
-    pinned = [f"--name={ready['name']}", f"--ui-port={ui_port}", f"--gossip-addr={host}:{gossip_port}"]
-    if "webUrl" in ready:
-        pinned.append(f"--gui-port={urlsplit(ready['webUrl']).port}")
-    if "metricsUrl" in ready:
-        pinned.append(f"--metrics={urlsplit(ready['metricsUrl']).netloc}")
-    # Append the flags, because the last value of a flag wins. After an earlier restart, they are already present.
-    return list(command) if list(command[-len(pinned) :]) == pinned else [*command, *pinned]
-
-
 class Process:
     """A child process that runs Peerster.
 
@@ -126,7 +109,7 @@ class Process:
             private, remove = make_temporary_directory()
             self._remove_private_directory = weakref.finalize(self, remove)
             command = [*command, *(f"--{flag}={Path(private, name)}" for flag, name in private_paths.items())]
-        self.ready_message: dict[str, str] = {}
+        self.ready_message: dict[str, Any] = {}
         self._directory = os.path.abspath(directory or ".")
         # Without a terminal, a node prints nothing by default. Failure reports quote its output.
         self._env = {"PEERSTER_OUTPUT": "text", **os.environ, "PEERSTER_EXIT_ON_STDIN_CLOSE": "1"}
@@ -233,6 +216,12 @@ class Process:
             self._kill_child()
             self._reap()
             self._record_exit()
+
+    def _restart_command(self) -> list[str]:
+        """Returns the command that starts a node again with the name and the ports that it chose at startup."""
+        flags: list[str] = self.ready_message["restartFlags"]
+        # After an earlier restart, the command already ends with the flags.
+        return self.command if self.command[-len(flags) :] == flags else [*self.command, *flags]
 
     def _current_monitor(self) -> ExitMonitor:
         return self._replaced_monitor or self._monitor

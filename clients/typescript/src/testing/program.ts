@@ -33,7 +33,10 @@ const directories = new Set<string>();
 process.once('exit', () => directories.forEach(removeDirectory));
 
 /** The JSON line that the program prints when it is ready. It contains the addresses and any credential paths. */
-export type ReadyLine = Readonly<Partial<Record<string, string>>>;
+export type ReadyLine = Readonly<Partial<Record<string, string>>> & {
+  /** The flags to append to a node's arguments so that it restarts with the same name and ports. */
+  readonly restartFlags?: readonly string[];
+};
 
 interface ProgramOptions {
   /** The program's directory. Default: a new temporary directory, which `stop` removes. */

@@ -36,8 +36,6 @@ const RECONNECT_INTERVAL_MS = 20;
 
 /** Matches the flags that give a node's callers access to a directory. */
 const DIRECTORY_FLAG = /^--?(shared|downloads)(=|$)/;
-/** Matches a gossip address flag in arguments that are on separate lines, and captures the host. */
-const GOSSIP_ADDRESS_FLAG = /^--?(?:gossip-addr|gossipAddr)[=\n](.*):/gm;
 
 const NODE_OPTIONS = 'name peers strategy course cluster join clusterKey membership tags data tls flags'.split(' ');
 
@@ -160,29 +158,14 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
     () => program.stop(),
   );
   const rpc = server.node({});
-  const lifecycle: ProcessLifecycle = new ProcessLifecycle(program, pinIdentity(argv, ready), server, rpc);
+  const restartArgv = [...argv, ...(ready.restartFlags ?? [])];
+  const lifecycle: ProcessLifecycle = new ProcessLifecycle(program, restartArgv, server, rpc);
   const node = new Node(
     { ...server, node: rpc, close: () => lifecycle.close() },
     { name: ready['name'], gossipAddress: ready['gossipAddress'] },
     lifecycle,
   );
   return Object.assign(node, { program });
-}
-
-/** Returns arguments that restart a node with the name and the ports in its ready line. Later flags override earlier ones. */
-function pinIdentity(argv: readonly string[], ready: ReadyLine): readonly string[] {
-  const { name, uiAddress, gossipAddress, boundAddress = gossipAddress, webUrl, metricsUrl } = ready;
-  const portOf = (address = '') => address.slice(address.lastIndexOf(':') + 1);
-  // The ready line replaces a wildcard host with the address of an interface, so the host comes from the flags.
-  const gossipHost = [...argv.join('\n').matchAll(GOSSIP_ADDRESS_FLAG)].at(-1)?.[1];
-  return [
-    ...argv,
-    `--name=${name}`,
-    `--ui-port=${portOf(uiAddress)}`,
-    `--gossip-addr=${gossipHost}:${portOf(boundAddress)}`,
-    ...(webUrl === undefined ? [] : [`--gui-port=${portOf(webUrl)}`]),
-    ...(metricsUrl === undefined ? [] : [`--metrics=${metricsUrl.split('/')[2]}`]),
-  ];
 }
 
 /** Kills, restarts and closes a started node. The calls take turns, and a restart's turn includes the reconnection. */
