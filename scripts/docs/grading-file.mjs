@@ -1,15 +1,10 @@
 // Generates docs/grading.schema.json from the parser definitions in src/coursework/grader/grading-file.ts.
-import { createRequire } from 'node:module';
-import { resolve } from 'node:path';
-import { buildSync } from 'esbuild';
+import { importTypeScript } from '../lib/import-typescript.mjs';
 import { formatSchema } from './network-file.mjs';
 
-export function gradingSchema() {
-  const outfile = resolve('.cache/grading-file.cjs');
-  const entryPoints = ['src/coursework/grader/grading-file.ts'];
-  buildSync({ entryPoints, bundle: true, packages: 'external', format: 'cjs', platform: 'node', outfile });
+export async function gradingSchema() {
   /** @type {typeof import('../../src/coursework/grader/grading-file.js')} */
-  const { gradingFileSchema: grading } = createRequire(import.meta.url)(outfile);
+  const { gradingFileSchema: grading } = await importTypeScript('src/coursework/grader/grading-file.ts');
   return formatSchema(
     grading.schema,
     'Peerster grading file',

@@ -1,6 +1,6 @@
 // Generates the sequence diagrams for docs/guides/write-a-node as docs/media/guide-NAME.svg. Each diagram has its own background, so
 // it is readable in both light and dark themes.
-import { load } from './load.mjs';
+import { importTypeScript } from '../lib/import-typescript.mjs';
 
 /** The diagrams by name. A step is `[from, to, label]`, `[from, to, label, 'lost']` or `[node, note]`. */
 const DIAGRAMS = {
@@ -98,7 +98,7 @@ const DIAGRAMS = {
 };
 
 /** @type {typeof import('../../src/testbed/report/charts/sequence.js')} */
-const { renderSequenceDiagram } = await load('src/testbed/report/charts/sequence.ts');
+const { renderSequenceDiagram } = await importTypeScript('src/testbed/report/charts/sequence.ts');
 
 /** Maps the path of each diagram to a function that returns its SVG source. */
 export const guideDiagrams = Object.fromEntries(

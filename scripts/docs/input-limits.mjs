@@ -1,10 +1,10 @@
 // Generates docs/reference/input-limits.md from src/text/input-limits.ts.
-import { load } from './load.mjs';
+import { importTypeScript } from '../lib/import-typescript.mjs';
 
 /** Returns the contents of docs/reference/input-limits.md. */
 export async function inputLimitsReference() {
   /** @type {typeof import('../../src/text/input-limits.js')} */
-  const { INPUT_LIMITS, formatInputLimit } = await load('src/text/input-limits.ts');
+  const { INPUT_LIMITS, formatInputLimit } = await importTypeScript('src/text/input-limits.ts');
   const names = /** @type {(keyof typeof INPUT_LIMITS)[]} */ (Object.keys(INPUT_LIMITS));
   const rows = names.map((name) => {
     const subject = INPUT_LIMITS[name].subject.replace(/"([^"]+)"|(--\w+)/g, '`$1$2`');

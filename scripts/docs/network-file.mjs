@@ -1,26 +1,13 @@
 // Generates docs/reference/network-file.md and docs/network.schema.json from the parser definitions in
 // src/testbed/scenario.
-import { createRequire } from 'node:module';
-import { resolve } from 'node:path';
-import { buildSync } from 'esbuild';
+import { importTypeScript } from '../lib/import-typescript.mjs';
 
-function network() {
-  const outfile = resolve('.cache/network-file.cjs');
-  buildSync({
-    entryPoints: ['src/testbed/network-file/parts/network.ts'],
-    bundle: true,
-    format: 'cjs',
-    platform: 'node',
-    outfile,
-  });
-  /** @type {typeof import('../../src/testbed/network-file/parts/network.js')} */
-  const parts = createRequire(import.meta.url)(outfile);
-  return parts.network;
-}
+/** @type {typeof import('../../src/testbed/network-file/parts/network.js')} */
+const { network } = await importTypeScript('src/testbed/network-file/parts/network.ts');
 
 export function networkSchema() {
   return formatSchema(
-    network().schema,
+    network.schema,
     'Peerster network file',
     'A scenario for `peerster network run FILE`. See docs/reference/network-file.md.',
   );
@@ -170,7 +157,7 @@ assert: [inOrder, noneLost, { delivered: { within: 5 s } }]
 - **Errors** in a file are reported together, each with its line number and a suggested fix.`;
 
 export function networkFileReference() {
-  const properties = /** @type {Record<string, object>} */ (network().schema.properties);
+  const properties = /** @type {Record<string, object>} */ (network.schema.properties);
   const of = (name) => keysOf(properties[name]);
   const selection = keysOf(of('links').get('on'));
   return `${INTRODUCTION}

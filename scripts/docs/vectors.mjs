@@ -1,7 +1,7 @@
 // Generates docs/reference/vectors.md from docs/wire-vectors.json and docs/extension-vectors.json. The bytes of each
 // test vector are annotated by the same decoder that `peerster decode` uses.
 import { readFileSync } from 'node:fs';
-import { load } from './load.mjs';
+import { importTypeScript } from '../lib/import-typescript.mjs';
 
 const MAX_SHOWN_BYTES = 12;
 
@@ -45,7 +45,7 @@ function section({ name, hex, dialect, note }, explain) {
 
 export async function vectorsReference() {
   /** @type {typeof import('../../src/wire/explain.js')} */
-  const { explain } = await load('src/wire/explain.ts');
+  const { explain } = await importTypeScript('src/wire/explain.ts');
   const read = (file) => JSON.parse(readFileSync(file, 'utf8'));
   const [go, extensions] = [read('docs/wire-vectors.json'), read('docs/extension-vectors.json')];
   const sections = (vectors) => vectors.map((vector) => section(vector, explain));

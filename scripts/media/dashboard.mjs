@@ -14,7 +14,7 @@ import { fileURLToPath } from 'node:url';
 import * as Plot from '@observablehq/plot';
 import { freePorts } from '../lib/free-ports.mjs';
 import { describeMissingTool } from '../lib/tools.mjs';
-import { loadCharts } from './load-charts.mjs';
+import { importTypeScript } from '../lib/import-typescript.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 if (spawnSync('prometheus', ['--version']).status !== 0) {
@@ -183,7 +183,8 @@ async function queryPanel(url, title, { start, end }) {
 }
 
 async function draw(panels, range, cut) {
-  const charts = await loadCharts();
+  /** @type {typeof import('./charts.js')} */
+  const charts = await importTypeScript('scripts/media/charts.ts');
   return charts.composeFigure(
     `Five nodes, ${MESSAGES_PER_SECOND} messages per second. Node n5 is disconnected during the shaded period.`,
     panels.map((panel) => drawPanel(panel, range, cut, charts)),

@@ -1,8 +1,9 @@
 // Draws the figure of docs/studies/dissemination.md: latency against cost by strategy, topology and packet loss.
 import * as Plot from '@observablehq/plot';
-import { loadCharts } from '../../scripts/media/load-charts.mjs';
+import { importTypeScript } from '../../scripts/lib/import-typescript.mjs';
 
-const charts = await loadCharts();
+/** @type {typeof import('../../scripts/media/charts.js')} */
+const charts = await importTypeScript('scripts/media/charts.ts');
 
 const LEGEND_WIDTH_PX = 160;
 

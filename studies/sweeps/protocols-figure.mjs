@@ -1,8 +1,9 @@
 // Draws the figure of docs/studies/protocols.md, with one panel per protocol.
 import * as Plot from '@observablehq/plot';
-import { loadCharts } from '../../scripts/media/load-charts.mjs';
+import { importTypeScript } from '../../scripts/lib/import-typescript.mjs';
 
-const charts = await loadCharts();
+/** @type {typeof import('../../scripts/media/charts.js')} */
+const charts = await importTypeScript('scripts/media/charts.ts');
 
 const LAYOUT = { width: 450, height: 284, marginTop: 42 };
 const LEGEND_WIDTH_PX = 150;
