@@ -5,7 +5,8 @@
 //   node scripts/build/install.mjs run DIR   installs the packages of a directory that has its own lock file
 //
 // The packages that the build bundles are development dependencies, because users of the built package do not need them.
-// `buildDependencies` in package.json names these packages, so that `run` can omit the much larger test tools.
+// `buildDependencies` in package.json names these packages, so that `run` can omit the much larger test tools. With an
+// empty cache, `run` stored 24 MB in npm's cache and took 13 s of CPU time, and a plain `npm ci` 256 MB and 32 s.
 //
 // npm records the installed packages in node_modules/.package-lock.json. If that file lists every required package, the
 // script does nothing. As a result, `run` never removes the development dependencies that `dev` installed.

@@ -4,6 +4,7 @@
 // Windows has no non-blocking writes. A pipe is written in the background there, and a halted console still blocks.
 
 import { fstatSync, writeSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { LIMITS } from '../core/protocol/limits.js';
 import { isDiskFullError } from './disk-full.js';
 import { openStandardStream, openWindowsPipe, setBlocking, writeToPipe } from './patches/standard-streams.js';
@@ -79,7 +80,7 @@ export class LineWriter {
       let stallDeadline = performance.now() + stallTimeout;
       remaining > 0 && performance.now() < Math.min(end, stallDeadline);
     ) {
-      if (this.isWriting) await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
+      if (this.isWriting) await sleep(RETRY_DELAY_MS);
       else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY_DELAY_MS);
       this.flush();
       if (this.queuedBytes < remaining) stallDeadline = performance.now() + stallTimeout;

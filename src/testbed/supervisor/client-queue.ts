@@ -18,6 +18,7 @@ const RETRY_DELAY_MS = 500;
 /** Matches the output of a program that could not bind its port. */
 export const PORT_IN_USE = /address already in use|EADDRINUSE/i;
 
+/** Unlike `node:timers/promises`, the global timer lets this file's tests run in virtual time. */
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Starts a client, and resolves when it has exited. Must not reject. */
