@@ -13,8 +13,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import * as Plot from '@observablehq/plot';
 import { freePorts } from '../lib/free-ports.mjs';
-import { describeMissingTool } from '../lib/tools.mjs';
 import { importTypeScript } from '../lib/import-typescript.mjs';
+import { describeMissingTool } from '../lib/tools.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 if (spawnSync('prometheus', ['--version']).status !== 0) {
