@@ -66,20 +66,28 @@ export interface PublishRequest extends Pick<BatchSendMessagesRequest, 'requestI
 export type PublishListener = (request: PublishRequest) => void;
 
 /**
+ * The responses of each node, which last as long as its log. A testbed node that restarts with its memory gets a new
+ * `MessageSender`, and must still recognize retries.
+ */
+const responsesByLog = new WeakMap<ServiceContext['log'], IdempotencyCache<SendMessageResponse>>();
+/** The receipts of private messages, by the response that the retries of a request share. They are not persisted. */
+const receipts = new WeakMap<SendMessageResponse, Receipt>();
+
+/**
  * Publishes the messages of API requests. Requests with the same request ID publish their messages only once. A call to
  * a newly started node waits until the node can assign rumor IDs, and any call waits while the backlog is full. If the
  * node has a data directory, the call also waits until the messages have been persisted.
  */
 export class MessageSender {
   /** The response for the last message of each request, by request ID. */
-  private readonly responses = new IdempotencyCache<SendMessageResponse>();
-  /** The receipts of the private messages since the node's start, by the response that the retries of a request share. */
-  private readonly receipts = new WeakMap<SendMessageResponse, Receipt>();
+  private readonly responses: IdempotencyCache<SendMessageResponse>;
 
   constructor(
     private readonly context: ServiceContext,
     private readonly onPublish: PublishListener,
   ) {
+    this.responses = responsesByLog.get(context.log) ?? new IdempotencyCache();
+    responsesByLog.set(context.log, this.responses);
     const origin = context.control.info.name;
     for (const stored of context.control.storage?.responses() ?? []) {
       const { requestId, id, position, index, count, epoch } = stored;
@@ -144,7 +152,7 @@ export class MessageSender {
   private async sendConfirmed(request: PublishRequest, wait: SendWait): Promise<SendMessageResponse> {
     checkConfirmable(this.context.control, request.minReplicas);
     const response = await this.publishOnce(request, wait);
-    await awaitAcknowledgment(this.context, request.destination, this.receipts.get(response), wait);
+    await awaitAcknowledgment(this.context, request.destination, receipts.get(response), wait);
     return response;
   }
 
@@ -221,7 +229,7 @@ export class MessageSender {
     };
     const privateMessage = destination === '' ? undefined : { content: messages[0] as Content, destination };
     const response = await publishWhenReady(control, privateMessage, publishAll, wait, signal);
-    if (destination !== '') this.receipts.set(response, receipt);
+    if (destination !== '') receipts.set(response, receipt);
     if (storage === undefined) return response;
     const respondOnceSaved = (): Promise<SendMessageResponse> => storage.saved().then(() => response);
     return respondOnceSaved().catch((error: unknown) => {

@@ -122,6 +122,17 @@ test.each([
   },
 );
 
+test('a node that restarts with its memory recognizes a retried request', async () => {
+  const { networks, node } = await startTestNetwork('line', 2);
+  const request = { text: 'once', destination: 'n2', requestId: 'r' };
+  await node('n1').sendMessage(request);
+  const nodes = { names: ['n1'] };
+  await networks.crashNodes({ nodes });
+  await networks.restartNodes({ nodes, memory: NodeMemory.NODE_MEMORY_KEPT });
+  await node('n1').sendMessage({ ...request, minReplicas: 2 });
+  for (const name of ['n1', 'n2']) expect((await node(name).listMessages({})).messages).toHaveLength(1);
+});
+
 test('the server retains at most max_output_lines lines per node', async () => {
   const { networks, node } = await startTestNetwork('line', 2, { maxOutputLines: 3 });
   for (let number = 1; number <= 10; number++) await node('n1').sendMessage({ text: `text ${number}` });
