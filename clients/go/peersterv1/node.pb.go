@@ -5612,6 +5612,9 @@ type ListFilesResponse struct {
 	Files []*NodeFile `protobuf:"bytes,1,rep,name=files,proto3" json:"files,omitempty"`
 	// The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// All downloads that the node is running, on every page. A download has no entry in `files` until its metafile has
+	// arrived. Always empty for an external program.
+	Downloads     []*RunningDownload `protobuf:"bytes,3,rep,name=downloads,proto3" json:"downloads,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5660,6 +5663,68 @@ func (x *ListFilesResponse) GetNextPageToken() string {
 	return ""
 }
 
+func (x *ListFilesResponse) GetDownloads() []*RunningDownload {
+	if x != nil {
+		return x.Downloads
+	}
+	return nil
+}
+
+// A download that has neither completed nor failed. CancelDownload stops it.
+type RunningDownload struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name under which the file will be saved.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The metahash of the file, as 64 hexadecimal digits.
+	Metahash      string `protobuf:"bytes,2,opt,name=metahash,proto3" json:"metahash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunningDownload) Reset() {
+	*x = RunningDownload{}
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunningDownload) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunningDownload) ProtoMessage() {}
+
+func (x *RunningDownload) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunningDownload.ProtoReflect.Descriptor instead.
+func (*RunningDownload) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *RunningDownload) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RunningDownload) GetMetahash() string {
+	if x != nil {
+		return x.Metahash
+	}
+	return ""
+}
+
 // Request message for NodeService.DownloadFile.
 //
 // Errors:
@@ -5689,7 +5754,7 @@ type DownloadFileRequest struct {
 
 func (x *DownloadFileRequest) Reset() {
 	*x = DownloadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5701,7 +5766,7 @@ func (x *DownloadFileRequest) String() string {
 func (*DownloadFileRequest) ProtoMessage() {}
 
 func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5714,7 +5779,7 @@ func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileRequest.ProtoReflect.Descriptor instead.
 func (*DownloadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DownloadFileRequest) GetMetahash() string {
@@ -5756,7 +5821,7 @@ type DownloadFileResponse struct {
 
 func (x *DownloadFileResponse) Reset() {
 	*x = DownloadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5768,7 +5833,7 @@ func (x *DownloadFileResponse) String() string {
 func (*DownloadFileResponse) ProtoMessage() {}
 
 func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5781,7 +5846,7 @@ func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileResponse.ProtoReflect.Descriptor instead.
 func (*DownloadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *DownloadFileResponse) GetEvent() isDownloadFileResponse_Event {
@@ -5870,7 +5935,7 @@ type DownloadStarted struct {
 
 func (x *DownloadStarted) Reset() {
 	*x = DownloadStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5882,7 +5947,7 @@ func (x *DownloadStarted) String() string {
 func (*DownloadStarted) ProtoMessage() {}
 
 func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5895,7 +5960,7 @@ func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadStarted.ProtoReflect.Descriptor instead.
 func (*DownloadStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DownloadStarted) GetName() string {
@@ -5924,7 +5989,7 @@ type DownloadProgress struct {
 
 func (x *DownloadProgress) Reset() {
 	*x = DownloadProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[69]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5936,7 +6001,7 @@ func (x *DownloadProgress) String() string {
 func (*DownloadProgress) ProtoMessage() {}
 
 func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[69]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5949,7 +6014,7 @@ func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadProgress.ProtoReflect.Descriptor instead.
 func (*DownloadProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{69}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *DownloadProgress) GetStoredChunkCount() uint64 {
@@ -6002,7 +6067,7 @@ type DownloadSource struct {
 
 func (x *DownloadSource) Reset() {
 	*x = DownloadSource{}
-	mi := &file_peerster_v1_node_proto_msgTypes[70]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6014,7 +6079,7 @@ func (x *DownloadSource) String() string {
 func (*DownloadSource) ProtoMessage() {}
 
 func (x *DownloadSource) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[70]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6027,7 +6092,7 @@ func (x *DownloadSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadSource.ProtoReflect.Descriptor instead.
 func (*DownloadSource) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{70}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *DownloadSource) GetName() string {
@@ -6067,7 +6132,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[71]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6079,7 +6144,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[71]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6092,7 +6157,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{71}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ReadFileRequest) GetMetahash() string {
@@ -6113,7 +6178,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[72]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6125,7 +6190,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[72]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6138,7 +6203,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{72}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ReadFileResponse) GetData() []byte {
@@ -6163,7 +6228,7 @@ type CancelDownloadRequest struct {
 
 func (x *CancelDownloadRequest) Reset() {
 	*x = CancelDownloadRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[73]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6175,7 +6240,7 @@ func (x *CancelDownloadRequest) String() string {
 func (*CancelDownloadRequest) ProtoMessage() {}
 
 func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[73]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6188,7 +6253,7 @@ func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadRequest.ProtoReflect.Descriptor instead.
 func (*CancelDownloadRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{73}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *CancelDownloadRequest) GetMetahash() string {
@@ -6207,7 +6272,7 @@ type CancelDownloadResponse struct {
 
 func (x *CancelDownloadResponse) Reset() {
 	*x = CancelDownloadResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[74]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6219,7 +6284,7 @@ func (x *CancelDownloadResponse) String() string {
 func (*CancelDownloadResponse) ProtoMessage() {}
 
 func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[74]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6232,7 +6297,7 @@ func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadResponse.ProtoReflect.Descriptor instead.
 func (*CancelDownloadResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{74}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{75}
 }
 
 // Request message for NodeService.DeleteFile.
@@ -6254,7 +6319,7 @@ type DeleteFileRequest struct {
 
 func (x *DeleteFileRequest) Reset() {
 	*x = DeleteFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[75]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6266,7 +6331,7 @@ func (x *DeleteFileRequest) String() string {
 func (*DeleteFileRequest) ProtoMessage() {}
 
 func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[75]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6279,7 +6344,7 @@ func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileRequest.ProtoReflect.Descriptor instead.
 func (*DeleteFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{75}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *DeleteFileRequest) GetMetahash() string {
@@ -6305,7 +6370,7 @@ type DeleteFileResponse struct {
 
 func (x *DeleteFileResponse) Reset() {
 	*x = DeleteFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[76]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6317,7 +6382,7 @@ func (x *DeleteFileResponse) String() string {
 func (*DeleteFileResponse) ProtoMessage() {}
 
 func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[76]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6330,7 +6395,7 @@ func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileResponse.ProtoReflect.Descriptor instead.
 func (*DeleteFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{76}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{77}
 }
 
 // Request message for NodeService.GetVersionVector.
@@ -6342,7 +6407,7 @@ type GetVersionVectorRequest struct {
 
 func (x *GetVersionVectorRequest) Reset() {
 	*x = GetVersionVectorRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[77]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6354,7 +6419,7 @@ func (x *GetVersionVectorRequest) String() string {
 func (*GetVersionVectorRequest) ProtoMessage() {}
 
 func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[77]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6367,7 +6432,7 @@ func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorRequest.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{77}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{78}
 }
 
 // Response message for NodeService.GetVersionVector.
@@ -6381,7 +6446,7 @@ type GetVersionVectorResponse struct {
 
 func (x *GetVersionVectorResponse) Reset() {
 	*x = GetVersionVectorResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[78]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6393,7 +6458,7 @@ func (x *GetVersionVectorResponse) String() string {
 func (*GetVersionVectorResponse) ProtoMessage() {}
 
 func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[78]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6406,7 +6471,7 @@ func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorResponse.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{78}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *GetVersionVectorResponse) GetVersionVector() []*VersionVectorEntry {
@@ -6449,7 +6514,7 @@ type AwaitRumorsRequest struct {
 
 func (x *AwaitRumorsRequest) Reset() {
 	*x = AwaitRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[79]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6461,7 +6526,7 @@ func (x *AwaitRumorsRequest) String() string {
 func (*AwaitRumorsRequest) ProtoMessage() {}
 
 func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[79]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6474,7 +6539,7 @@ func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{79}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *AwaitRumorsRequest) GetVersionVector() []*VersionVectorEntry {
@@ -6502,7 +6567,7 @@ type AwaitRumorsResponse struct {
 
 func (x *AwaitRumorsResponse) Reset() {
 	*x = AwaitRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[80]
+	mi := &file_peerster_v1_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6514,7 +6579,7 @@ func (x *AwaitRumorsResponse) String() string {
 func (*AwaitRumorsResponse) ProtoMessage() {}
 
 func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[80]
+	mi := &file_peerster_v1_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6527,7 +6592,7 @@ func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{80}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *AwaitRumorsResponse) GetVersionVector() []*VersionVectorEntry {
@@ -6553,7 +6618,7 @@ type WatchEventsRequest struct {
 
 func (x *WatchEventsRequest) Reset() {
 	*x = WatchEventsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[81]
+	mi := &file_peerster_v1_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6565,7 +6630,7 @@ func (x *WatchEventsRequest) String() string {
 func (*WatchEventsRequest) ProtoMessage() {}
 
 func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[81]
+	mi := &file_peerster_v1_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6578,7 +6643,7 @@ func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsRequest.ProtoReflect.Descriptor instead.
 func (*WatchEventsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{81}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *WatchEventsRequest) GetKinds() []EventKind {
@@ -6606,7 +6671,7 @@ type WatchEventsResponse struct {
 
 func (x *WatchEventsResponse) Reset() {
 	*x = WatchEventsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[82]
+	mi := &file_peerster_v1_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6618,7 +6683,7 @@ func (x *WatchEventsResponse) String() string {
 func (*WatchEventsResponse) ProtoMessage() {}
 
 func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[82]
+	mi := &file_peerster_v1_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6631,7 +6696,7 @@ func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsResponse.ProtoReflect.Descriptor instead.
 func (*WatchEventsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{82}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *WatchEventsResponse) GetPayload() isWatchEventsResponse_Payload {
@@ -6774,7 +6839,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_peerster_v1_node_proto_msgTypes[83]
+	mi := &file_peerster_v1_node_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6786,7 +6851,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[83]
+	mi := &file_peerster_v1_node_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6799,7 +6864,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{83}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *TraceEvent) GetKind() EventKind {
@@ -7017,7 +7082,7 @@ type ShutdownRequest struct {
 
 func (x *ShutdownRequest) Reset() {
 	*x = ShutdownRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[84]
+	mi := &file_peerster_v1_node_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7029,7 +7094,7 @@ func (x *ShutdownRequest) String() string {
 func (*ShutdownRequest) ProtoMessage() {}
 
 func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[84]
+	mi := &file_peerster_v1_node_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7042,7 +7107,7 @@ func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownRequest.ProtoReflect.Descriptor instead.
 func (*ShutdownRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{84}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{85}
 }
 
 // Response message for NodeService.Shutdown.
@@ -7054,7 +7119,7 @@ type ShutdownResponse struct {
 
 func (x *ShutdownResponse) Reset() {
 	*x = ShutdownResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[85]
+	mi := &file_peerster_v1_node_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7066,7 +7131,7 @@ func (x *ShutdownResponse) String() string {
 func (*ShutdownResponse) ProtoMessage() {}
 
 func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[85]
+	mi := &file_peerster_v1_node_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7079,7 +7144,7 @@ func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownResponse.ProtoReflect.Descriptor instead.
 func (*ShutdownResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{85}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{86}
 }
 
 var File_peerster_v1_node_proto protoreflect.FileDescriptor
@@ -7435,10 +7500,14 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x10ListFilesRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x02 \x01(\tR\tpageToken\"h\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\"\xa4\x01\n" +
 	"\x11ListFilesResponse\x12+\n" +
 	"\x05files\x18\x01 \x03(\v2\x15.peerster.v1.NodeFileR\x05files\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"_\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12:\n" +
+	"\tdownloads\x18\x03 \x03(\v2\x1c.peerster.v1.RunningDownloadR\tdownloads\"A\n" +
+	"\x0fRunningDownload\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
+	"\bmetahash\x18\x02 \x01(\tR\bmetahash\"_\n" +
 	"\x13DownloadFileRequest\x12\x1a\n" +
 	"\bmetahash\x18\x01 \x01(\tR\bmetahash\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -7647,7 +7716,7 @@ func file_peerster_v1_node_proto_rawDescGZIP() []byte {
 }
 
 var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 91)
+var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 92)
 var file_peerster_v1_node_proto_goTypes = []any{
 	(MessageKind)(0),                   // 0: peerster.v1.MessageKind
 	(GapReason)(0),                     // 1: peerster.v1.GapReason
@@ -7724,81 +7793,82 @@ var file_peerster_v1_node_proto_goTypes = []any{
 	(*NodeFile)(nil),                   // 72: peerster.v1.NodeFile
 	(*ListFilesRequest)(nil),           // 73: peerster.v1.ListFilesRequest
 	(*ListFilesResponse)(nil),          // 74: peerster.v1.ListFilesResponse
-	(*DownloadFileRequest)(nil),        // 75: peerster.v1.DownloadFileRequest
-	(*DownloadFileResponse)(nil),       // 76: peerster.v1.DownloadFileResponse
-	(*DownloadStarted)(nil),            // 77: peerster.v1.DownloadStarted
-	(*DownloadProgress)(nil),           // 78: peerster.v1.DownloadProgress
-	(*DownloadSource)(nil),             // 79: peerster.v1.DownloadSource
-	(*ReadFileRequest)(nil),            // 80: peerster.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),           // 81: peerster.v1.ReadFileResponse
-	(*CancelDownloadRequest)(nil),      // 82: peerster.v1.CancelDownloadRequest
-	(*CancelDownloadResponse)(nil),     // 83: peerster.v1.CancelDownloadResponse
-	(*DeleteFileRequest)(nil),          // 84: peerster.v1.DeleteFileRequest
-	(*DeleteFileResponse)(nil),         // 85: peerster.v1.DeleteFileResponse
-	(*GetVersionVectorRequest)(nil),    // 86: peerster.v1.GetVersionVectorRequest
-	(*GetVersionVectorResponse)(nil),   // 87: peerster.v1.GetVersionVectorResponse
-	(*AwaitRumorsRequest)(nil),         // 88: peerster.v1.AwaitRumorsRequest
-	(*AwaitRumorsResponse)(nil),        // 89: peerster.v1.AwaitRumorsResponse
-	(*WatchEventsRequest)(nil),         // 90: peerster.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),        // 91: peerster.v1.WatchEventsResponse
-	(*TraceEvent)(nil),                 // 92: peerster.v1.TraceEvent
-	(*ShutdownRequest)(nil),            // 93: peerster.v1.ShutdownRequest
-	(*ShutdownResponse)(nil),           // 94: peerster.v1.ShutdownResponse
-	nil,                                // 95: peerster.v1.MembershipSummary.TagsEntry
-	nil,                                // 96: peerster.v1.Member.TagsEntry
-	nil,                                // 97: peerster.v1.MemberFilter.TagsEntry
-	nil,                                // 98: peerster.v1.UpdateTagsRequest.TagsEntry
-	nil,                                // 99: peerster.v1.UpdateTagsResponse.TagsEntry
-	(*durationpb.Duration)(nil),        // 100: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),      // 101: google.protobuf.Timestamp
+	(*RunningDownload)(nil),            // 75: peerster.v1.RunningDownload
+	(*DownloadFileRequest)(nil),        // 76: peerster.v1.DownloadFileRequest
+	(*DownloadFileResponse)(nil),       // 77: peerster.v1.DownloadFileResponse
+	(*DownloadStarted)(nil),            // 78: peerster.v1.DownloadStarted
+	(*DownloadProgress)(nil),           // 79: peerster.v1.DownloadProgress
+	(*DownloadSource)(nil),             // 80: peerster.v1.DownloadSource
+	(*ReadFileRequest)(nil),            // 81: peerster.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),           // 82: peerster.v1.ReadFileResponse
+	(*CancelDownloadRequest)(nil),      // 83: peerster.v1.CancelDownloadRequest
+	(*CancelDownloadResponse)(nil),     // 84: peerster.v1.CancelDownloadResponse
+	(*DeleteFileRequest)(nil),          // 85: peerster.v1.DeleteFileRequest
+	(*DeleteFileResponse)(nil),         // 86: peerster.v1.DeleteFileResponse
+	(*GetVersionVectorRequest)(nil),    // 87: peerster.v1.GetVersionVectorRequest
+	(*GetVersionVectorResponse)(nil),   // 88: peerster.v1.GetVersionVectorResponse
+	(*AwaitRumorsRequest)(nil),         // 89: peerster.v1.AwaitRumorsRequest
+	(*AwaitRumorsResponse)(nil),        // 90: peerster.v1.AwaitRumorsResponse
+	(*WatchEventsRequest)(nil),         // 91: peerster.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),        // 92: peerster.v1.WatchEventsResponse
+	(*TraceEvent)(nil),                 // 93: peerster.v1.TraceEvent
+	(*ShutdownRequest)(nil),            // 94: peerster.v1.ShutdownRequest
+	(*ShutdownResponse)(nil),           // 95: peerster.v1.ShutdownResponse
+	nil,                                // 96: peerster.v1.MembershipSummary.TagsEntry
+	nil,                                // 97: peerster.v1.Member.TagsEntry
+	nil,                                // 98: peerster.v1.MemberFilter.TagsEntry
+	nil,                                // 99: peerster.v1.UpdateTagsRequest.TagsEntry
+	nil,                                // 100: peerster.v1.UpdateTagsResponse.TagsEntry
+	(*durationpb.Duration)(nil),        // 101: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),      // 102: google.protobuf.Timestamp
 }
 var file_peerster_v1_node_proto_depIdxs = []int32{
-	100, // 0: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
+	101, // 0: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
 	19,  // 1: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	100, // 2: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
+	101, // 2: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
 	17,  // 3: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
 	20,  // 4: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
 	19,  // 5: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
-	100, // 6: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
+	101, // 6: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
 	21,  // 7: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
 	22,  // 8: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
 	23,  // 9: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
 	24,  // 10: peerster.v1.WatchRumorsResponse.caught_up:type_name -> peerster.v1.CaughtUp
 	0,   // 11: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
 	18,  // 12: peerster.v1.NodeMessage.gap:type_name -> peerster.v1.Gap
-	101, // 13: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
+	102, // 13: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
 	1,   // 14: peerster.v1.Gap.reason:type_name -> peerster.v1.GapReason
 	0,   // 15: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
-	101, // 16: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	102, // 16: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
 	2,   // 17: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
 	3,   // 18: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
 	25,  // 19: peerster.v1.Subscribed.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	17,  // 20: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
-	100, // 21: peerster.v1.WatchProgress.stall_duration:type_name -> google.protobuf.Duration
+	101, // 21: peerster.v1.WatchProgress.stall_duration:type_name -> google.protobuf.Duration
 	26,  // 22: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
 	27,  // 23: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
 	32,  // 24: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
 	29,  // 25: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
-	101, // 26: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
+	102, // 26: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
 	28,  // 27: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
 	36,  // 28: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
 	35,  // 29: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
 	34,  // 30: peerster.v1.Node.membership:type_name -> peerster.v1.MembershipSummary
-	101, // 31: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
+	102, // 31: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
 	33,  // 32: peerster.v1.Node.unconfirmed_private_messages:type_name -> peerster.v1.UnconfirmedPrivateMessages
-	95,  // 33: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
-	100, // 34: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
+	96,  // 33: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
+	101, // 34: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
 	4,   // 35: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
-	100, // 36: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
+	101, // 36: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
 	20,  // 37: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
 	5,   // 38: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
 	6,   // 39: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
-	101, // 40: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
-	96,  // 41: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
+	102, // 40: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
+	97,  // 41: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
 	5,   // 42: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
-	97,  // 43: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
+	98,  // 43: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
 	45,  // 44: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
-	100, // 45: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
+	101, // 45: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
 	44,  // 46: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
 	50,  // 47: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
 	51,  // 48: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
@@ -7806,10 +7876,10 @@ var file_peerster_v1_node_proto_depIdxs = []int32{
 	44,  // 50: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
 	44,  // 51: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
 	6,   // 52: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
-	101, // 53: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
-	100, // 54: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
-	98,  // 55: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
-	99,  // 56: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
+	102, // 53: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
+	101, // 54: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
+	99,  // 55: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
+	100, // 56: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
 	60,  // 57: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
 	61,  // 58: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
 	62,  // 59: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
@@ -7818,84 +7888,85 @@ var file_peerster_v1_node_proto_depIdxs = []int32{
 	69,  // 62: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
 	72,  // 63: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
 	72,  // 64: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
-	77,  // 65: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
-	78,  // 66: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
-	72,  // 67: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
-	39,  // 68: peerster.v1.DownloadFileResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	79,  // 69: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
-	25,  // 70: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	25,  // 71: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	100, // 72: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
-	25,  // 73: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	8,   // 74: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
-	21,  // 75: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	92,  // 76: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
-	39,  // 77: peerster.v1.WatchEventsResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	8,   // 78: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	101, // 79: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
-	18,  // 80: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
-	25,  // 81: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	61,  // 82: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
-	7,   // 83: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
-	9,   // 84: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
-	11,  // 85: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
-	13,  // 86: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
-	15,  // 87: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
-	30,  // 88: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
-	37,  // 89: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
-	40,  // 90: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
-	42,  // 91: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
-	46,  // 92: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
-	48,  // 93: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
-	52,  // 94: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
-	54,  // 95: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
-	56,  // 96: peerster.v1.NodeService.ForceLeave:input_type -> peerster.v1.ForceLeaveRequest
-	58,  // 97: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
-	63,  // 98: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
-	65,  // 99: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
-	67,  // 100: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
-	70,  // 101: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
-	73,  // 102: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
-	75,  // 103: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
-	80,  // 104: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
-	82,  // 105: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	84,  // 106: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
-	86,  // 107: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
-	88,  // 108: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
-	90,  // 109: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
-	93,  // 110: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	10,  // 111: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	12,  // 112: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	14,  // 113: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	16,  // 114: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	31,  // 115: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	38,  // 116: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
-	41,  // 117: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	43,  // 118: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
-	47,  // 119: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
-	49,  // 120: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
-	53,  // 121: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
-	55,  // 122: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
-	57,  // 123: peerster.v1.NodeService.ForceLeave:output_type -> peerster.v1.ForceLeaveResponse
-	59,  // 124: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
-	64,  // 125: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
-	66,  // 126: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
-	68,  // 127: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
-	71,  // 128: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
-	74,  // 129: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
-	76,  // 130: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
-	81,  // 131: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
-	83,  // 132: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	85,  // 133: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
-	87,  // 134: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
-	89,  // 135: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
-	91,  // 136: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
-	94,  // 137: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
-	111, // [111:138] is the sub-list for method output_type
-	84,  // [84:111] is the sub-list for method input_type
-	84,  // [84:84] is the sub-list for extension type_name
-	84,  // [84:84] is the sub-list for extension extendee
-	0,   // [0:84] is the sub-list for field type_name
+	75,  // 65: peerster.v1.ListFilesResponse.downloads:type_name -> peerster.v1.RunningDownload
+	78,  // 66: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
+	79,  // 67: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
+	72,  // 68: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
+	39,  // 69: peerster.v1.DownloadFileResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	80,  // 70: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
+	25,  // 71: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	25,  // 72: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	101, // 73: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	25,  // 74: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	8,   // 75: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
+	21,  // 76: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	93,  // 77: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
+	39,  // 78: peerster.v1.WatchEventsResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	8,   // 79: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
+	102, // 80: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	18,  // 81: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
+	25,  // 82: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	61,  // 83: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
+	7,   // 84: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
+	9,   // 85: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
+	11,  // 86: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
+	13,  // 87: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
+	15,  // 88: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
+	30,  // 89: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
+	37,  // 90: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
+	40,  // 91: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
+	42,  // 92: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
+	46,  // 93: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
+	48,  // 94: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
+	52,  // 95: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
+	54,  // 96: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
+	56,  // 97: peerster.v1.NodeService.ForceLeave:input_type -> peerster.v1.ForceLeaveRequest
+	58,  // 98: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
+	63,  // 99: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
+	65,  // 100: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
+	67,  // 101: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
+	70,  // 102: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
+	73,  // 103: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
+	76,  // 104: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
+	81,  // 105: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
+	83,  // 106: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
+	85,  // 107: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
+	87,  // 108: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
+	89,  // 109: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
+	91,  // 110: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
+	94,  // 111: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
+	10,  // 112: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	12,  // 113: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	14,  // 114: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	16,  // 115: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	31,  // 116: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	38,  // 117: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
+	41,  // 118: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	43,  // 119: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	47,  // 120: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
+	49,  // 121: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
+	53,  // 122: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
+	55,  // 123: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
+	57,  // 124: peerster.v1.NodeService.ForceLeave:output_type -> peerster.v1.ForceLeaveResponse
+	59,  // 125: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
+	64,  // 126: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
+	66,  // 127: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
+	68,  // 128: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
+	71,  // 129: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
+	74,  // 130: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
+	77,  // 131: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
+	82,  // 132: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
+	84,  // 133: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
+	86,  // 134: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
+	88,  // 135: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
+	90,  // 136: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
+	92,  // 137: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
+	95,  // 138: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
+	112, // [112:139] is the sub-list for method output_type
+	85,  // [85:112] is the sub-list for method input_type
+	85,  // [85:85] is the sub-list for extension type_name
+	85,  // [85:85] is the sub-list for extension extendee
+	0,   // [0:85] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1_node_proto_init() }
@@ -7941,19 +8012,19 @@ func file_peerster_v1_node_proto_init() {
 		(*ShareFileRequest_Name)(nil),
 		(*ShareFileRequest_Data)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[67].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[68].OneofWrappers = []any{
 		(*DownloadFileResponse_Started)(nil),
 		(*DownloadFileResponse_Progress)(nil),
 		(*DownloadFileResponse_File)(nil),
 		(*DownloadFileResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[82].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[83].OneofWrappers = []any{
 		(*WatchEventsResponse_Subscribed)(nil),
 		(*WatchEventsResponse_Event)(nil),
 		(*WatchEventsResponse_MissedEventCount)(nil),
 		(*WatchEventsResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[83].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[84].OneofWrappers = []any{
 		(*TraceEvent_Text)(nil),
 		(*TraceEvent_Data)(nil),
 	}
@@ -7963,7 +8034,7 @@ func file_peerster_v1_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1_node_proto_rawDesc), len(file_peerster_v1_node_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   91,
+			NumMessages:   92,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

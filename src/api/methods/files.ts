@@ -53,7 +53,9 @@ export function checkPathScope(content: ShareFileRequest['content'], call: CallC
 export const listFiles: NodeHandler<'listFiles'> = ({ control }, request) => {
   const all = control.query(({ files }) => [...files.localFiles]);
   const { page, nextPageToken } = paginate(all, request, `files of ${control.info.name}`);
-  return { files: page.map(toFile), nextPageToken };
+  const running = control.query(({ files }) => [...files.running]);
+  const downloads = running.map(({ spec: { name, metahash } }) => ({ name, metahash }));
+  return { files: page.map(toFile), nextPageToken, downloads };
 };
 
 export const deleteFile: NodeHandler<'deleteFile'> = async ({ control }, { metahash, name }) => {

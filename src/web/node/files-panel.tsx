@@ -4,9 +4,9 @@
 import { useSignal } from '@preact/signals';
 import { Download, FolderOpen, Search } from 'lucide-preact';
 import { useEffect } from 'preact/hooks';
-import { readAll } from '../../../clients/typescript/src/values.js';
+import { pagesOf } from '../../../clients/typescript/src/values.js';
 import { CHUNK_BYTES } from '../../core/hashing/blocks.js';
-import type { DownloadProgress as Progress } from '../../gen/web/peerster/v1/node_pb.js';
+import type { ListFilesResponse, DownloadProgress as Progress } from '../../gen/web/peerster/v1/node_pb.js';
 import { formatBytes } from '../../text/format.js';
 import { Badge, Card, EmptyState, LoadingState } from '../ui/components.js';
 import {
@@ -40,17 +40,14 @@ const POLL_INTERVAL_MS = 1_000;
 /** Panel for listing, sharing, searching and downloading a node's files. */
 export function FilesPanel({ session }: { readonly session: NodeSession }) {
   const { client, downloads, uploads } = session;
-  const list = usePoll(
-    (signal) => readAll((page) => client.listFiles(page, { signal }), 'files'),
-    POLL_INTERVAL_MS,
-    client,
-  );
+  const list = usePoll((signal) => readFilePages(session, signal), POLL_INTERVAL_MS, client);
   const shared = uploads?.completedCount.value ?? 0;
   useEffect(() => {
     if (shared > 0) list.refresh();
   }, [shared]);
-  const files = list.response.value ?? [];
-  const rows = toFileRows(files, downloads.all.value);
+  const pages = list.response.value ?? [];
+  const files = pages.flatMap((page) => page.files);
+  const rows = toFileRows(files, downloads.all.value, pages.at(-1)?.downloads);
   const names = new Set(rows.map((row) => row.name));
   return (
     <div class="node-split">
@@ -60,7 +57,7 @@ export function FilesPanel({ session }: { readonly session: NodeSession }) {
         {list.response.value === undefined ? (
           list.error.value === '' && <LoadingState />
         ) : (
-          <FileTable session={session} rows={rows} onDeleted={() => list.refresh()} />
+          <FileTable session={session} rows={rows} onChanged={() => list.refresh()} />
         )}
       </Card>
       <Card title="Find files" icon={Search}>
@@ -75,6 +72,12 @@ export function FilesPanel({ session }: { readonly session: NodeSession }) {
       </Card>
     </div>
   );
+}
+
+async function readFilePages({ client }: NodeSession, signal: AbortSignal): Promise<ListFilesResponse[]> {
+  const pages: ListFilesResponse[] = [];
+  for await (const page of pagesOf((request) => client.listFiles(request, { signal }))) pages.push(page);
+  return pages;
 }
 
 interface SharePanelProps {
@@ -138,11 +141,12 @@ const MAX_DISPLAYED_FILES = 500;
 interface FileTableProps {
   readonly session: NodeSession;
   readonly rows: readonly FileRow[];
-  readonly onDeleted: () => void;
+  /** Called after the user has deleted a file or canceled a download. */
+  readonly onChanged: () => void;
 }
 
 /** Table of the node's files, including downloads in progress. */
-function FileTable({ session, rows, onDeleted }: FileTableProps) {
+function FileTable({ session, rows, onChanged }: FileTableProps) {
   if (rows.length === 0)
     return (
       <EmptyState icon={FolderOpen} title="No files yet">
@@ -152,21 +156,19 @@ function FileTable({ session, rows, onDeleted }: FileTableProps) {
   return (
     <Table columns={['File', 'Size', 'Metahash']} hasActions more={rows.length - MAX_DISPLAYED_FILES}>
       {rows.slice(0, MAX_DISPLAYED_FILES).map((row) => (
-        <FileTableRow key={`${row.metahash} ${row.name}`} session={session} row={row} onDeleted={onDeleted} />
+        <FileTableRow key={`${row.metahash} ${row.name}`} session={session} row={row} onChanged={onChanged} />
       ))}
     </Table>
   );
 }
 
-function FileTableRow({
-  session,
-  row,
-  onDeleted,
-}: Pick<FileTableProps, 'session' | 'onDeleted'> & { readonly row: FileRow }) {
-  const { name, metahash, size, download } = row;
+type FileRowProps = Pick<FileTableProps, 'session' | 'onChanged'> & { readonly row: FileRow };
+
+function FileTableRow({ session, row, onChanged }: FileRowProps) {
+  const { name, metahash, size, download, isDownloading } = row;
   const deleteFile = async (): Promise<void> => {
     await session.client.deleteFile({ metahash, name });
-    onDeleted();
+    onChanged();
   };
   return (
     <tr>
@@ -179,8 +181,8 @@ function FileTableRow({
         <code>{metahash.slice(0, 8)}…</code> <CopyButton text={metahash} what={`the metahash of ${name}`} isCompact />
       </td>
       <td class="file-actions">
-        <FileActions session={session} row={row} />{' '}
-        {download === undefined && session.canWrite && (
+        <FileActions session={session} row={row} onChanged={onChanged} />{' '}
+        {!isDownloading && (download === undefined || isComplete(row)) && session.canWrite && (
           <ConfirmButton class="ghost small" question="Delete this file?" confirmLabel="Delete" onCommand={deleteFile}>
             Delete
           </ConfirmButton>
@@ -190,13 +192,7 @@ function FileTableRow({
   );
 }
 
-function FileActions({
-  session: { api, name: node, downloads, canWrite },
-  row,
-}: {
-  readonly session: NodeSession;
-  readonly row: FileRow;
-}) {
+function FileActions({ session: { api, name: node, downloads, canWrite }, row, onChanged }: FileRowProps) {
   const { name, metahash, download } = row;
   const { files } = api;
   if (isComplete(row))
@@ -208,9 +204,9 @@ function FileActions({
       )
     );
   if (!canWrite) return null;
-  if (download !== undefined && download.state.value.kind !== 'stopped')
+  if (row.isDownloading)
     return (
-      <CommandButton class="small" onCommand={() => downloads.cancel(download)}>
+      <CommandButton class="small" onCommand={() => downloads.cancel(row).then(onChanged)}>
         Cancel
       </CommandButton>
     );
@@ -243,7 +239,7 @@ function DownloadProgress({ row }: { readonly row: FileRow }) {
         {progress !== undefined && describeRate(progress, count - stored)}
       </p>
       {progress !== undefined && <p class="quiet">{describeSources(progress)}</p>}
-      {state?.kind === 'stopped' && (
+      {state?.kind === 'stopped' && !row.isDownloading && (
         <p class="failure" role="alert">
           {state.reason}
         </p>
@@ -347,7 +343,7 @@ function SearchResults({ session, rows, search, onMore }: SearchResultsProps) {
 function SearchResultItem({ session: { downloads }, rows, file }: SearchPanelProps & { readonly file: FoundFile }) {
   const row = rows.find(({ metahash }) => metahash === file.metahash);
   const name = row?.name ?? uniqueName(file.name, new Set(rows.map((other) => other.name)));
-  const isDownloading = row?.download !== undefined && row.download.state.value.kind !== 'stopped';
+  const isDownloading = row?.isDownloading === true;
   return (
     <li>
       <FileName name={file.name} />{' '}

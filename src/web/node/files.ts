@@ -8,6 +8,7 @@ import {
   type DownloadProgress,
   type NodeFile,
   type NodeService,
+  type RunningDownload,
   SearchEndReason,
   type SearchFilesResponse,
   type SearchMatch,
@@ -18,6 +19,9 @@ import { wait } from '../ui/browser.js';
 
 /** Delay before reattaching to a download after a lost connection, in milliseconds. */
 const DOWNLOAD_RETRY_DELAY_MS = 1_000;
+
+/** Identifies an entry of a node's file list. */
+type FileId = Pick<RunningDownload, 'name' | 'metahash'>;
 
 /** The parameters of a file download. */
 interface Download {
@@ -76,7 +80,7 @@ export class Downloads {
   }
 
   /** Cancels a download. The node keeps the downloaded chunks so that the download can be resumed. */
-  async cancel({ metahash }: Download): Promise<void> {
+  async cancel({ metahash }: FileId): Promise<void> {
     await this.client.cancelDownload({ metahash });
     const entry = this.entries.value.find((other) => other.metahash === metahash);
     if (entry?.state.value.kind === 'waiting') entry.state.value = { kind: 'stopped', reason: 'canceled' };
@@ -240,6 +244,8 @@ export interface FileRow {
   readonly chunkCount: number;
   /** The download that this page started for the file, if any. */
   readonly download: TrackedDownload | undefined;
+  /** Whether the node is downloading the file, also if another client has started the download. */
+  readonly isDownloading: boolean;
 }
 
 /** Reports whether the node has all chunks of a file. */
@@ -251,31 +257,32 @@ export function isComplete({
 }
 
 /**
- * Merges the node's files with this page's downloads. Downloads that the node does not list yet come first, followed by
- * the files from newest to oldest.
+ * Merges the node's files with the downloads. Downloads without an entry among the files come first, followed by the
+ * files from newest to oldest.
+ *
+ * @param tracked The downloads that this page has started.
+ * @param running The downloads that the node reports.
  */
-export function toFileRows(files: readonly NodeFile[], downloads: readonly TrackedDownload[]): readonly FileRow[] {
-  const find = (file: NodeFile): TrackedDownload | undefined =>
-    downloads.find(({ metahash, name }) => metahash === file.metahash && name === file.name);
-  const present = files.map((file) => ({
-    name: file.name,
-    metahash: file.metahash,
-    size: Number(file.sizeBytes),
-    storedChunkCount: Number(file.storedChunkCount),
-    chunkCount: Number(file.chunkCount),
-    download: find(file),
-  }));
-  const shown = new Set(present.map(({ download }) => download));
-  const unlisted = downloads.filter((download) => !shown.has(download));
-  const absent = unlisted.map((download) => ({
-    name: download.name,
-    metahash: download.metahash,
-    size: 0,
-    storedChunkCount: 0,
-    chunkCount: 0,
-    download,
-  }));
-  return [...present, ...absent].toReversed();
+export function toFileRows(
+  files: readonly NodeFile[],
+  tracked: readonly TrackedDownload[],
+  running: readonly FileId[] = [],
+): readonly FileRow[] {
+  const isSame = (a: FileId) => (b: FileId) => a.metahash === b.metahash && a.name === b.name;
+  const listed: (FileId & Partial<NodeFile>)[] = [...files];
+  for (const download of [...running, ...tracked]) if (!listed.some(isSame(download))) listed.push(download);
+  return listed.toReversed().map((file) => {
+    const download = tracked.find(isSame(file));
+    return {
+      name: file.name,
+      metahash: file.metahash,
+      size: Number(file.sizeBytes ?? 0),
+      storedChunkCount: Number(file.storedChunkCount ?? 0),
+      chunkCount: Number(file.chunkCount ?? 0),
+      download,
+      isDownloading: running.some(isSame(file)) || (download !== undefined && download.state.value.kind !== 'stopped'),
+    };
+  });
 }
 
 /** Delay before reattaching to a search after a lost connection, in milliseconds. */

@@ -84,7 +84,7 @@ export function createExternalNodeService(
     shareFile: (requests, call) => files.share(requests, call),
     listFiles: (request) => {
       const { page, nextPageToken } = paginate(files.list, request, `files of ${node.name}`);
-      return { files: [...page], nextPageToken };
+      return { files: [...page], nextPageToken, downloads: [] };
     },
     downloadFile: (request, call) => download(files, request, call),
     readFile: ({ metahash }) => files.read(metahash),

@@ -2891,21 +2891,51 @@ class ListFilesResponse(google.protobuf.message.Message):
 
     FILES_FIELD_NUMBER: builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    DOWNLOADS_FIELD_NUMBER: builtins.int
     next_page_token: builtins.str
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages."""
     @property
     def files(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeFile]:
         """The files, in the order in which they were added to the node."""
 
+    @property
+    def downloads(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___RunningDownload]:
+        """All downloads that the node is running, on every page. A download has no entry in `files` until its metafile has
+        arrived. Always empty for an external program.
+        """
+
     def __init__(
         self,
         *,
         files: collections.abc.Iterable[global___NodeFile] | None = ...,
         next_page_token: builtins.str = ...,
+        downloads: collections.abc.Iterable[global___RunningDownload] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["files", b"files", "next_page_token", b"next_page_token"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["downloads", b"downloads", "files", b"files", "next_page_token", b"next_page_token"]) -> None: ...
 
 global___ListFilesResponse = ListFilesResponse
+
+@typing.final
+class RunningDownload(google.protobuf.message.Message):
+    """A download that has neither completed nor failed. CancelDownload stops it."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: builtins.int
+    METAHASH_FIELD_NUMBER: builtins.int
+    name: builtins.str
+    """The name under which the file will be saved."""
+    metahash: builtins.str
+    """The metahash of the file, as 64 hexadecimal digits."""
+    def __init__(
+        self,
+        *,
+        name: builtins.str = ...,
+        metahash: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["metahash", b"metahash", "name", b"name"]) -> None: ...
+
+global___RunningDownload = RunningDownload
 
 @typing.final
 class DownloadFileRequest(google.protobuf.message.Message):
