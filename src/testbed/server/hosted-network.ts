@@ -62,6 +62,8 @@ interface HostedNetworkOptions {
   readonly digest?: Digest | undefined;
   /** The request that created the network, or undefined if it was started from the command line. */
   readonly request?: CreateNetworkRequest | undefined;
+  /** Number of output lines to retain per node. Defaults to the number in the request, or to 0. */
+  readonly maxOutputLines?: number | undefined;
   /** The network's account in the server's memory budget. */
   readonly memory?: MemoryAccount;
 }
@@ -132,7 +134,7 @@ export class HostedNetwork {
   constructor(
     readonly name: string,
     readonly network: ScenarioRunner,
-    { strategy, programs = DEFAULT_PROGRAM_POLICY, digest, request, memory }: HostedNetworkOptions = {},
+    { strategy, programs = DEFAULT_PROGRAM_POLICY, digest, request, maxOutputLines, memory }: HostedNetworkOptions = {},
   ) {
     this.programs = programs;
     this.strategy = strategy ?? strategyOf(network.scenario);
@@ -162,7 +164,7 @@ export class HostedNetwork {
       },
     });
     this.nodeRoutes = new NodeRoutes(engine, this.commands, network.scenario.mode, network.evidence.failedNodes);
-    this.lines = new OutputLineStore(engine, request?.maxOutputLines ?? 0);
+    this.lines = new OutputLineStore(engine, maxOutputLines ?? request?.maxOutputLines ?? 0);
     this.tracer = new UnicastTracer(engine, faults);
     engine.observe(this.tracer);
     this.rumorTransits = new RumorTransits(engine.time);

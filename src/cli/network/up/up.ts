@@ -34,6 +34,8 @@ const NO_DELAY = { min: 0, max: 0 };
 
 /** Speed of an emulated network during the demo, as a multiple of real time. */
 const DEMO_SPEED = { watched: 1, once: 20 };
+/** The output that the web UI shows for each node. Formatting the lines of a larger network would slow the demo down. */
+const DEMO_OUTPUT = { lines: 500, maxNodes: 1_000 };
 
 /** Starts and serves a network and runs the demo. The network then runs until Ctrl-C, unless --once is set. */
 export async function runUp(given: UpFlags, io: Io, preferredPorts = DEFAULT_PORTS): Promise<void> {
@@ -63,6 +65,7 @@ export async function runUp(given: UpFlags, io: Io, preferredPorts = DEFAULT_POR
       port: api.port,
       insecure: false,
       network: ['net1', network],
+      maxOutputLines: topology.nodes <= DEMO_OUTPUT.maxNodes ? DEMO_OUTPUT.lines : 0,
       limits: new LimitMonitor((_, message) => io.err(`warning: ${message}\n`)),
       page: findWebUiFile(),
     });
