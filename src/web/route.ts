@@ -49,9 +49,20 @@ export function linkTo(network: string, node?: string): string {
   return `#/${[network, node].flatMap((name) => (name === undefined ? [] : encodeURIComponent(name))).join('/')}`;
 }
 
-/** Returns the URL fragment for a tab of a node's dashboard. `name` is undefined for a standalone node. */
-export function linkToTab(name: NodeRef | undefined, tab: string): string {
-  return name === undefined ? `#${tab}` : `${linkTo(name.network, name.node)}/${tab}`;
+/**
+ * Returns the URL fragment for a tab of a node's dashboard.
+ *
+ * @param name Undefined for a standalone node.
+ * @param partner The other node of the selected conversation, or undefined for the public conversation.
+ */
+export function linkToTab(name: NodeRef | undefined, tab: string, partner?: string): string {
+  const path = name === undefined ? `#${tab}` : `${linkTo(name.network, name.node)}/${tab}`;
+  return partner === undefined ? path : `${path}?${new URLSearchParams({ to: partner }).toString()}`;
+}
+
+/** Returns the `partner` of a fragment that `linkToTab` has created. */
+export function readPartner(hash: string): string | undefined {
+  return new URLSearchParams(hash.split('?')[1]).get('to') || undefined;
 }
 
 /** Parses a URL fragment. Malformed percent-encoding is kept as is instead of causing an error. */

@@ -20,6 +20,10 @@ test.each([
   ['(http://localhost:8080/x) and HTTPS://EXAMPLE.COM', ['http://localhost:8080/x', 'HTTPS://EXAMPLE.COM']],
   ['javascript:alert(1) data:text/html,x file:///etc/passwd vbscript:x', []],
   ['xhttps://example.com https:// "https://a.example">', ['https://a.example']],
+  ['https://a.example/Gossip_(protocol)', ['https://a.example/Gossip_(protocol)']],
+  ['(see https://a.example/f(g(x))).', ['https://a.example/f(g(x))']],
+  ['[https://a.example](https://b.example)', ['https://a.example', 'https://b.example']],
+  ["'http://[::1]:8080/Moore's_law'", ["http://[::1]:8080/Moore's_law"]],
   ['https://a.example/\u202egnp.exe', ['https://a.example/']],
 ])('splitLinks finds only the HTTP and HTTPS links in "%s"', (text, expected) => {
   expect(links(text)).toEqual(expected);

@@ -1,42 +1,45 @@
-// The chat interface of the node view: the conversation list, the message history and the compose form. The underlying
-// state is in messages.ts.
+// The chat interface of the node view: the selected conversation with its filters and its history. The underlying state
+// is in messages.ts and outbox.ts.
 
 import { useSignal } from '@preact/signals';
-import { MessagesSquare, SendHorizontal, Tag, User } from 'lucide-preact';
+import { MessagesSquare, Tag } from 'lucide-preact';
 import { Component } from 'preact';
-import { useCallback, useEffect, useRef } from 'preact/hooks';
-import { LIMITS } from '../../core/protocol/limits.js';
-import { utf8Length } from '../../core/protocol/utf8.js';
-import { type Gap, GapReason, MessageKind, type NodeMessage, type Route } from '../../gen/web/peerster/v1/node_pb.js';
+import { useCallback, useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import { type Gap, GapReason, MessageKind, type NodeMessage } from '../../gen/web/peerster/v1/node_pb.js';
 import { escapeForPage } from '../../text/escape.js';
 import { formatCount } from '../../text/format.js';
 import { OriginFormatter, originOf } from '../../text/origin.js';
 import { formatPayload } from '../../text/payload.js';
 import { isPageVisible } from '../route.js';
 import { Badge, Callout, EmptyState } from '../ui/components.js';
-import { CommandError, matchesFilter, SearchField, useCommand } from '../ui/controls.js';
+import { CommandError, SearchField, useCommand } from '../ui/controls.js';
 import { useScrollAnchor } from '../ui/hooks.js';
 import { formatMessageId, formatTimestamp } from '../ui/text.js';
+import { DeliveryBadge, MessageForm, OutgoingRow } from './compose.js';
+import { ConversationList } from './conversation-list.js';
 import type { Conversation, Inbox } from './messages.js';
 import type { NodeSession, PanelProps } from './node-session.js';
-import { compareNames } from './status.js';
+import { type DeliveryState, isEntryOf, offsetOf } from './outbox.js';
 
 /** Displays a node's conversation list and the selected conversation with its compose form. */
-export function MessagesPanel({ session, status: { routes, info } }: PanelProps) {
+export function MessagesPanel({ session, status }: PanelProps) {
   const { inbox } = session;
   const partner = inbox.selectedPartner.value;
   const conversation = inbox.conversationWith(partner);
-  const hasTopics = partner === undefined && !info.course;
-  const displayed = (hasTopics ? inbox.filtered.value : undefined) ?? conversation;
+  const hasTopics = partner === undefined && !status.info.course;
+  const { displayed } = inbox;
   return (
     <section class="card messages" aria-labelledby="conversation">
-      <ConversationList session={session} routes={routes} />
+      <ConversationList session={session} status={status} />
       <div class="card-heading">
         <h2 id="conversation">{partner === undefined ? 'Everyone' : <bdi>{partner}</bdi>}</h2>
-        {hasTopics && <TopicFilter inbox={inbox} />}
         {partner !== undefined && <span class="node-note">Private messages</span>}
+        <div class="message-filters">
+          <TextFilter inbox={inbox} />
+          {hasTopics && <TopicFilter inbox={inbox} />}
+        </div>
       </div>
-      <MessageList key={JSON.stringify([partner, displayed.topic])} session={session} conversation={displayed} />
+      <MessageList key={JSON.stringify([partner, displayed.filter])} session={session} conversation={displayed} />
       {session.canWrite ? (
         <MessageForm key={partner ?? ''} session={session} conversation={conversation} hasTopics={hasTopics} />
       ) : (
@@ -46,10 +49,27 @@ export function MessagesPanel({ session, status: { routes, info } }: PanelProps)
   );
 }
 
+/** Pause in typing after which a search starts, in milliseconds. Each search can make the node read its whole log. */
+const SEARCH_DELAY_MS = 250;
+
+/** Field that searches the whole history of the selected conversation. */
+function TextFilter({ inbox: { search } }: { readonly inbox: Inbox }) {
+  const [applied, text] = [search.value, useSignal(search.value)];
+  // The search also changes without this field, when the user sends a message.
+  useLayoutEffect(() => {
+    if (applied !== text.value.trim()) text.value = applied;
+  }, [text, applied]);
+  useEffect(() => {
+    const timer = setTimeout(() => (search.value = text.value.trim()), SEARCH_DELAY_MS);
+    return () => clearTimeout(timer);
+  }, [search, text, text.value]);
+  return <SearchField label="Search messages" placeholder="Search text" text={text} />;
+}
+
 /** Field that filters the messages by an exact topic. It suggests the topics of the loaded messages. */
 function TopicFilter({ inbox }: { readonly inbox: Inbox }) {
   void inbox.changes.version.value;
-  const selected = inbox.filtered.value?.topic ?? '';
+  const selected = inbox.topic.value;
   const text = useSignal(selected);
   useEffect(() => void (text.value = selected), [text, selected]);
   const topics = new Set(inbox.conversationWith(undefined).messages.map(({ topic }) => topic)).add('');
@@ -74,69 +94,6 @@ function TopicFilter({ inbox }: { readonly inbox: Inbox }) {
   );
 }
 
-/** Maximum number of conversation partners to list. The user can find the others with the filter. */
-const MAX_LISTED_PARTNERS = 100;
-/** The filter field is shown only if there are more conversation partners than this. */
-const FILTER_THRESHOLD = 12;
-
-/** Lists the public conversation, the existing private conversations and all other nodes that have a route. */
-function ConversationList({ session, routes }: { readonly session: NodeSession; readonly routes: readonly Route[] }) {
-  const { inbox } = session;
-  void inbox.changes.version.value;
-  const filter = useSignal('');
-  const existing = inbox.privateConversations.map(({ partner }) => partner as string);
-  const others = routes.map(({ destination }) => destination).sort(compareNames);
-  const partners = [...new Set([...existing, ...others])];
-  const found = partners.filter((partner) => matchesFilter(partner, filter.value));
-  return (
-    <nav class="conversations rows" aria-label="Conversations">
-      {partners.length > FILTER_THRESHOLD && <SearchField label="Filter nodes" text={filter} />}
-      <ul>
-        <ConversationItem session={session} partner={undefined} unread={inbox.unreadWith(undefined)} />
-      </ul>
-      <p class="node-note">Private messages</p>
-      <ul>
-        {found.slice(0, MAX_LISTED_PARTNERS).map((partner) => (
-          <ConversationItem key={partner} session={session} partner={partner} unread={inbox.unreadWith(partner)} />
-        ))}
-      </ul>
-      {partners.length === 0 && <p class="node-note">Other nodes appear here after their first message.</p>}
-      {found.length > MAX_LISTED_PARTNERS && (
-        <p class="node-note">{found.length - MAX_LISTED_PARTNERS} more. Type part of a name to filter.</p>
-      )}
-    </nav>
-  );
-}
-
-interface ConversationItemProps {
-  readonly session: NodeSession;
-  /** Name of the other node, or undefined for the public conversation. */
-  readonly partner: string | undefined;
-  /** Number of unread messages. */
-  readonly unread: number;
-}
-
-function ConversationItem({ session: { inbox }, partner, unread }: ConversationItemProps) {
-  return (
-    <li>
-      <button
-        type="button"
-        aria-current={inbox.selectedPartner.value === partner}
-        onClick={() => (inbox.selectedPartner.value = partner)}
-      >
-        {partner === undefined ? <MessagesSquare /> : <User />}
-        <bdi>{partner ?? 'Everyone'}</bdi>
-        {unread > 0 && (
-          <b class="unread">
-            {unread > 99 ? '99+' : unread}
-            <span class="visually-hidden"> new messages</span>
-          </b>
-        )}
-      </button>
-    </li>
-  );
-}
-
 interface MessageListProps {
   readonly session: NodeSession;
   readonly conversation: Conversation;
@@ -144,36 +101,35 @@ interface MessageListProps {
 
 /** Scrollable message history that starts at the newest messages and loads older messages as the user scrolls up. */
 function MessageList({ session, conversation }: MessageListProps) {
-  const { inbox } = session;
-  void inbox.changes.version.value;
+  const { inbox, outbox } = session;
+  void [inbox.changes.version.value, outbox.messages.value];
   const { ref, onScroll, toEnd } = useScrollAnchor<HTMLDivElement>(
     useCallback((isAtEnd) => inbox.setAtEnd(conversation, isAtEnd), [conversation, inbox]),
   );
+  const { isAtEnd, isBehind, unread, messages } = conversation;
+  // The list opens at its end, wherever the user has left it, and returns there after `Inbox.showNewest`.
+  useLayoutEffect(toEnd, [toEnd]);
+  useLayoutEffect(() => (isAtEnd ? toEnd() : undefined));
   const isVisible = isPageVisible.value;
   useEffect(() => {
     if (isVisible && conversation.isAtEnd) inbox.markRead(conversation);
   });
-  const { isAtEnd, isBehind, unread } = conversation;
-  const showNewest = async (): Promise<void> => {
-    if (isBehind) await session.reload(conversation);
-    toEnd();
-  };
   return (
     <div class="history">
       {/* The list must be focusable so that keyboard users can scroll it. */}
       {/* oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex */}
       <div class="scroll" ref={ref} onScroll={onScroll} tabIndex={0} role="log" aria-live="off" aria-label="Messages">
         {conversation.hasEarlier && (
-          <EarlierMessages session={session} conversation={conversation} first={conversation.messages[0]?.offset} />
+          <EarlierMessages key={String(messages[0]?.offset)} session={session} conversation={conversation} />
         )}
         {!conversation.hasEarlier && conversation.isTruncated && (
           <Callout title="Older messages have been deleted.">The node's log has reached its retention limit.</Callout>
         )}
         <Messages session={session} conversation={conversation} />
       </div>
-      <Announcement newest={conversation.messages.at(-1)} />
+      <Announcement newest={messages.at(-1)} />
       {(!isAtEnd || isBehind) && (
-        <button type="button" class="newest" onClick={() => void showNewest()}>
+        <button type="button" class="newest" onClick={() => inbox.showNewest()}>
           {unread > 0 ? `${unread} new` : 'Jump to latest'} ↓
         </button>
       )}
@@ -195,27 +151,56 @@ function Announcement({ newest }: { readonly newest: NodeMessage | undefined }) 
   );
 }
 
-function Messages({ session: { inbox, names }, conversation: { messages, hasEarlier, topic } }: MessageListProps) {
+/** Lists the cached messages, followed by the messages of the outbox that the log does not show yet. */
+function Messages({ session, conversation }: MessageListProps) {
+  const { inbox, outbox, names } = session;
+  const { messages, hasEarlier, partner = '', filter } = conversation;
   void inbox.changes.version.value;
-  if (messages.length === 0)
-    return hasEarlier ? null : (
-      <EmptyState icon={MessagesSquare} title={topic === '' ? 'No messages yet' : 'No messages on this topic'}>
-        {topic === '' ? 'Messages appear here as they arrive.' : 'The topic must match exactly, including its case.'}
-      </EmptyState>
-    );
+  const own = outbox.messages.value.filter(({ destination }) => destination === partner);
+  const outgoing = own.filter((message) => {
+    const offset = offsetOf(message);
+    if (offset === undefined) return true;
+    const isComplete = !conversation.isBehind && filter.topic === '' && filter.textContains === '';
+    return isComplete && offset > (messages.at(-1)?.offset ?? 0n);
+  });
+  if (messages.length === 0 && outgoing.length === 0) return hasEarlier ? null : <NoMessages filter={filter} />;
   const origins = new OriginFormatter(messages.map(originOf));
   return (
     <ol>
-      {messages.map((message) => (
-        <MessageRow
-          key={message.offset}
-          message={message}
-          label={formatLabel(message, origins)}
-          isOwn={message.origin === inbox.ownName}
-          via={names.nameOf(message.receivedFrom)}
-        />
+      {messages.map((message) => {
+        const isOwn = message.origin === inbox.ownName;
+        return (
+          <MessageRow
+            key={message.offset}
+            message={message}
+            label={formatLabel(message, origins)}
+            isOwn={isOwn}
+            delivery={isOwn ? own.find((each) => isEntryOf(each, message))?.state : undefined}
+            via={names.nameOf(message.receivedFrom)}
+          />
+        );
+      })}
+      {outgoing.map((message) => (
+        <OutgoingRow key={message.requestId} session={session} message={message} />
       ))}
     </ol>
+  );
+}
+
+function NoMessages({ filter: { topic, textContains } }: Pick<Conversation, 'filter'>) {
+  const [title, hint] =
+    textContains !== ''
+      ? [
+          'No matching messages',
+          `No message ${topic === '' ? 'in this conversation' : 'on this topic'} contains this text.`,
+        ]
+      : topic !== ''
+        ? ['No messages on this topic', 'The topic must match exactly, including its case.']
+        : ['No messages yet', 'Messages appear here as they arrive.'];
+  return (
+    <EmptyState icon={MessagesSquare} title={title}>
+      {hint}
+    </EmptyState>
   );
 }
 
@@ -226,31 +211,31 @@ function formatLabel(message: NodeMessage, origins: OriginFormatter): string {
   return firstId === lastId ? format(firstId) : `${format(firstId)} to ${format(lastId)}`;
 }
 
-interface EarlierMessagesProps extends MessageListProps {
-  /**
-   * Offset of the first loaded message. When this value changes, the component checks again whether the button is
-   * visible.
-   */
-  readonly first: bigint | undefined;
-}
-
-/** Button that loads earlier messages when it is clicked or scrolled into view. */
-function EarlierMessages({ session, conversation, first }: EarlierMessagesProps) {
+/**
+ * Button that loads earlier messages when it is clicked or scrolled into view. Its key must change with the first
+ * cached message, so that a new button checks whether it is still in view.
+ */
+function EarlierMessages({ session: { client, inbox }, conversation }: MessageListProps) {
   const command = useCommand();
   const button = useRef<HTMLButtonElement>(null);
+  const { current: removed } = useRef(new AbortController());
   const read = useCallback(
-    () => void command.run(() => session.readEarlier(conversation)),
-    [command, session, conversation],
+    () => void command.run(() => conversation.readEarlier(client, removed.signal).then(() => inbox.changes.notify())),
+    [command, client, inbox, conversation, removed],
   );
   useEffect(() => {
     const observer = new IntersectionObserver(([entry]) => entry?.isIntersecting === true && read());
     if (button.current !== null) observer.observe(button.current);
-    return () => observer.disconnect();
-  }, [first, read]);
+    return () => {
+      observer.disconnect();
+      removed.abort();
+    };
+  }, [read, removed]);
+  const isSearching = command.isRunning.value && conversation.filter.textContains !== '';
   return (
     <>
       <button type="button" ref={button} class="earlier" onClick={read} disabled={command.isRunning.value}>
-        Load earlier messages
+        {isSearching ? 'Searching…' : 'Load earlier messages'}
       </button>
       <CommandError of={command} />
     </>
@@ -261,6 +246,8 @@ interface MessageRowProps {
   readonly message: NodeMessage;
   readonly label: string;
   readonly isOwn: boolean;
+  /** The state of the message in the outbox, if it was sent from this browser tab. */
+  readonly delivery: DeliveryState | undefined;
   /** The neighbor that delivered the message, by name if known and otherwise by address. */
   readonly via: string;
 }
@@ -269,14 +256,21 @@ interface MessageRowProps {
 class MessageRow extends Component<MessageRowProps> {
   /** Skips re-rendering unchanged rows, which matters in long conversations. Messages are immutable. */
   override shouldComponentUpdate(next: MessageRowProps): boolean {
-    const { message, label, via, isOwn } = this.props;
-    return next.message !== message || next.label !== label || next.via !== via || next.isOwn !== isOwn;
+    const { message, label, via, isOwn, delivery } = this.props;
+    return (
+      next.message !== message ||
+      next.label !== label ||
+      next.via !== via ||
+      next.isOwn !== isOwn ||
+      next.delivery !== delivery
+    );
   }
 
   override render({
     message: { origin, id, text, data, topic, acceptTime, kind, gap },
     label,
     isOwn,
+    delivery,
     via,
   }: MessageRowProps) {
     if (gap !== undefined) return <GapRow range={label} gap={gap} />;
@@ -296,6 +290,7 @@ class MessageRow extends Component<MessageRowProps> {
               {topic}
             </Badge>
           )}{' '}
+          {delivery !== undefined && <DeliveryBadge state={delivery} />}{' '}
           {acceptTime && <time>{formatTimestamp(acceptTime)}</time>}
         </p>
         <p class="text" dir="auto">
@@ -333,10 +328,16 @@ interface TextPart {
   readonly isLink: boolean;
 }
 
+const URL_CHARACTER = /[^\s<>"`\p{Cc}\p{Cf}()[\]{}]/u.source;
+const inBrackets = (content: string): string => `[([{](?:${content})*[)\\]}]`;
 /**
  * Matches HTTP and HTTPS URLs without trailing punctuation. Other schemes, such as `javascript:`, remain plain text.
+ * Brackets belong to a URL only in pairs, so the link in "(see https://example.com/Gossip_(protocol))" ends with one.
  */
-const URL_PATTERN = /\bhttps?:\/\/[^\s<>"'`\p{Cc}\p{Cf}]*[^\s<>"'`\p{Cc}\p{Cf}.,;:!?)\]}]/giu;
+const URL_PATTERN = new RegExp(
+  `\\bhttps?://(?:${URL_CHARACTER}|${inBrackets(`${URL_CHARACTER}|${inBrackets(URL_CHARACTER)}`)})+(?<![.,;:!?'])`,
+  'giu',
+);
 
 /** Splits a string into plain and link segments. Concatenating the segments yields the original string. */
 export function splitLinks(text: string): readonly TextPart[] {
@@ -349,81 +350,4 @@ export function splitLinks(text: string): readonly TextPart[] {
   }
   if (end < text.length) parts.push({ text: text.slice(end), isLink: false });
   return parts;
-}
-
-/** The form shows a byte counter when fewer than this many bytes remain before the message size limit. */
-const COUNTER_THRESHOLD_BYTES = 500;
-
-/** Form for sending a message to everyone or to one node. Enter sends, and Shift+Enter inserts a line break. */
-function MessageForm({ session, conversation, hasTopics }: MessageListProps & { readonly hasTopics: boolean }) {
-  const { inbox } = session;
-  const { partner, draft } = conversation;
-  const command = useCommand();
-  const request = useRef({ text: '', topic: '', id: '' });
-  const left = LIMITS.messageBytes - utf8Length(draft.value);
-  const send = async (): Promise<void> => {
-    const text = draft.value;
-    if (text === '' || left < 0) return;
-    const topic = hasTopics ? inbox.draftTopic.value.trim() : '';
-    if (request.current.text !== text || request.current.topic !== topic)
-      request.current = { text, topic, id: randomId() };
-    const message = { text, topic, destination: partner ?? '', requestId: request.current.id };
-    if (!(await command.run(() => session.client.sendMessage(message)))) return;
-    request.current = { text: '', topic: '', id: '' };
-    // Remove a filter that would hide the sent message.
-    if (hasTopics && inbox.filtered.value?.topic !== topic) inbox.filtered.value = undefined;
-    if (draft.value === text) draft.value = '';
-  };
-  return (
-    <form
-      class="write"
-      onSubmit={(event) => {
-        event.preventDefault();
-        void send();
-      }}
-    >
-      <textarea
-        aria-label={partner === undefined ? 'Message to everyone' : `Message to ${partner}`}
-        placeholder={partner === undefined ? 'Send a message to everyone' : `Send a message to ${partner}`}
-        rows={Math.min(8, draft.value.split('\n').length)}
-        value={draft.value}
-        onInput={({ currentTarget }) => (draft.value = currentTarget.value)}
-        onKeyDown={(event) => {
-          if (event.key !== 'Enter' || event.shiftKey || event.isComposing) return;
-          event.preventDefault();
-          void send();
-        }}
-      />
-      {hasTopics && (
-        <input
-          aria-label="Topic of the message"
-          placeholder="Topic"
-          value={inbox.draftTopic.value}
-          onInput={({ currentTarget }) => (inbox.draftTopic.value = currentTarget.value)}
-        />
-      )}
-      <button disabled={command.isRunning.value || draft.value === '' || left < 0}>
-        <SendHorizontal /> Send
-      </button>
-      {left < COUNTER_THRESHOLD_BYTES && <ByteCounter left={left} />}
-      <CommandError of={command} />
-    </form>
-  );
-}
-
-function ByteCounter({ left }: { readonly left: number }) {
-  const limit = LIMITS.messageBytes.toLocaleString('en');
-  return left >= 0 ? (
-    <p class="quiet">{left} bytes left</p>
-  ) : (
-    <p class="failure" role="alert">
-      This message is {(-left).toLocaleString('en')} bytes over the {limit}-byte limit. Split it up or share it as a
-      file.
-    </p>
-  );
-}
-
-/** Generates a request ID, which lets the node deduplicate a message that is resent after a lost response. */
-function randomId(): string {
-  return Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join('-');
 }

@@ -5,14 +5,16 @@
 // streams new messages with WatchRumors.
 
 import { type Client, Code, ConnectError } from '@connectrpc/connect';
-import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
+import { batch, computed, type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import {
+  type MessageFilter,
   MessageKind,
   type NodeMessage,
   type NodeService,
   type WatchRumorsResponse,
 } from '../../gen/web/peerster/v1/node_pb.js';
+import { foldText } from '../../text/text-search.js';
 import { type ConnectionState, describeError, isPermanentError, noResponseError } from '../api/api.js';
 import { ChangeSignal, type ReleaseSlot, readStored, wait, writeStored } from '../ui/browser.js';
 
@@ -29,8 +31,16 @@ export class Inbox {
   readonly changes = new ChangeSignal();
   /** The partner of the selected conversation, or undefined for the public conversation. */
   readonly selectedPartner = signal<string | undefined>(undefined);
-  /** The public messages on the selected topic, or undefined if the user has not selected a topic. */
-  readonly filtered = signal<Conversation | undefined>(undefined);
+  /** The topic by which the public conversation is filtered, or an empty string for all topics. */
+  readonly topic = signal('');
+  /** The text by which the selected conversation is filtered, or an empty string for all messages. */
+  readonly search = signal('');
+  /** The messages of the selected conversation that match the topic and the search, or undefined without a filter. */
+  private readonly filtered = computed(() => {
+    const partner = this.selectedPartner.value;
+    const filter = { topic: partner === undefined ? this.topic.value : '', textContains: this.search.value };
+    return filter.topic === '' && filter.textContains === '' ? undefined : new Conversation(partner, this, filter);
+  });
   /** The topic in the compose form. */
   readonly draftTopic = signal('');
   /** Name of the node, or an empty string until the node has responded. */
@@ -51,6 +61,11 @@ export class Inbox {
     return existing.sort((a, b) => newest(b) - newest(a));
   }
 
+  /** The selected conversation, reduced to the messages that match the topic and the search. */
+  get displayed(): Conversation {
+    return this.filtered.value ?? this.conversationWith(this.selectedPartner.value);
+  }
+
   get unread(): number {
     return [...this.byPartner.keys()].reduce((sum, partner) => sum + this.unreadWith(partner), 0);
   }
@@ -61,9 +76,26 @@ export class Inbox {
 
   /** Filters the public conversation by a topic, which also becomes the topic to send on. An empty topic selects all. */
   selectTopic(topic: string): void {
-    if (topic === (this.filtered.value?.topic ?? '')) return;
-    this.filtered.value = topic === '' ? undefined : new Conversation(undefined, this, topic);
+    if (topic === this.topic.value) return;
+    this.topic.value = topic;
     this.draftTopic.value = topic;
+  }
+
+  /** Prepares the selected conversation for a message that the user has just submitted, so that nothing hides it. */
+  revealOwnMessage(topic: string): void {
+    batch(() => {
+      this.search.value = '';
+      if (this.selectedPartner.value === undefined && this.topic.value !== topic) this.topic.value = '';
+    });
+    this.showNewest();
+  }
+
+  /** Moves the displayed conversation to its end. If it has fallen behind, its view then loads the newest messages. */
+  showNewest(): void {
+    const { displayed } = this;
+    if (displayed.isBehind) displayed.clear();
+    displayed.isAtEnd = true;
+    this.changes.notify();
   }
 
   /** Returns the conversation with a partner, creating it if necessary. Pass undefined for the public conversation. */
@@ -82,8 +114,9 @@ export class Inbox {
    */
   async open(client: LogReader, signal: AbortSignal): Promise<string> {
     this.readMarkers = undefined;
-    const { name = '', incarnation = '' } = (await client.getNode({}, { signal })).node ?? {};
+    const { name = '', incarnation = '', course } = (await client.getNode({}, { signal })).node ?? {};
     this.ownName = name;
+    if (course === true) this.selectTopic('');
     for (const conversation of this.byPartner.values()) conversation.clear();
     this.filtered.value?.clear();
     const publicConversation = this.conversationWith(undefined);
@@ -98,9 +131,9 @@ export class Inbox {
   onNew(messages: readonly NodeMessage[]): void {
     const filtered = this.filtered.value;
     for (const message of messages) {
-      this.conversationWith(this.partnerOf(message)).onNew(message);
-      // A gap matches every topic, because the topics of the skipped messages are unknown.
-      if (message.topic === filtered?.topic || message.kind === MessageKind.GAP) filtered?.onNew(message);
+      const partner = this.partnerOf(message);
+      this.conversationWith(partner).onNew(message);
+      if (filtered !== undefined && filtered.partner === partner && filtered.matches(message)) filtered.onNew(message);
     }
     this.changes.notify();
   }
@@ -174,17 +207,19 @@ export class Conversation {
   isBehind = false;
   /** Offset just past the last message that the user has read. */
   readMarker = 0n;
+  /** Number of unread messages among those that were skipped. */
+  private skippedUnreadCount = 0;
   private list: NodeMessage[] = [];
   private nextPage = '';
 
   /**
    * @param partner Name of the other node, or undefined for the public conversation.
-   * @param topic Restricts a public conversation to one topic. Empty for all messages.
+   * @param filter Restricts the conversation to the matching messages.
    */
   constructor(
     readonly partner: string | undefined,
     private readonly owner: { readonly ownName: string },
-    readonly topic = '',
+    readonly filter: Pick<MessageFilter, 'topic' | 'textContains'> = { topic: '', textContains: '' },
   ) {}
 
   /** The cached messages, oldest first and without gaps. */
@@ -194,13 +229,20 @@ export class Conversation {
 
   /** Number of unread messages from other nodes. Messages before this node's latest reply count as read. */
   get unread(): number {
-    let count = 0;
+    let count = this.skippedUnreadCount;
     for (let at = this.list.length - 1; at >= 0; at--) {
       const { offset, origin } = this.list[at] as NodeMessage;
       if (offset < this.readMarker || origin === this.owner.ownName) break;
       count++;
     }
     return count;
+  }
+
+  /** Applies the filter as the node does. A gap matches, because the content of the skipped messages is unknown. */
+  matches({ kind, topic, text }: NodeMessage): boolean {
+    const { filter } = this;
+    if (kind === MessageKind.GAP) return true;
+    return (filter.topic === '' || topic === filter.topic) && foldText(text).includes(foldText(filter.textContains));
   }
 
   /** Marks all cached messages as read. Returns true if the read marker moved. */
@@ -215,6 +257,9 @@ export class Conversation {
   onNew(message: NodeMessage): void {
     if (this.isBehind || (!this.isAtEnd && this.list.length >= MAX_CACHED_MESSAGES)) {
       this.isBehind = true;
+      const isOwn = message.origin === this.owner.ownName;
+      this.skippedUnreadCount = isOwn ? 0 : this.skippedUnreadCount + 1;
+      if (isOwn) this.readMarker = message.offset + 1n;
       return;
     }
     this.merge([message]);
@@ -242,7 +287,7 @@ export class Conversation {
   async readEarlier(client: Pick<Client<typeof NodeService>, 'listMessages'>, signal: AbortSignal): Promise<string> {
     const { list } = this;
     const first = list[0]?.offset;
-    const filter = { conversation: this.partner ?? '', topic: this.topic };
+    const filter = { conversation: this.partner ?? '', ...this.filter };
     let end = '';
     do {
       const page = { newestFirst: true, pageSize: PAGE_SIZE, pageToken: this.nextPage, filter };
@@ -265,6 +310,7 @@ export class Conversation {
     this.nextPage = '';
     this.hasEarlier = true;
     this.isBehind = false;
+    this.skippedUnreadCount = 0;
   }
 }
 
@@ -401,6 +447,8 @@ export class MessageWatcher {
   private async watch(resumeToken: string, isStreaming: boolean, call: AbortController): Promise<void> {
     const request = {
       resumeToken,
+      // The page must stay connected to a node with a full disk, so that it can show the warning.
+      ignoreFullDisk: true,
       progressInterval: toDuration(isStreaming ? PROGRESS_INTERVAL_MS.stream : PROGRESS_INTERVAL_MS.poll),
     };
     const hangUp = (): void => call.abort(noResponseError());

@@ -19,13 +19,17 @@ export function NodeHeader({ session, status, warnings }: PanelProps & { readonl
         <h1>
           <bdi>{session.name?.node ?? info.name}</bdi>
         </h1>
-        {isLive ? <Health warnings={warnings} /> : <Badge tone="bad">Not responding</Badge>}
+        {isLive ? (
+          <Health warnings={warnings} />
+        ) : (
+          <Badge tone="bad">{session.isShutDown.value ? 'Stopped' : 'Not responding'}</Badge>
+        )}
         {!session.canWrite && <Badge icon={Eye}>Read-only access</Badge>}
       </div>
       {session.name === undefined && isLive && (scope === '' || scope === 'admin') && (
         <ConfirmButton
           class="ghost"
-          question="Shut down this node? This page will stop working."
+          question="Shut down this node? This page cannot start it again."
           confirmLabel="Shut down"
           onCommand={() => session.shutDown()}
         >

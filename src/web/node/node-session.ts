@@ -2,7 +2,7 @@
 
 import type { Client } from '@connectrpc/connect';
 import { computed, signal } from '@preact/signals';
-import type { NodeService, Peer } from '../../gen/web/peerster/v1/node_pb.js';
+import type { NodeMessage, NodeService, Peer } from '../../gen/web/peerster/v1/node_pb.js';
 import {
   type Api,
   type ConnectionState,
@@ -14,8 +14,9 @@ import {
 import { isPageVisible } from '../route.js';
 import { acquireStreamSlot } from '../ui/browser.js';
 import { Downloads, type FileSearch, Uploads } from './files.js';
-import { type Conversation, Inbox, MessageWatcher } from './messages.js';
-import { type NodeStatus, readStatus } from './status.js';
+import { Inbox, MessageWatcher } from './messages.js';
+import { Outbox } from './outbox.js';
+import { type NodeStatus, readStatus, runOf } from './status.js';
 
 /** The properties of a panel in the node view. */
 export interface PanelProps {
@@ -28,10 +29,11 @@ const STALE_AFTER_MS = 3_000;
 /** Time after which an unanswered status request is canceled so that polling can continue, in milliseconds. */
 const STATUS_TIMEOUT_MS = 30_000;
 
-/** An open node in the web UI, consisting of its inbox, its file transfers and the connection to the node. */
+/** An open node in the web UI, consisting of its inbox, its outbox, its file transfers and the connection to the node. */
 export class NodeSession {
   readonly client: Client<typeof NodeService>;
   readonly inbox: Inbox;
+  readonly outbox: Outbox;
   readonly watcher: MessageWatcher;
   readonly downloads: Downloads;
   /** The upload queue. Undefined if the backend does not support file transfers. */
@@ -47,8 +49,16 @@ export class NodeSession {
   updatedAt = Date.now();
   /** The reason why `status` is out of date, or an empty string if the last refresh succeeded. */
   private readonly refreshFailure = signal('');
+  /** The run of the node that the user has shut down from this page. See `runOf`. */
+  private readonly stoppedRun = signal<number | undefined>(undefined);
+  /** Whether the user has shut the node down, and the node has not been started again. */
+  readonly isShutDown = computed(() => {
+    const status = this.status.value;
+    return status !== undefined && runOf(status.info) === this.stoppedRun.value;
+  });
   /** The state of the connection, which is `live` only if both the messages and the status are current. */
   readonly state = computed((): ConnectionState => {
+    if (this.isShutDown.value) return { kind: 'ended', reason: 'this node was shut down' };
     const [watch, reason] = [this.watcher.state.value, this.refreshFailure.value];
     return watch.kind === 'live' && reason !== '' ? { kind: 'lost', reason } : watch;
   });
@@ -60,8 +70,19 @@ export class NodeSession {
     readonly name: NodeRef | undefined,
   ) {
     this.client = api.node(name);
-    this.inbox = new Inbox(name === undefined ? '' : `${name.network}/${name.node}`);
-    this.watcher = new MessageWatcher(this.client, this.inbox, { isPageVisible, acquireStreamSlot }, this.stop.signal);
+    const key = name === undefined ? '' : `${name.network}/${name.node}`;
+    const inbox = (this.inbox = new Inbox(key));
+    const readLog = (destination: string): readonly NodeMessage[] =>
+      inbox.conversationWith(destination || undefined).messages;
+    this.outbox = new Outbox(this.client, `peerster.outbox:${key}`, readLog, this.stop.signal);
+    const reader: Pick<Inbox, 'open' | 'onNew'> = {
+      open: (client, stop) => inbox.open(client, stop),
+      onNew: (messages) => {
+        inbox.onNew(messages);
+        this.outbox.reconcile();
+      },
+    };
+    this.watcher = new MessageWatcher(this.client, reader, { isPageVisible, acquireStreamSlot }, this.stop.signal);
     this.downloads = new Downloads(this.client, this.stop.signal);
     this.uploads = api.files && new Uploads(api.files, name);
     this.names = new PeerNames(api, name);
@@ -99,27 +120,16 @@ export class NodeSession {
     this.names.learn(status.peers);
     this.names.resolve([...status.peers.map(({ address }) => address), ...status.routes.map(({ nextHop }) => nextHop)]);
     this.status.value = status;
+    this.outbox.onStatus(status.info);
     this.updatedAt = Date.now();
     this.refreshFailure.value = '';
   }
 
-  /** Loads the next page of older messages into a conversation. */
-  async readEarlier(conversation: Conversation): Promise<void> {
-    await conversation.readEarlier(this.client, this.stop.signal);
-    this.inbox.changes.notify();
-  }
-
-  /** Replaces a conversation's cached messages with the newest messages. */
-  async reload(conversation: Conversation): Promise<void> {
-    conversation.clear();
-    await this.readEarlier(conversation);
-  }
-
-  /** Shuts down a standalone node. This also stops the web server that serves this page. */
+  /** Shuts down a standalone node, which also serves this page. The page reconnects if the node is started again. */
   async shutDown(): Promise<void> {
+    const status = this.status.value;
     await this.client.shutdown({});
-    this.close();
-    this.watcher.state.value = { kind: 'ended', reason: 'this node was shut down' };
+    this.stoppedRun.value = status && runOf(status.info);
   }
 
   close(): void {

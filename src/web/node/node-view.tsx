@@ -1,6 +1,6 @@
 // The dashboard of a single node, which is either a standalone node or a node in a network.
 
-import { type Signal, signal } from '@preact/signals';
+import { batch, effect, type Signal, signal } from '@preact/signals';
 import { Cable, FolderOpen, LayoutDashboard, Terminal, Users } from 'lucide-preact';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useMemo } from 'preact/hooks';
@@ -8,7 +8,7 @@ import { NodeMemory, NodeState } from '../../gen/web/peerster/v1alpha/network_pb
 import { formatNumber } from '../../text/format.js';
 import { type Api, listAllNodes, type NodeRef } from '../api/api.js';
 import { RecentCalls } from '../calls/calls.js';
-import { linkToTab, redirect } from '../route.js';
+import { linkToTab, readPartner, redirect } from '../route.js';
 import { Badge, Callout, ErrorState, FlagText, type Tab, Tabs } from '../ui/components.js';
 import { CommandButton, ConnectionBanner, ConnectionPlaceholder } from '../ui/controls.js';
 import { usePoll, useTitle } from '../ui/hooks.js';
@@ -36,7 +36,7 @@ export function NodeView({ api, name }: { readonly api: Api; readonly name: Node
   const { watcher, names } = session;
   const error = usePoll((stop) => session.refresh(stop), POLL_INTERVAL_MS, session).error.value;
   const status = session.status.value;
-  const tab = useTabInUrl(session);
+  const tab = usePlaceInUrl(session);
   useUnreadTitle(session, status?.info.name);
   const hasNetworks = name !== undefined;
   const { kind } = session.state.value;
@@ -54,7 +54,13 @@ export function NodeView({ api, name }: { readonly api: Api; readonly name: Node
   const warnings = kind === 'live' ? findWarnings(status, (address) => names.nameOf(address)) : [];
   const tabs = listTabs({ session, status });
   // The URL may name a tab that this node does not have.
-  if (!tabs.some(({ id }) => id === tab.value)) return <Redirect to={linkToTab(name, 'overview')} />;
+  if (!tabs.some(({ id }) => id === tab.value))
+    return <Redirect to={linkToTab(name, 'overview', session.inbox.selectedPartner.value)} />;
+  const chatWith = (partner: string): void =>
+    batch(() => {
+      session.inbox.selectedPartner.value = partner;
+      tab.value = 'overview';
+    });
   return (
     <div class="node" data-stale={session.isStale}>
       <NodeHeader session={session} status={status} warnings={warnings} />
@@ -68,9 +74,7 @@ export function NodeView({ api, name }: { readonly api: Api; readonly name: Node
         </div>
         {tab.value === 'overview' && <Overview session={session} status={status} tab={tab} />}
         {tab.value === 'members' && <MembersPanel status={status} />}
-        {tab.value === 'peers' && (
-          <PeersPanel session={session} status={status} onChat={() => (tab.value = 'overview')} />
-        )}
+        {tab.value === 'peers' && <PeersPanel session={session} status={status} onChat={chatWith} />}
         {tab.value === 'files' && <FilesPanel session={session} />}
         {tab.value === 'output' && hasNetworks && <OutputPanel session={session} name={name} />}
       </Tabs>
@@ -78,21 +82,33 @@ export function NodeView({ api, name }: { readonly api: Api; readonly name: Node
   );
 }
 
-/** Returns the selected tab. It is stored in the URL so that it survives a reload and follows the browser's history. */
-function useTabInUrl({ name }: NodeSession): Signal<TabId> {
-  const readTab = (): TabId => TAB_IDS.find((id) => linkToTab(name, id) === location.hash) ?? 'overview';
-  const tab = useMemo(() => signal(readTab()), [name]);
-  useEffect(() => {
-    const onHashChange = (): void => void (tab.value = readTab());
-    addEventListener('hashchange', onHashChange);
-    const unsubscribe = tab.subscribe((id) => {
-      if (id !== readTab()) history.pushState(null, '', linkToTab(name, id));
+/**
+ * Returns the selected tab. The tab and the selected conversation are stored in the URL, so that they survive a reload
+ * and follow the browser's history.
+ */
+function usePlaceInUrl(session: NodeSession): Signal<TabId> {
+  const tab = useMemo(() => signal<TabId>('overview'), [session]);
+  useLayoutEffect(() => {
+    const { name, inbox } = session;
+    const readTab = (): TabId =>
+      TAB_IDS.find((id) => linkToTab(name, id) === location.hash.split('?', 1)[0]) ?? 'overview';
+    const readUrl = (): void =>
+      batch(() => {
+        tab.value = readTab();
+        inbox.selectedPartner.value = readPartner(location.hash);
+      });
+    readUrl();
+    addEventListener('hashchange', readUrl);
+    const stopWriting = effect(() => {
+      const [id, partner] = [tab.value, inbox.selectedPartner.value];
+      if (id !== readTab() || partner !== readPartner(location.hash))
+        history.pushState(null, '', linkToTab(name, id, partner));
     });
     return () => {
-      removeEventListener('hashchange', onHashChange);
-      unsubscribe();
+      removeEventListener('hashchange', readUrl);
+      stopWriting();
     };
-  }, [tab]);
+  }, [session, tab]);
   return tab;
 }
 

@@ -58,8 +58,8 @@ export function PeersSummary({ session, status: { peers }, onOpen }: PanelProps 
 }
 
 interface PeersPanelProps extends PanelProps {
-  /** Called after the user has selected a destination to send a message to. */
-  readonly onChat: () => void;
+  /** Called when the user selects a destination to send a message to. */
+  readonly onChat: (destination: string) => void;
 }
 
 /** The Peers tab, which lists a node's peers and routes and lets the user add and remove peers. */
@@ -183,15 +183,11 @@ function StartCommand({
 }
 
 /** Displays the routing table, with the next hop for each destination. */
-function RouteTable({ session: { names, inbox }, status: { routes }, onChat }: PeersPanelProps) {
+function RouteTable({ session: { names }, status: { routes }, onChat }: PeersPanelProps) {
   const filter = useSignal('');
   const found = routes
     .filter(({ destination }) => matchesFilter(destination, filter.value))
     .sort((a, b) => compareNames(a.destination, b.destination));
-  const chatWith = (destination: string): void => {
-    inbox.selectedPartner.value = destination;
-    onChat();
-  };
   if (routes.length === 0)
     return (
       <Card title="Routes" icon={Signpost}>
@@ -211,7 +207,7 @@ function RouteTable({ session: { names, inbox }, status: { routes }, onChat }: P
                 class="plain"
                 aria-label={`Send a message to ${destination}`}
                 title="Send a private message"
-                onClick={() => chatWith(destination)}
+                onClick={() => onChat(destination)}
               >
                 <bdi>{destination}</bdi>
               </button>

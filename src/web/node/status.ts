@@ -83,10 +83,15 @@ export function addSample(info: Node, previous: Pick<NodeStatus, 'info' | 'sampl
     packetsOut: packets.reduce((sum, { packetsOut }) => sum + Number(packetsOut), 0),
     drops: new Map(drops.map(({ reason, count }) => [reason, Number(count)])),
   };
-  const isSameRun = previous !== undefined && toMs(previous.info.startTime) === toMs(info.startTime);
+  const isSameRun = previous !== undefined && runOf(previous.info) === runOf(info);
   // While virtual time is paused, each sample replaces the last one, because a rate needs a nonzero interval.
   const earlier = isSameRun ? previous.samples.filter(({ uptime }) => uptime < sample.uptime) : [];
   return [...earlier, sample].slice(-MAX_SAMPLES);
+}
+
+/** Identifies the current run of a node. A testbed node that restarts with its memory continues its run. */
+export function runOf({ startTime }: Node): number {
+  return toMs(startTime);
 }
 
 export type Counter = 'messages' | 'packetsIn' | 'packetsOut';

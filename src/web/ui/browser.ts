@@ -54,22 +54,25 @@ export function storedSignal<T>(key: string, read: (stored: unknown) => T): Sign
   return persisted;
 }
 
+/** Local storage is shared by all tabs. Session storage belongs to one tab, and survives a reload. */
+type StorageArea = 'localStorage' | 'sessionStorage';
+
 /**
- * Reads a JSON value from local storage, or returns undefined if it is missing or unreadable. Callers must validate the
+ * Reads a JSON value from storage, or returns undefined if it is missing or unreadable. Callers must validate the
  * value.
  */
-export function readStored(key: string): unknown {
+export function readStored(key: string, area: StorageArea = 'localStorage'): unknown {
   try {
-    return JSON.parse(localStorage.getItem(key) ?? 'null') ?? undefined;
+    return JSON.parse(globalThis[area].getItem(key) ?? 'null') ?? undefined;
   } catch {
     return undefined;
   }
 }
 
-/** Writes a JSON value to local storage. Does nothing if storage is unavailable. */
-export function writeStored(key: string, value: unknown): void {
+/** Writes a JSON value to storage. Does nothing if storage is unavailable. */
+export function writeStored(key: string, value: unknown, area: StorageArea = 'localStorage'): void {
   try {
-    localStorage.setItem(key, JSON.stringify(value));
+    globalThis[area].setItem(key, JSON.stringify(value));
   } catch {
     // Persistence is optional, so storage errors are ignored.
   }

@@ -160,12 +160,10 @@ test('the node view loads older messages on scroll and shows all messages again 
   await page.getByText('Showing the last known state').waitFor();
   await page.getByLabel('Message to everyone').fill('after');
   await page.keyboard.press('Enter');
-  await page.locator('form .failure').waitFor();
+  await page.locator('.outgoing .failure').waitFor();
   await page.getByRole('button', { name: 'Restart with saved state' }).click();
   await page.getByText('Connection lost').waitFor({ state: 'detached' });
-  await page.locator('form .failure').waitFor({ state: 'detached' });
-  await page.getByLabel('Message to everyone').focus();
-  await page.keyboard.press('Enter');
+  await page.getByRole('button', { name: 'Retry' }).click();
   await page.locator('.message', { hasText: 'after' }).waitFor();
   const all = Array.from({ length: MESSAGES }, (_, index) => `number ${index + 1}`);
   expect(await page.locator('.message .text').allInnerTexts()).toEqual([...all, 'after']);

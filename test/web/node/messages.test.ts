@@ -131,6 +131,15 @@ describe('Conversation', () => {
     expect(texts(conversation)).toEqual(log.texts(4_900, 5_000));
   });
 
+  test('Conversation counts the messages that it has skipped as unread, up to an own reply', () => {
+    const conversation = new Conversation(undefined, OWNER);
+    conversation.isAtEnd = false;
+    for (let position = 0; position < 2_005; position++) conversation.onNew(message(position));
+    expect(conversation.unread).toBe(2_005);
+    for (const next of [message(2_005, 'ann'), message(2_006)]) conversation.onNew(next);
+    expect(conversation.unread).toBe(1);
+  });
+
   test('Conversation counts messages after the read marker as unread', () => {
     const conversation = new Conversation('bob', OWNER);
     for (const position of [1, 2, 3]) conversation.onNew(message(position));
@@ -395,6 +404,14 @@ describe('MessageWatcher', () => {
     const { watcher } = startWatcher(new ScriptedNode(1, [['hang']]));
     await vi.advanceTimersByTimeAsync(15_500);
     expect(watcher.state.value.kind).toBe('lost');
+  });
+
+  test('MessageWatcher asks the node to keep the stream open while its disk is full', async () => {
+    const node = new ScriptedNode(1, [['hang']]);
+    const watch = vi.spyOn(node, 'watchRumors');
+    startWatcher(node);
+    await advanceBriefly();
+    expect(watch.mock.calls[0]?.[0]).toMatchObject({ ignoreFullDisk: true });
   });
 
   test('MessageWatcher enters the ended state if the node has been removed', async () => {
