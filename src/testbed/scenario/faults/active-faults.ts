@@ -43,12 +43,13 @@ interface CompiledFault {
  * decode the result. These calls do not allocate per datagram.
  */
 export class ActiveFaults {
-  private faults: readonly CompiledFault[] = [];
-  private rules: readonly CompiledFault[] = [];
-  private duplicators: readonly CompiledFault[] = [];
-  private corrupters: readonly CompiledFault[] = [];
-  private readonly byId = new Map<string, ActiveFault>();
-  private activeSequences = new Set<string>();
+  /** The active faults by ID, in the order in which they were added. */
+  private readonly faults = new Map<string, CompiledFault>();
+  /** The faults that have each kind of effect, sorted by rank, and within a rank by age. */
+  private readonly rules: CompiledFault[] = [];
+  private readonly duplicators: CompiledFault[] = [];
+  private readonly corrupters: CompiledFault[] = [];
+  private readonly sequences = new SequenceNames();
   private readonly ended = new Set<string>();
   private readonly reserved = new Set<string>();
   private readonly names: string[] = [];
@@ -80,7 +81,7 @@ export class ActiveFaults {
   addNode(name: string): void {
     const node = this.names.push(name) - 1;
     this.datagram.addNode(name);
-    for (const { matcher } of this.faults) matcher?.addNode(node, name);
+    for (const { matcher } of this.faults.values()) matcher?.addNode(node, name);
   }
 
   /**
@@ -94,15 +95,15 @@ export class ActiveFaults {
    */
   add(linkFault: LinkFault, isBase = false, eligible: readonly string[] = this.names): string {
     const { fault } = linkFault;
-    checkInputLimit('activeFaults', this.faults.length + 1, 'this fault');
+    checkInputLimit('activeFaults', this.faults.size + 1, 'this fault');
     if (linkFault.id !== undefined && this.isActive(linkFault.id))
       throw new PeersterError(
         'NAME_IN_USE',
         `fault ${quoteInput(linkFault.id)} is already active; heal it first or use a different ID`,
       );
-    if ((this.faults.length + 1) * this.names.length > INPUT_LIMITS.faultMarks.max)
+    if ((this.faults.size + 1) * this.names.length > INPUT_LIMITS.faultMarks.max)
       throw invalidRequest(
-        `too many faults (${this.faults.length + 1}) for ${this.names.length} nodes; heal some faults, or select several links in one fault`,
+        `too many faults (${this.faults.size + 1}) for ${this.names.length} nodes; heal some faults, or select several links in one fault`,
       );
     const sequence = linkFault.sequence ?? userChosenId(linkFault) ?? this.generateSequence(linkFault);
     const on = resolveSelectorPercentages(linkFault.on, eligible, this.random.fork(`nodes of ${sequence}`));
@@ -121,12 +122,10 @@ export class ActiveFaults {
       matcher.addNode(node, this.names[node] as string);
     const active = { id, sequence, on, fault, isBase };
     const entry = { active, rank: FAULT_NAMES.indexOf(fault.kind), matcher, effect };
-    this.faults = [...this.faults, entry];
-    this.byId.set(id, active);
-    this.activeSequences.add(sequence);
-    if (effect.rule !== undefined) this.rules = insertByRank(this.rules, entry);
-    if (effect.copies !== undefined) this.duplicators = insertByRank(this.duplicators, entry);
-    if (effect.changeOf !== undefined) this.corrupters = insertByRank(this.corrupters, entry);
+    this.faults.set(id, entry);
+    this.sequences.acquire(sequence);
+    for (const list of this.listsOf(entry))
+      list.splice(list.findLastIndex(({ rank }) => rank <= entry.rank) + 1, 0, entry);
     this.notify(active, true);
     return id;
   }
@@ -134,7 +133,7 @@ export class ActiveFaults {
   /** Heals the fault with the given ID. Throws UNKNOWN_FAULT if that fault is not active. */
   remove(id: string): void {
     this.checkActive(id);
-    this.retain(({ active }) => active.id !== id);
+    this.end([this.faults.get(id) as CompiledFault]);
   }
 
   /** Throws UNKNOWN_FAULT unless a fault with the given ID is active. */
@@ -145,11 +144,11 @@ export class ActiveFaults {
 
   /** Returns the active fault with the given ID. */
   find(id: string): ActiveFault | undefined {
-    return this.byId.get(id);
+    return this.faults.get(id)?.active;
   }
 
   isActive(id: string): boolean {
-    return this.byId.has(id);
+    return this.faults.has(id);
   }
 
   /** Reports whether a fault with this ID has been healed before. */
@@ -176,19 +175,19 @@ export class ActiveFaults {
 
   /** Heals all faults except the initial link faults and returns the IDs of the healed faults. */
   healAll(): readonly string[] {
-    const ended = this.list().filter(({ isBase }) => !isBase);
-    this.retain(({ active }) => active.isBase);
-    return ended.map(({ id }) => id);
+    const ended = [...this.faults.values()].filter(({ active }) => !active.isBase);
+    this.end(ended);
+    return ended.map(({ active }) => active.id);
   }
 
   /** Returns the active faults in the order in which they were added. */
   list(): readonly ActiveFault[] {
-    return this.faults.map(({ active }) => active);
+    return Array.from(this.faults.values(), ({ active }) => active);
   }
 
   /** Returns the active faults that apply to the directed link between two nodes. */
   affecting(from: number, to: number): readonly ActiveFault[] {
-    return this.faults.filter((entry) => affects(entry, from, to)).map(({ active }) => active);
+    return [...this.faults.values()].filter((entry) => affects(entry, from, to)).map(({ active }) => active);
   }
 
   /** Starts processing a new datagram and returns the number of duplicates to send in addition to the original. */
@@ -227,14 +226,21 @@ export class ActiveFaults {
     return changed;
   }
 
-  private retain(shouldRetain: (entry: CompiledFault) => boolean): void {
-    const ended = this.faults.filter((entry) => !shouldRetain(entry));
-    this.faults = this.faults.filter(shouldRetain);
-    this.rules = this.rules.filter(shouldRetain);
-    this.duplicators = this.duplicators.filter(shouldRetain);
-    this.corrupters = this.corrupters.filter(shouldRetain);
-    this.activeSequences = new Set(this.faults.map(({ active }) => active.sequence));
-    for (const { active } of ended) this.byId.delete(active.id);
+  private listsOf({ effect }: CompiledFault): readonly CompiledFault[][] {
+    return [
+      ...(effect.rule === undefined ? [] : [this.rules]),
+      ...(effect.copies === undefined ? [] : [this.duplicators]),
+      ...(effect.changeOf === undefined ? [] : [this.corrupters]),
+    ];
+  }
+
+  /** Removes all of the faults before it notifies the listeners of any. */
+  private end(ended: readonly CompiledFault[]): void {
+    for (const entry of ended) {
+      this.faults.delete(entry.active.id);
+      this.sequences.release(entry.active.sequence);
+      for (const list of this.listsOf(entry)) list.splice(list.indexOf(entry), 1);
+    }
     for (const { active } of ended) {
       this.ended.add(active.id);
       this.notify(active, false);
@@ -259,15 +265,42 @@ export class ActiveFaults {
    * at the same time get a numeric suffix.
    */
   private generateSequence({ on, fault }: LinkFault): string {
-    const name = `${fault.kind}-${stableName({ on, fault })}`;
-    let sequence = name;
-    for (let count = 2; this.activeSequences.has(sequence); count++) sequence = `${name}-${count}`;
-    return sequence;
+    return this.sequences.firstUnused(`${fault.kind}-${stableName({ on, fault })}`);
   }
 
   private describeActive(): string {
     const ids = this.list().map(({ id }) => id);
     return ids.length === 0 ? 'no faults are active' : `active faults: ${ellipsize(ids.join(', '), 500)}`;
+  }
+}
+
+/** The names of the random sequences that active faults use. */
+class SequenceNames {
+  /** Number of users of each name. A caller can give several faults the same sequence. */
+  private readonly users = new Map<string, number>();
+  /** For each name, the suffix below which all suffixes are in use, so that identical faults need not try them again. */
+  private readonly searchStarts = new Map<string, number>();
+
+  /** Returns the first of `NAME`, `NAME-2`, `NAME-3` and so on that is not in use. */
+  firstUnused(name: string): string {
+    if (!this.users.has(name)) return name;
+    let suffix = this.searchStarts.get(name) ?? 2;
+    while (this.users.has(`${name}-${suffix}`)) suffix++;
+    this.searchStarts.set(name, suffix);
+    return `${name}-${suffix}`;
+  }
+
+  acquire(sequence: string): void {
+    this.users.set(sequence, (this.users.get(sequence) ?? 0) + 1);
+  }
+
+  release(sequence: string): void {
+    const remaining = (this.users.get(sequence) as number) - 1;
+    if (remaining > 0) this.users.set(sequence, remaining);
+    else this.users.delete(sequence);
+    const [, name = '', suffix] = /^(.*)-(\d+)$/.exec(sequence) ?? [];
+    const start = this.searchStarts.get(name);
+    if (start !== undefined) this.searchStarts.set(name, Math.max(2, Math.min(start, Number(suffix))));
   }
 }
 
@@ -278,11 +311,6 @@ export class ActiveFaults {
  */
 function userChosenId({ id, fault }: LinkFault): string | undefined {
   return id !== undefined && new RegExp(`^${fault.kind}-\\d{1,5}$`).test(id) ? undefined : id;
-}
-
-/** Returns a copy of a list that is sorted by rank, with `entry` after the faults of the same rank. */
-function insertByRank(list: readonly CompiledFault[], entry: CompiledFault): readonly CompiledFault[] {
-  return list.toSpliced(list.findLastIndex(({ rank }) => rank <= entry.rank) + 1, 0, entry);
 }
 
 function affects({ matcher }: CompiledFault, from: number, to: number): boolean {

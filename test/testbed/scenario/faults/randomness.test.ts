@@ -210,6 +210,26 @@ describe('independence of fault randomness', () => {
     );
   });
 
+  test('an identical fault gets the first random sequence that no active fault uses', () => {
+    const loss = { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.5 } } as const;
+    fc.assert(
+      fc.property(fc.array(fc.option(fc.nat(), { freq: 2 }), { minLength: 30, maxLength: 60 }), (steps) => {
+        const active = new ActiveFaults(new Random(1), [], [loss]);
+        const name = active.list()[0].sequence;
+        for (const healed of steps) {
+          const before = active.list();
+          if (healed !== null && before.length > 5) {
+            active.remove(before[healed % before.length].id);
+            continue;
+          }
+          const candidates = [name, ...before.map((_, at) => `${name}-${at + 2}`)];
+          const expected = candidates.find((each) => before.every(({ sequence }) => sequence !== each));
+          expect(active.find(active.add(loss))?.sequence).toBe(expected);
+        }
+      }),
+    );
+  });
+
   test('identical faults drop different datagrams unless they are given the same random sequence', () => {
     const loss: LinkFault = { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.5 } };
     const lossesOf = (fault: LinkFault, ...others: LinkFault[]) => {
