@@ -85,17 +85,30 @@ function trySample(lines: readonly Line[], separator: string): readonly TextRow[
     // The additional lines complete a last row whose quoted field contains line breaks.
     const sample = trimTable(splitLines(lines.slice(0, 2 * SAMPLE_ROWS), separator, SAMPLE_ROWS));
     const split = sample.filter(({ fields }) => fields.length > 1);
-    return 2 * split.filter((row) => row.fields.some((field) => isLeftover(field, row))).length < split.length
-      ? sample
-      : undefined;
+    return 2 * split.filter(hasLeftover).length < split.length ? sample : undefined;
   } catch {
     return undefined;
   }
 }
 
+function hasLeftover(row: TextRow): boolean {
+  const quoted = quotedTextsOf(row);
+  return row.fields.some((field) => isLeftover(field, quoted));
+}
+
 /** Reports whether an unquoted field contains the remains of another separator, as `a,` does in `a, b`. */
-export function isLeftover(field: string, { text }: TextRow): boolean {
-  return /^[,;|"]|[,;|]$|\t/.test(field) && !text.includes(`"${field.replaceAll('"', '""')}"`);
+export function isLeftover(field: string, quoted: ReadonlySet<string>): boolean {
+  return /^[,;|"]|[,;|]$|\t/.test(field) && !quoted.has(field);
+}
+
+/** Matches the text between each quote and its closing quote. Matches overlap, because a quote may be an inch mark. */
+const QUOTED_TEXT = /(?<!")"(?=([^"]*(?:""[^"]*)*)")/g;
+const NO_TEXTS: ReadonlySet<string> = new Set();
+
+/** Returns the texts that a row has in double quotes. */
+export function quotedTextsOf({ text }: TextRow): ReadonlySet<string> {
+  if (!text.includes('"')) return NO_TEXTS;
+  return new Set(Array.from(text.matchAll(QUOTED_TEXT), ([, inner = '']) => inner.replaceAll('""', '"')));
 }
 
 function splitLines(lines: readonly Line[], separator: string, maxRows = -1): TextRow[] {
@@ -123,7 +136,8 @@ function checkForeignSyntax(row: TextRow): void {
   const { text, fields } = row;
   if (/^\/[/*]|\s\/\/\s/.test(text) && !text.includes('"'))
     throw rowError(row, 'seems to contain a comment; start comments with "# "');
-  const opening = fields.findIndex((field) => /^['\u2018\u201c]/.test(field) && !text.includes(`"${field}"`));
+  const quoted = quotedTextsOf(row);
+  const opening = fields.findIndex((field) => /^['\u2018\u201c]/.test(field) && !quoted.has(field));
   if (opening >= 0 && fields.slice(opening).some((field) => /['\u2019\u201d](?:[\s,;|]|$)/.test(field)))
     throw rowError(row, 'has unsupported quotes; use straight double quotes (")');
 }

@@ -57,6 +57,7 @@ describe('parseGraph with an edge list', () => {
       'Washington, D.C.-New York',
     ]);
     expect(read('"the ""Hub""" Boston').names).toEqual(['the "Hub"', 'Boston']);
+    expect(read('from,to\n5" disk,"tape;"').names).toEqual(['5" disk', 'tape;']);
   });
 
   test.each([

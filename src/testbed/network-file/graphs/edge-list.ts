@@ -14,6 +14,7 @@ import {
   isNumber,
   MAX_TITLE_ROWS,
   parseRows,
+  quotedTextsOf,
   rowError,
   skipTitle,
   type TextRow,
@@ -91,7 +92,8 @@ function readAdjacencyList(rows: readonly TextRow[], addNote: AddNote): NamedGra
 /** Throws INVALID_REQUEST if a name is missing, or is the result of splitting a line in the wrong place. */
 function checkNames(rows: readonly TextRow[]): void {
   const names = new Set(rows.flatMap(({ fields }) => fields));
-  for (const row of rows)
+  for (const row of rows) {
+    const quoted = quotedTextsOf(row);
     for (const name of row.fields) {
       if (name === '')
         throw rowError(row, 'lacks a node name; a link requires two names, with the same separator on every line');
@@ -100,17 +102,18 @@ function checkNames(rows: readonly TextRow[]): void {
         throw rowError(row, `writes node "${Number(name)}" in another way; write each node in only one way`);
       if (/^[([{][^)\]}]*$/.test(name))
         throw rowError(row, 'has an unclosed bracket; use GraphML if node names contain commas or spaces');
-      if (!/[\s,;|]/.test(name) || row.text.includes(`"${name.replaceAll('"', '""')}"`)) continue;
+      if (!/[\s,;|]/.test(name) || quoted.has(name)) continue;
       const parts = name.split(/[\s,;]+/);
       const isList = /,\S/.test(name)
         ? parts.some((part) => names.has(part))
         : parts.every((part) => names.has(part) || isNumber(part));
-      if (isList || row.fields.length === 1 || isLeftover(name, row))
+      if (isList || row.fields.length === 1 || isLeftover(name, quoted))
         throw rowError(
           row,
           `has several names in the column ${quoteInput(name)}; write one link per line, with the same separator on every line, or put the name in double quotes`,
         );
     }
+  }
 }
 
 /**

@@ -16,6 +16,7 @@ import {
   MAX_TITLE_ROWS,
   parseNumberField,
   parseRows,
+  quotedTextsOf,
   rowError,
   skipTitle,
   type TextRow,
@@ -170,9 +171,10 @@ function findHeader(rows: readonly TextRow[]): number {
 
 function checkNames(names: readonly string[], rowAt: (index: number) => TextRow): void {
   const seen = new Set<string>();
+  const quoted = new Set([...new Set(names.map((_, at) => rowAt(at)))].flatMap((row) => [...quotedTextsOf(row)]));
   for (const [at, name] of names.entries()) {
     if (name === '') throw rowError(rowAt(at), 'lacks a node name');
-    if (isLeftover(name, rowAt(at)))
+    if (isLeftover(name, quoted))
       throw rowError(rowAt(at), 'uses another separator than the values; if it is a title, start it with "# "');
     if (seen.has(name))
       throw lineError(rowAt(at).line, `duplicate node name ${quoteInput(name)}; names must be unique`);
