@@ -2,16 +2,18 @@
 //
 //   node bench/run.mjs [--check [--base=COMMIT]] [--only=NAME[.JOB],…] [--reps=N] [--saved]
 //   node bench/run.mjs fuzz [DATAGRAMS] [SEED]
+//   node bench/run.mjs scaling [--only=NAME_SUBSTRING,…] [--seed=N] [--scale=N]
 import { readdirSync, rmSync } from 'node:fs';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 import { requirePositiveInteger } from '../scripts/lib/arguments.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-const [program, args] = process.argv[2] === 'fuzz' ? ['fuzz', process.argv.slice(3)] : ['main', process.argv.slice(2)];
+const given = process.argv.slice(2);
+const [program, ...args] = given[0] === 'fuzz' || given[0] === 'scaling' ? given : ['main', ...given];
 // With an invalid count, the fuzzer would send no datagrams and pass.
 if (program === 'fuzz' && args[0] !== undefined) requirePositiveInteger('DATAGRAMS', args[0]);
-const outdir = `${root}.cache/${program === 'fuzz' ? 'fuzz' : 'bench'}`;
+const outdir = `${root}.cache/${program === 'main' ? 'bench' : program}`;
 rmSync(outdir, { recursive: true, force: true });
 const workers = readdirSync(`${root}bench/workers`).map((file) => `bench/workers/${file}`);
 await build({

@@ -4,7 +4,7 @@
 CHECKS := $(shell sed -n 's/^verify-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 # The checks that use PEERSTER_DEFAULT_SEED. `make verify` draws and prints a random seed only for these checks.
 SEEDED_CHECKS := extended simulation membership engines clients determinism fuzz crash-recovery soak exactly-once \
-	sweep-resume checker-accuracy false-positives figures browsers
+	sweep-resume checker-accuracy false-positives figures browsers scaling
 FIGURES := $(shell sed -n 's/^figure-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 TASKS := $(CHECKS:%=verify-%) $(FIGURES:%=figure-%)
 .PHONY: $(TASKS)
@@ -131,6 +131,13 @@ verify-determinism:
 verify-fuzz:
 	@PEERSTER_FUZZ_CONNECTIONS=20000 npx vitest run --reporter=verbose test/e2e/api/port-fuzz.test.ts
 	@node bench/run.mjs fuzz $(ARGS)
+
+## Runs every feature at two sizes, checks how its CPU time and memory grow, and writes docs/studies/scaling.md.
+## Duration: 6 minutes
+## Requires: Linux, Go, Python, Chromium and bubblewrap
+## ARGS: [--only=NAME_SUBSTRING,...] [--seed=N] [--scale=1]
+verify-scaling: venv
+	@node bench/run.mjs scaling $(ARGS)
 
 ## Kills real nodes and simulates power failures, and checks that no acknowledged message is lost.
 ## Duration: 30 minutes

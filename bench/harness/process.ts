@@ -80,7 +80,7 @@ export async function withWorkers<T>(action: (start: typeof Worker.start) => Pro
 /** Calls `action` with an empty temporary directory, and removes the directory afterward. */
 export function withDirectory<T>(action: (directory: string) => Promise<T>): Promise<T> {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-bench-'));
-  return action(directory).finally(() => rmSync(directory, { recursive: true }));
+  return action(directory).finally(() => rmSync(directory, { recursive: true, maxRetries: 3 }));
 }
 
 /** Starts a worker, calls one of its methods, and stops the worker. */

@@ -62,7 +62,7 @@ export async function startNetworkServer(
 export function firstLine(child: ChildProcess, input: Readable): Promise<string> {
   return new Promise<string>((resolve, reject) => {
     createInterface({ input }).once('line', resolve);
-    child.once('exit', (code) => reject(new Error(`peerster exited with status ${code} before it was ready`)));
+    child.once('exit', (code) => reject(new Error(`${child.spawnfile} exited early with status ${code}`)));
   });
 }
 

@@ -44,15 +44,20 @@ export function saveResults(results: Results): void {
   writeFileSync(RESULTS_PATH, `${json}\n`);
 }
 
+/** Describes the hardware, the Node.js version and the date of a measurement. */
+export function describeEnvironment(nodeVersion = process.version): string {
+  const date = new Date().toISOString().slice(0, 10);
+  return `${cpus()[0]?.model.trim()}, ${cpus().length} cores, Node.js ${nodeVersion}, ${date}`;
+}
+
 export function summarize(measurement: Measurement, { rounds, invalidJobs }: Rounds): Summary {
-  const { rows, series, nodeVersion = process.version } = measurement;
+  const { rows, series, nodeVersion } = measurement;
   const summarizeRow = (row: Row): RowSummary => ({
     ...distribution(rounds.flatMap((round) => row.value(round))),
     ...(jobsReadBy(row).some((job) => invalidJobs.has(job)) && { isInvalid: true }),
   });
-  const date = new Date().toISOString().slice(0, 10);
   return {
-    environment: `${cpus()[0]?.model.trim()}, ${cpus().length} cores, Node.js ${nodeVersion}, ${date}`,
+    environment: describeEnvironment(nodeVersion),
     rounds: rounds.length,
     rows: Object.fromEntries(rows.map((row) => [row.id, summarizeRow(row)])),
     ...(series && { series: series(rounds) }),

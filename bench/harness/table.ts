@@ -19,7 +19,8 @@ export function formatTable(results: readonly RowResult[], label: 'id' | 'descri
   return alignTable([['Metric', 'Median', 'Range', 'Guard', 'Status'], ...rows]);
 }
 
-function alignTable(rows: readonly string[][]): string {
+/** Formats a header and rows of cells as a Markdown table. */
+export function alignTable(rows: readonly string[][]): string {
   const widths = (rows[0] as string[]).map((_, column) =>
     Math.max(3, ...rows.map((row) => (row[column] as string).length)),
   );

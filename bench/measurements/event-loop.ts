@@ -1,28 +1,21 @@
 // Measures how fast the clients' event loops run applications on an emulated network.
 
 import { readFileSync } from 'node:fs';
+import { readCpuSeconds, readParentPid } from '../harness/cpu-time.js';
 import { type Measurement, metricRow, type Row, ratioRow } from '../harness/measurement.js';
 import { LANGUAGES, suiteJobs } from '../harness/suites.js';
 
 const EVENTS = 2_000;
 const SEEDS = 50;
 
-/** The unit of CPU times in /proc (USER_HZ). */
-const TICKS_PER_SECOND = 100;
-
 /** Returns the CPU time of processes and their descendants, from a file that bench/suites/snapshot.sh has written. */
-function readCpuSeconds(path: string, rootPids: readonly number[]): number {
+function readSnapshot(path: string, rootPids: readonly number[]): number {
   const processes = readFileSync(path, 'utf8')
     .split('\n')
-    .map((line) => {
-      // See proc_pid_stat(5). The fields after the program's name start with the state.
-      const fields = line.slice(line.lastIndexOf(')') + 2).split(' ');
-      const ticks = Number(fields[11]) + Number(fields[12]);
-      return { pid: Number.parseInt(line, 10), parent: Number(fields[1]), ticks };
-    });
+    .map((line) => ({ pid: Number.parseInt(line, 10), parent: readParentPid(line), seconds: readCpuSeconds(line) }));
   const tree = processes.filter(({ pid }) => rootPids.includes(pid));
   for (const { pid } of tree) tree.push(...processes.filter(({ parent }) => parent === pid));
-  return tree.reduce((sum, { ticks }) => sum + ticks, 0) / TICKS_PER_SECOND;
+  return tree.reduce((sum, { seconds }) => sum + seconds, 0);
 }
 
 function rateRows(name: string, label: string, unit: string): Row[] {
@@ -44,7 +37,7 @@ export const loopEvents: Measurement = {
     // Each send is one call and causes five events.
     floor: { tests: 1, callsPerTest: EVENTS / 5 },
     measure: ({ cwd, pids }) => ({
-      rate: EVENTS / (readCpuSeconds(`${cwd}/after`, pids) - readCpuSeconds(`${cwd}/before`, pids)),
+      rate: EVENTS / (readSnapshot(`${cwd}/after`, pids) - readSnapshot(`${cwd}/before`, pids)),
     }),
   }),
   rows: rateRows('loop-events', 'Events per CPU second', 'events/s'),

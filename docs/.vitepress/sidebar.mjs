@@ -39,7 +39,7 @@ const SECTIONS = {
   ),
   Studies: inDirectory(
     'studies',
-    'benchmarks congestion seed-search serf engine-agreement theory dissemination protocols',
+    'benchmarks scaling congestion seed-search serf engine-agreement theory dissemination protocols',
   ),
   Development: inDirectory('development', 'extend long-running-checks writing release'),
   // The decision records follow the order of their index page.

@@ -82,6 +82,7 @@ describe('task arguments', () => {
     ['figures', '--seeds=0'],
     ['fuzz', '10M'],
     ['mutants', 'misspelled'],
+    ['scaling', '--only=misspelled'],
     ['screenshots', 'misspelled'],
     ['shrinking', 'misspelled'],
     ['simulation', '--only=misspelled'],
