@@ -13,10 +13,11 @@ RUN ["node", "-e", "fs.symlinkSync('/opt/peerster/peerster.cjs', '/usr/local/bin
 
 USER 65534:65534
 
-# Run a node and a client command once so that they save their code caches, which a container with a read-only file
-# system cannot do.
+# Run one command of each bundle so that it saves its code cache, which a container with a read-only file system
+# cannot do.
 ENV XDG_CACHE_HOME=/cache
 RUN ["node", "-e", "const node = child_process.spawn(process.execPath, ['/opt/peerster/peerster.cjs', 'node', '--ui-port=0', '--gossip-addr=127.0.0.1:0', '--ready'], { stdio: ['ignore', 'pipe', 'inherit'] }); node.stdout.once('data', (line) => { child_process.execFileSync(process.execPath, ['/opt/peerster/peerster.cjs', 'status', '--address', JSON.parse(line).uiAddress]); node.kill() }); node.on('exit', (status) => process.exit(status ?? 1))"]
+RUN ["node", "/opt/peerster/peerster.cjs", "decode", "1a021200"]
 
 # Flags override these variables. PEERSTER_TLS configures client commands, for example
 # `docker exec alice peerster send hello`.

@@ -1,9 +1,10 @@
 // Builds the program. See docs/design/start-up.md.
 //
-//   peerster.cjs            launcher
-//   peerster-node-HASH.cjs  bundle of `peerster node`
-//   peerster-main-HASH.cjs  bundle of all commands
-//   *.cjs.map               source maps
+//   peerster.cjs              launcher
+//   peerster-node-HASH.cjs    bundle of `peerster node`
+//   peerster-client-HASH.cjs  bundle of the commands that call a node
+//   peerster-main-HASH.cjs    bundle of all commands
+//   *.cjs.map                 source maps
 import { createHash } from 'node:crypto';
 import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -18,8 +19,9 @@ export async function buildProgram(dist, options) {
   const bundles = await Promise.all([
     compileBundle('main', 'src/cli/main.ts', dist, options),
     compileBundle('node', 'src/cli/node/main.ts', dist, options),
+    compileBundle('client', 'src/cli/client-main.ts', dist, options),
   ]);
-  const [main, node] = bundles;
+  const [main, node, client] = bundles;
   const launcher = await compile('src/cli/launch/launcher.ts', dist, {
     ...options,
     target: 'node12', // An outdated Node.js must be able to parse the launcher in order to report its version.
@@ -28,6 +30,7 @@ export async function buildProgram(dist, options) {
       ...options.define,
       PEERSTER_MAIN_BUNDLE: JSON.stringify(main.fileName),
       PEERSTER_NODE_BUNDLE: JSON.stringify(node.fileName),
+      PEERSTER_CLIENT_BUNDLE: JSON.stringify(client.fileName),
     },
   });
   for (const bundle of bundles) writeOutput(join(dist, bundle.fileName), bundle);
@@ -41,6 +44,23 @@ export async function buildProgram(dist, options) {
 }
 
 /**
+ * An esbuild plugin that evaluates string-width on its first call. The package loads Unicode data for about 20 ms, and
+ * src/text/width.ts measures ASCII text without it. An ES module cannot defer a synchronous import itself.
+ *
+ * @type {import('esbuild').Plugin}
+ */
+const deferStringWidth = {
+  name: 'defer-string-width',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^string-width$/, namespace: 'file' }, ({ path }) => ({ path, namespace: 'deferred' }));
+    bundler.onLoad({ filter: /./, namespace: 'deferred' }, () => ({
+      contents: "export default (text) => require('string-width').default(text);",
+      resolveDir: import.meta.dirname,
+    }));
+  },
+};
+
+/**
  * Compiles a bundle for src/cli/launch/bundle.ts.
  *
  * @param {string} name
@@ -52,6 +72,7 @@ async function compileBundle(name, entry, dist, options) {
   const bundle = await compile(entry, dist, {
     ...options,
     external: ['esbuild'],
+    plugins: [deferStringWidth],
     // A vm.Script cannot use import(), so external packages are loaded with require().
     supported: { 'dynamic-import': false },
     // Adding the CommonJS wrapper at run time would copy the whole source in every process. The function is both the

@@ -61,6 +61,26 @@ export const COMMANDS = Object.values(COMMAND_GROUPS).flat();
 
 export type CommandName = (typeof COMMANDS)[number][0];
 
+/** The commands that the launcher runs from the client bundle (client-main.ts). */
+export const CLIENT_COMMANDS = [
+  'client',
+  'status',
+  'send',
+  'messages',
+  'watch',
+  'peers',
+  'members',
+  'join',
+  'force-leave',
+  'tags',
+  'search',
+  'routes',
+  'share',
+  'files',
+  'unshare',
+  'download',
+] as const satisfies readonly CommandName[];
+
 function formatCommandGroups(): string {
   const sections = Object.entries(COMMAND_GROUPS).map(([heading, commands]) =>
     [`${heading}:`, ...commands.map(([name, summary]) => `  ${name.padEnd(13)}${summary}`)].join('\n'),

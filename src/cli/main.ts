@@ -1,4 +1,5 @@
 // Entry point of the main bundle of the `peerster` program. It loads the requested command and runs it.
+import { CLIENT_LOADERS } from './client-main.js';
 import { type CommandName, formatUnknownCommand, tryPrintHelpOrVersion } from './help.js';
 import type { Command, Io } from './io.js';
 import { runCommand } from './run-command.js';
@@ -8,22 +9,7 @@ export const LOADERS: Readonly<
   Record<Exclude<CommandName, 'help' | 'version'>, (subcommand?: string) => Promise<Command>>
 > = {
   node: async () => (await import('./node/command.js')).nodeCommand,
-  client: async () => (await import('./coursework/client.js')).clientCommand,
-  status: async () => (await import('./node-client/status.js')).statusCommand,
-  send: async () => (await import('./node-client/send.js')).sendCommand,
-  messages: async () => (await import('./node-client/messages.js')).messagesCommand,
-  watch: async () => (await import('./node-client/watch.js')).watchCommand,
-  peers: async () => (await import('./node-client/peers.js')).peersCommand,
-  members: async () => (await import('./node-client/members.js')).membersCommand,
-  join: async () => (await import('./node-client/join.js')).joinCommand,
-  'force-leave': async () => (await import('./node-client/force-leave.js')).forceLeaveCommand,
-  tags: async () => (await import('./node-client/tags.js')).tagsCommand,
-  search: async () => (await import('./node-client/search.js')).searchCommand,
-  routes: async () => (await import('./node-client/routes.js')).routesCommand,
-  share: async () => (await import('./node-client/share.js')).shareCommand,
-  files: async () => (await import('./node-client/files.js')).filesCommand,
-  unshare: async () => (await import('./node-client/unshare.js')).unshareCommand,
-  download: async () => (await import('./node-client/download.js')).downloadCommand,
+  ...CLIENT_LOADERS,
   log: async () => (await import('./node/log.js')).logCommand,
   call: async () => (await import('./debug/call.js')).callCommand,
   tls: async () => (await import('./node/tls.js')).tlsCommand,

@@ -10,7 +10,8 @@ import stringWidth from 'string-width';
  */
 const NARROW_TEXT = /^[ -~\u00b7\u2026\u2503\u2588\u25c6\u25cf]*$/;
 
-const segmenter = new Intl.Segmenter();
+/** Created on first use, because it loads Unicode data. */
+let segmenter: Intl.Segmenter | undefined;
 
 /** Returns the number of terminal columns that the text takes. */
 export function displayWidth(text: string): number {
@@ -30,6 +31,7 @@ export function alignRight(text: string, columns: number): string {
 /** Returns the longest prefix that fits in `columns` columns without splitting a grapheme cluster. */
 export function truncate(text: string, columns: number): string {
   if (NARROW_TEXT.test(text)) return text.slice(0, Math.max(0, columns));
+  segmenter ??= new Intl.Segmenter();
   let width = 0;
   for (const { segment, index } of segmenter.segment(text)) {
     width += displayWidth(segment);

@@ -3,15 +3,16 @@ import './check-node-version.js';
 import { writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
-import { tryPrintHelpOrVersion } from '../help.js';
+import { CLIENT_COMMANDS, tryPrintHelpOrVersion } from '../help.js';
 import { ignoreStraySignals, systemIo } from '../io.js';
 
-/** File names of the main bundle and the node's bundle, defined by scripts/build/program.mjs. */
+/** File names of the bundles, defined by scripts/build/program.mjs. */
 declare const PEERSTER_MAIN_BUNDLE: string;
 declare const PEERSTER_NODE_BUNDLE: string;
+declare const PEERSTER_CLIENT_BUNDLE: string;
 
 const argv = process.argv.slice(2);
-const bundlePath = join(__dirname, argv[0] === 'node' ? PEERSTER_NODE_BUNDLE : PEERSTER_MAIN_BUNDLE);
+const bundlePath = join(__dirname, chooseBundle(argv[0]));
 
 // Node's default handler would print a long line of generated code above the stack trace.
 process.on('uncaughtException', (error: unknown) => {
@@ -29,6 +30,12 @@ if (status === undefined) ignoreStraySignals();
 if (status !== undefined) process.exitCode = status;
 else if (isSupervisor(argv)) void supervise();
 else void runCommand();
+
+/** Returns the file name of the smallest bundle that contains a command. */
+function chooseBundle(command: string | undefined): string {
+  if (command === 'node') return PEERSTER_NODE_BUNDLE;
+  return CLIENT_COMMANDS.some((name) => name === command) ? PEERSTER_CLIENT_BUNDLE : PEERSTER_MAIN_BUNDLE;
+}
 
 async function runCommand(): Promise<void> {
   // Imported on demand so that the help and the version do not wait for `node:crypto` to load.

@@ -10,23 +10,26 @@ const programs = new TestProcesses();
 afterEach(() => programs.killAll());
 
 /** Returns the path of a bundle in dist. */
-function findBundle(name: 'main' | 'node'): string {
+function findBundle(name: 'main' | 'node' | 'client'): string {
   const files = readdirSync(`${ROOT}dist`).filter((file) => new RegExp(`^peerster-${name}-\\w+\\.cjs$`).test(file));
   expect(files).toHaveLength(1);
   return `${ROOT}dist/${files[0]}`;
 }
 
 /** Returns the source files of a bundle, relative to the repository root. */
-function listSources(name: 'main' | 'node'): string[] {
+function listSources(name: 'main' | 'node' | 'client'): string[] {
   const { sources } = JSON.parse(readFileSync(`${findBundle(name)}.map`, 'utf8')) as {
     sources: string[];
   };
   return sources.map((path) => path.replace(/^\.\.\//, ''));
 }
 
-test.for(['main', 'node'] as const)('the %s bundle contains only ASCII, because it is read as Latin-1', (name) => {
-  expect(readFileSync(findBundle(name), 'utf8').match(/[\u0080-\uffff]/g)).toBeNull();
-});
+test.for(['main', 'node', 'client'] as const)(
+  'the %s bundle contains only ASCII, because it is read as Latin-1',
+  (name) => {
+    expect(readFileSync(findBundle(name), 'utf8').match(/[\u0080-\uffff]/g)).toBeNull();
+  },
+);
 
 // A node needs a few modules of the testbed for custom strategies, the parsing of settings and --allow-attach.
 test.for([
@@ -43,6 +46,15 @@ test.for([
 
 test("the node's bundle stays below 5 MB, because every node keeps it in memory", () => {
   expect(statSync(findBundle('node')).size).toBeLessThan(5_000_000);
+});
+
+test('the client bundle stays below 2.5 MB, because every client command reads it', () => {
+  expect(statSync(findBundle('client')).size).toBeLessThan(2_500_000);
+});
+
+test('a client command runs without the other bundles', () => {
+  const program = copyProgram(newDirectory(), /^peerster-(main|node)-/);
+  expect(spawnSync(process.execPath, [program, 'send', '--help']).status).toBe(0);
 });
 
 test('a node runs without the main bundle', async () => {
