@@ -58,6 +58,7 @@ venv: $(VENV_STAMP) ## Install the Python client and its test tools into .cache/
 
 .PHONY: docs
 docs: dev-build docs-packages ## Build the documentation site into .cache/site
+	@$(call for-each-language,reference)
 	@node docs/node_modules/vitepress/bin/vitepress.js build docs
 
 .PHONY: docs-serve
@@ -123,14 +124,13 @@ format-go:
 	@gofmt -w bench clients examples studies test
 
 .PHONY: generate-typescript generate-python generate-go
-generate-typescript: docs-packages
 generate-python: venv
 generate-typescript generate-python generate-go: generate-%:
 	@sh scripts/generate/$*.sh
-# The checksum of the TypeScript client covers the type declarations that the build writes.
-	@$(if $(filter typescript,$*),$(MAKE) build)
+
+.PHONY: reference-typescript reference-python reference-go
+reference-typescript reference-python reference-go: reference-%:
 	@node scripts/docs/clients/main.mjs $*
-	@node scripts/generate/checksums.mjs --record=$*
 
 # uv is ten times faster than pip, but it fails if a mirror is configured only for pip.
 $(VENV_STAMP): clients/python/pyproject.toml

@@ -14,7 +14,7 @@ ignorePaths:
   - clients/go/peersterv1*
   - clients/python/src/peerster/{v1,v1alpha,sync}
   - docs/reference/api/**
-  - docs/reference/{api,vectors,*-client}.md
+  - docs/reference/{api,vectors}.md
   - docs/node_modules
   - cspell.config.yaml
 ignoreRegExpList:

@@ -19,7 +19,7 @@ require-one-of = $(if $(filter $($(1)),$(2)),,$(error invalid $(1) value "$($(1)
 # Stops Make if ARGS is set, because the arguments would be ignored.
 reject-args = $(if $(ARGS),$(error $(or $(1),$@ does not accept ARGS)))
 
-## Runs `make test-all` with a random default seed and the extended tests, regenerates all code and builds the packages.
+## Runs `make test-all` with a random default seed and the extended tests, and builds the packages.
 ## Duration: 1 hour
 ## Requires: Cargo, a JDK and the tools for `make test-all`
 verify-extended:

@@ -9,8 +9,8 @@ TEST_STEPS := dev-build check-format check-types check-proto check-generated tes
 ALL_STEPS := $(TEST_STEPS) check-tsc check-spelling check-unused check-python-style \
 	check-python-types check-go-style check-go-platforms test-in-process test-slow test-python test-python-slow \
 	test-python-figures test-go test-go-gossipnode test-go-grader test-go-counter test-go-guestbook test-go-rapid test-e2e \
-	test-tutorials test-web $(NODE_STEPS) check-site
-EXTENDED_STEPS := $(ALL_STEPS) test-web-delayed check-regenerated check-npm-package release
+	test-tutorials test-web $(NODE_STEPS) check-site check-regenerated
+EXTENDED_STEPS := $(ALL_STEPS) test-web-delayed check-npm-package release
 .PHONY: $(EXTENDED_STEPS)
 
 # The steps that are skipped if a language is not installed.
@@ -48,7 +48,6 @@ check-proto: dev-packages
 	node scripts/check/breaking-changes.mjs
 
 check-generated: dev-build
-	node scripts/generate/checksums.mjs
 	node scripts/docs/main.mjs --check
 
 check-spelling: dev-packages
@@ -75,10 +74,17 @@ check-go-platforms:
 	sh scripts/check/cross-compile.sh $(if $(EXTENDED),./...)
 
 check-site: docs
-	node scripts/docs/clients/main.mjs --check typescript python go
 
-check-regenerated: generate
-	git diff --exit-code --stat -- scripts/generate/checksums.json src/gen clients docs/reference
+# Runs the code generators, and fails if they change a file. The comparison is with the working tree and not with Git, so
+# that uncommitted changes pass.
+GENERATED_CODE := src/gen $(addprefix clients/,go/peersterv1 go/peersterv1alpha) \
+	$(addprefix clients/python/src/peerster/,v1 v1alpha sync)
+list-generated-code = find $(GENERATED_CODE) -type f ! -name '*.pyc' -exec cksum {} + | sort -k 3
+check-regenerated: dev-packages
+	mkdir -p .cache && $(list-generated-code) >.cache/generated-code
+	$(MAKE) generate-typescript generate-python generate-go
+	$(list-generated-code) | diff .cache/generated-code - \
+		|| { echo 'The generated code was out of date. Run "make generate", and commit the result.'; exit 1; }
 
 check-npm-package: dev-build
 	node scripts/release/check-package.mjs

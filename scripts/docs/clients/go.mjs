@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { runOrThrow } from '../../lib/run.mjs';
-import { editProse, formatPage } from './markdown.mjs';
+import { editProse, joinSections } from './markdown.mjs';
 
 const PACKAGES = { peerster: 'clients/go', peerstertest: 'clients/go/peerstertest' };
 
@@ -11,14 +11,7 @@ export async function goReference() {
   await runOrThrow('go', ['build', '-o', program, 'github.com/princjef/gomarkdoc/cmd/gomarkdoc'], {
     cwd: 'scripts/docs/clients/gomarkdoc',
   });
-  return formatPage({
-    source: 'clients/go',
-    title: 'Go client',
-    introduction: `This page lists the exported API of the Go packages \`peerster\` and \`peerstertest\`. For a tutorial, see
-[Write a harness in Go](../getting-started/harness-go.md). The generated request and response types are described in the
-[API reference](api.md).`,
-    sections: Object.entries(PACKAGES).map(([name, directory]) => documentPackage(program, name, directory)),
-  });
+  return joinSections(Object.entries(PACKAGES).map(([name, directory]) => documentPackage(program, name, directory)));
 }
 
 function documentPackage(program, name, cwd) {

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { runOrThrow } from '../../lib/run.mjs';
-import { editProse, formatPage } from './markdown.mjs';
+import { editProse, joinSections } from './markdown.mjs';
 
 const REQUIREMENTS = 'scripts/docs/clients/requirements.txt';
 const ENVIRONMENT = '.cache/docs-python';
@@ -10,15 +10,7 @@ const ENVIRONMENT = '.cache/docs-python';
 export async function pythonReference() {
   await installTools();
   const markdown = execFileSync(`${ENVIRONMENT}/bin/python`, ['scripts/docs/clients/python.py'], { encoding: 'utf8' });
-  return formatPage({
-    source: 'clients/python',
-    title: 'Python client',
-    introduction: `This page lists the public API of the Python package \`peerster\` and its pytest fixtures. The module \`peerster.aio\`
-provides the same classes for asyncio. For a tutorial, see
-[Write a harness in Python](../getting-started/harness-python.md). For \`EventLoop\`, see
-[Test an application](../getting-started/test-an-application.md).`,
-    sections: [editProse(markdown, simplify)],
-  });
+  return joinSections([editProse(markdown, simplify)]);
 }
 
 /** Replaces the markup that griffe2md writes for MkDocs with plain Markdown. */

@@ -1,7 +1,7 @@
 // Generates the TypeScript client reference with TypeDoc, which is installed in docs/.
 import { readFileSync } from 'node:fs';
 import { runOrThrow } from '../../lib/run.mjs';
-import { editProse, formatPage } from './markdown.mjs';
+import { editProse, joinSections } from './markdown.mjs';
 
 const OUTPUT = '.cache/typedoc';
 /** Maps each file that TypeDoc writes to the title of its section. */
@@ -14,14 +14,7 @@ const MODULES = {
 
 export async function typescriptReference() {
   await runOrThrow('docs/node_modules/.bin/typedoc', ['--options', 'docs/typedoc.json', '--out', OUTPUT]);
-  return formatPage({
-    source: 'clients/typescript',
-    title: 'TypeScript client',
-    introduction: `This page lists the exports of \`peerster/client\`, \`peerster/testing\` and \`peerster/vitest\`. For a tutorial, see
-[Write a harness in TypeScript](../getting-started/harness-typescript.md). The generated request and response types are
-described in the [API reference](api.md).`,
-    sections: Object.keys(MODULES).map(documentModule),
-  });
+  return joinSections(Object.keys(MODULES).map(documentModule));
 }
 
 function documentModule(file) {
