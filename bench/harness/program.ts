@@ -6,7 +6,7 @@ import type { Readable } from 'node:stream';
 
 export const PROGRAM_PATH = 'dist/peerster.cjs';
 
-export const programArgs = (...args: string[]): string[] => [PROGRAM_PATH, ...args];
+const programArgs = (...args: string[]): string[] => [PROGRAM_PATH, ...args];
 
 export interface RunningNode {
   readonly uiPort: string;
