@@ -58,6 +58,8 @@ const (
 	EventTrace = npb.NetworkEventKind_NETWORK_EVENT_KIND_TRACE
 	// EventMember means that a member changed in a node's member list.
 	EventMember = npb.NetworkEventKind_NETWORK_EVENT_KIND_MEMBER
+	// EventMove means that a node was placed or started to travel. A watch gets these events only on request.
+	EventMove = npb.NetworkEventKind_NETWORK_EVENT_KIND_MOVE
 )
 
 // Node states, as returned by [Network.NodeStatuses].

@@ -342,6 +342,8 @@ const (
 	NetworkEventKind_NETWORK_EVENT_KIND_TRACE NetworkEventKind = 6
 	// A member changed in a node's member list.
 	NetworkEventKind_NETWORK_EVENT_KIND_MEMBER NetworkEventKind = 7
+	// MoveNode placed a node or started its journey. These events are sent only if `NetworkEventFilter.kinds` names them.
+	NetworkEventKind_NETWORK_EVENT_KIND_MOVE NetworkEventKind = 8
 )
 
 // Enum value maps for NetworkEventKind.
@@ -355,6 +357,7 @@ var (
 		5: "NETWORK_EVENT_KIND_FAULT",
 		6: "NETWORK_EVENT_KIND_TRACE",
 		7: "NETWORK_EVENT_KIND_MEMBER",
+		8: "NETWORK_EVENT_KIND_MOVE",
 	}
 	NetworkEventKind_value = map[string]int32{
 		"NETWORK_EVENT_KIND_UNSPECIFIED": 0,
@@ -365,6 +368,7 @@ var (
 		"NETWORK_EVENT_KIND_FAULT":       5,
 		"NETWORK_EVENT_KIND_TRACE":       6,
 		"NETWORK_EVENT_KIND_MEMBER":      7,
+		"NETWORK_EVENT_KIND_MOVE":        8,
 	}
 )
 
@@ -832,7 +836,13 @@ type Network struct {
 	// True if the nodes encrypt their datagrams with a cluster key.
 	Encrypted bool `protobuf:"varint,17,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
 	// The distance up to which placed nodes are linked. Unset if the network was created without `radio_range`.
-	RadioRange    *float64 `protobuf:"fixed64,19,opt,name=radio_range,json=radioRange,proto3,oneof" json:"radio_range,omitempty"`
+	RadioRange *float64 `protobuf:"fixed64,19,opt,name=radio_range,json=radioRange,proto3,oneof" json:"radio_range,omitempty"`
+	// The generator of the initial links, for example `ring` or `regular:4`. Empty if the links were not generated.
+	Topology string `protobuf:"bytes,20,opt,name=topology,proto3" json:"topology,omitempty"`
+	// The network time at which the run ends. Set only by `CreateNetworkRequest.stop_at_end` and `recording`.
+	EndTime *durationpb.Duration `protobuf:"bytes,21,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	// The run that this network repeats. Unset if the network was created without `recording`.
+	Recording     *Recording `protobuf:"bytes,22,opt,name=recording,proto3" json:"recording,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -998,6 +1008,27 @@ func (x *Network) GetRadioRange() float64 {
 		return *x.RadioRange
 	}
 	return 0
+}
+
+func (x *Network) GetTopology() string {
+	if x != nil {
+		return x.Topology
+	}
+	return ""
+}
+
+func (x *Network) GetEndTime() *durationpb.Duration {
+	if x != nil {
+		return x.EndTime
+	}
+	return nil
+}
+
+func (x *Network) GetRecording() *Recording {
+	if x != nil {
+		return x.Recording
+	}
+	return nil
 }
 
 // A node in a network.
@@ -2723,7 +2754,14 @@ type CreateNetworkRequest struct {
 	// Optional. The distance up to which two nodes are linked once MoveNode has placed both, in any unit. Must be greater
 	// than 0 and at most 10^12. A `topology` without a name then has no links. The links of any other shape remain until
 	// both of their nodes are placed. Cannot be combined with `network_file` or `join`.
-	RadioRange    *float64 `protobuf:"fixed64,30,opt,name=radio_range,json=radioRange,proto3,oneof" json:"radio_range,omitempty"`
+	RadioRange *float64 `protobuf:"fixed64,30,opt,name=radio_range,json=radioRange,proto3,oneof" json:"radio_range,omitempty"`
+	// Optional. If true, the run ends at the `end` of `network_file`, if the file has that key. An emulated clock then
+	// pauses, Advance stops there, and SetSpeed cannot start the clock again. On every engine, GetReport keeps returning
+	// the report of that moment.
+	StopAtEnd bool `protobuf:"varint,31,opt,name=stop_at_end,json=stopAtEnd,proto3" json:"stop_at_end,omitempty"`
+	// Optional. Marks the network as the repetition of a recorded run. The run ends at the recording's `end_time`, in the
+	// way that `stop_at_end` describes.
+	Recording     *Recording `protobuf:"bytes,32,opt,name=recording,proto3" json:"recording,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2983,6 +3021,20 @@ func (x *CreateNetworkRequest) GetRadioRange() float64 {
 	return 0
 }
 
+func (x *CreateNetworkRequest) GetStopAtEnd() bool {
+	if x != nil {
+		return x.StopAtEnd
+	}
+	return false
+}
+
+func (x *CreateNetworkRequest) GetRecording() *Recording {
+	if x != nil {
+		return x.Recording
+	}
+	return nil
+}
+
 type isCreateNetworkRequest_Shape interface {
 	isCreateNetworkRequest_Shape()
 }
@@ -3019,6 +3071,61 @@ func (*CreateNetworkRequest_Graphml) isCreateNetworkRequest_Shape() {}
 
 func (*CreateNetworkRequest_NetworkFile) isCreateNetworkRequest_Shape() {}
 
+// The end of a recorded run, as in `Replay`.
+type Recording struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The network time at which the recording ends.
+	EndTime *durationpb.Duration `protobuf:"bytes,1,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	// The digest of the original run, for comparison with `GetReportResponse.digest`. May be empty.
+	Digest        string `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Recording) Reset() {
+	*x = Recording{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Recording) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Recording) ProtoMessage() {}
+
+func (x *Recording) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Recording.ProtoReflect.Descriptor instead.
+func (*Recording) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *Recording) GetEndTime() *durationpb.Duration {
+	if x != nil {
+		return x.EndTime
+	}
+	return nil
+}
+
+func (x *Recording) GetDigest() string {
+	if x != nil {
+		return x.Digest
+	}
+	return ""
+}
+
 // The connection details of a running node that the `attached` engine can use.
 type AttachedNode struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3040,7 +3147,7 @@ type AttachedNode struct {
 
 func (x *AttachedNode) Reset() {
 	*x = AttachedNode{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[22]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3052,7 +3159,7 @@ func (x *AttachedNode) String() string {
 func (*AttachedNode) ProtoMessage() {}
 
 func (x *AttachedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[22]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3065,7 +3172,7 @@ func (x *AttachedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedNode.ProtoReflect.Descriptor instead.
 func (*AttachedNode) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{22}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AttachedNode) GetName() string {
@@ -3118,7 +3225,7 @@ type CreateNetworkResponse struct {
 
 func (x *CreateNetworkResponse) Reset() {
 	*x = CreateNetworkResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[23]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3130,7 +3237,7 @@ func (x *CreateNetworkResponse) String() string {
 func (*CreateNetworkResponse) ProtoMessage() {}
 
 func (x *CreateNetworkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[23]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3143,7 +3250,7 @@ func (x *CreateNetworkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateNetworkResponse.ProtoReflect.Descriptor instead.
 func (*CreateNetworkResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{23}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CreateNetworkResponse) GetNetwork() *Network {
@@ -3184,7 +3291,7 @@ type ListNetworksRequest struct {
 
 func (x *ListNetworksRequest) Reset() {
 	*x = ListNetworksRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[24]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3196,7 +3303,7 @@ func (x *ListNetworksRequest) String() string {
 func (*ListNetworksRequest) ProtoMessage() {}
 
 func (x *ListNetworksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[24]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3209,7 +3316,7 @@ func (x *ListNetworksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNetworksRequest.ProtoReflect.Descriptor instead.
 func (*ListNetworksRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{24}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ListNetworksRequest) GetPageSize() int32 {
@@ -3246,7 +3353,7 @@ type ListNetworksResponse struct {
 
 func (x *ListNetworksResponse) Reset() {
 	*x = ListNetworksResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[25]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3258,7 +3365,7 @@ func (x *ListNetworksResponse) String() string {
 func (*ListNetworksResponse) ProtoMessage() {}
 
 func (x *ListNetworksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[25]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3271,7 +3378,7 @@ func (x *ListNetworksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNetworksResponse.ProtoReflect.Descriptor instead.
 func (*ListNetworksResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{25}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ListNetworksResponse) GetNetworks() []*Network {
@@ -3299,7 +3406,7 @@ type GetNetworkRequest struct {
 
 func (x *GetNetworkRequest) Reset() {
 	*x = GetNetworkRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[26]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3311,7 +3418,7 @@ func (x *GetNetworkRequest) String() string {
 func (*GetNetworkRequest) ProtoMessage() {}
 
 func (x *GetNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[26]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3324,7 +3431,7 @@ func (x *GetNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNetworkRequest.ProtoReflect.Descriptor instead.
 func (*GetNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{26}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *GetNetworkRequest) GetNetwork() string {
@@ -3357,7 +3464,7 @@ type GetNetworkResponse struct {
 
 func (x *GetNetworkResponse) Reset() {
 	*x = GetNetworkResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[27]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3369,7 +3476,7 @@ func (x *GetNetworkResponse) String() string {
 func (*GetNetworkResponse) ProtoMessage() {}
 
 func (x *GetNetworkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[27]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3382,7 +3489,7 @@ func (x *GetNetworkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNetworkResponse.ProtoReflect.Descriptor instead.
 func (*GetNetworkResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{27}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GetNetworkResponse) GetNetwork() *Network {
@@ -3438,7 +3545,7 @@ type DeleteNetworkRequest struct {
 
 func (x *DeleteNetworkRequest) Reset() {
 	*x = DeleteNetworkRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[28]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3450,7 +3557,7 @@ func (x *DeleteNetworkRequest) String() string {
 func (*DeleteNetworkRequest) ProtoMessage() {}
 
 func (x *DeleteNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[28]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3463,7 +3570,7 @@ func (x *DeleteNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteNetworkRequest.ProtoReflect.Descriptor instead.
 func (*DeleteNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{28}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DeleteNetworkRequest) GetNetwork() string {
@@ -3482,7 +3589,7 @@ type DeleteNetworkResponse struct {
 
 func (x *DeleteNetworkResponse) Reset() {
 	*x = DeleteNetworkResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[29]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3494,7 +3601,7 @@ func (x *DeleteNetworkResponse) String() string {
 func (*DeleteNetworkResponse) ProtoMessage() {}
 
 func (x *DeleteNetworkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[29]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3507,7 +3614,7 @@ func (x *DeleteNetworkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteNetworkResponse.ProtoReflect.Descriptor instead.
 func (*DeleteNetworkResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{29}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{30}
 }
 
 // Request message for NetworkService.ListNodes.
@@ -3526,7 +3633,7 @@ type ListNodesRequest struct {
 
 func (x *ListNodesRequest) Reset() {
 	*x = ListNodesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[30]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3538,7 +3645,7 @@ func (x *ListNodesRequest) String() string {
 func (*ListNodesRequest) ProtoMessage() {}
 
 func (x *ListNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[30]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3551,7 +3658,7 @@ func (x *ListNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodesRequest.ProtoReflect.Descriptor instead.
 func (*ListNodesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{30}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListNodesRequest) GetNetwork() string {
@@ -3588,7 +3695,7 @@ type ListNodesResponse struct {
 
 func (x *ListNodesResponse) Reset() {
 	*x = ListNodesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[31]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3600,7 +3707,7 @@ func (x *ListNodesResponse) String() string {
 func (*ListNodesResponse) ProtoMessage() {}
 
 func (x *ListNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[31]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3613,7 +3720,7 @@ func (x *ListNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodesResponse.ProtoReflect.Descriptor instead.
 func (*ListNodesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{31}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListNodesResponse) GetNodes() []*NetworkNode {
@@ -3646,7 +3753,7 @@ type ListLinksRequest struct {
 
 func (x *ListLinksRequest) Reset() {
 	*x = ListLinksRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[32]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3658,7 +3765,7 @@ func (x *ListLinksRequest) String() string {
 func (*ListLinksRequest) ProtoMessage() {}
 
 func (x *ListLinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[32]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3671,7 +3778,7 @@ func (x *ListLinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLinksRequest.ProtoReflect.Descriptor instead.
 func (*ListLinksRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{32}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListLinksRequest) GetNetwork() string {
@@ -3708,7 +3815,7 @@ type ListLinksResponse struct {
 
 func (x *ListLinksResponse) Reset() {
 	*x = ListLinksResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[33]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3720,7 +3827,7 @@ func (x *ListLinksResponse) String() string {
 func (*ListLinksResponse) ProtoMessage() {}
 
 func (x *ListLinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[33]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3733,7 +3840,7 @@ func (x *ListLinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLinksResponse.ProtoReflect.Descriptor instead.
 func (*ListLinksResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{33}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListLinksResponse) GetLinks() []*NetworkLink {
@@ -3763,7 +3870,7 @@ type AddNodesRequest struct {
 
 func (x *AddNodesRequest) Reset() {
 	*x = AddNodesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[34]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3775,7 +3882,7 @@ func (x *AddNodesRequest) String() string {
 func (*AddNodesRequest) ProtoMessage() {}
 
 func (x *AddNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[34]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3788,7 +3895,7 @@ func (x *AddNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddNodesRequest.ProtoReflect.Descriptor instead.
 func (*AddNodesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{34}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AddNodesRequest) GetNetwork() string {
@@ -3816,7 +3923,7 @@ type AddNodesResponse struct {
 
 func (x *AddNodesResponse) Reset() {
 	*x = AddNodesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[35]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3828,7 +3935,7 @@ func (x *AddNodesResponse) String() string {
 func (*AddNodesResponse) ProtoMessage() {}
 
 func (x *AddNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[35]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3841,7 +3948,7 @@ func (x *AddNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddNodesResponse.ProtoReflect.Descriptor instead.
 func (*AddNodesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{35}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AddNodesResponse) GetNodes() []*NetworkNode {
@@ -3864,7 +3971,7 @@ type RemoveNodesRequest struct {
 
 func (x *RemoveNodesRequest) Reset() {
 	*x = RemoveNodesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[36]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3876,7 +3983,7 @@ func (x *RemoveNodesRequest) String() string {
 func (*RemoveNodesRequest) ProtoMessage() {}
 
 func (x *RemoveNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[36]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3889,7 +3996,7 @@ func (x *RemoveNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodesRequest.ProtoReflect.Descriptor instead.
 func (*RemoveNodesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{36}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RemoveNodesRequest) GetNetwork() string {
@@ -3917,7 +4024,7 @@ type RemoveNodesResponse struct {
 
 func (x *RemoveNodesResponse) Reset() {
 	*x = RemoveNodesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[37]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3929,7 +4036,7 @@ func (x *RemoveNodesResponse) String() string {
 func (*RemoveNodesResponse) ProtoMessage() {}
 
 func (x *RemoveNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[37]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3942,7 +4049,7 @@ func (x *RemoveNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodesResponse.ProtoReflect.Descriptor instead.
 func (*RemoveNodesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{37}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RemoveNodesResponse) GetNames() []string {
@@ -3965,7 +4072,7 @@ type CrashNodesRequest struct {
 
 func (x *CrashNodesRequest) Reset() {
 	*x = CrashNodesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[38]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3977,7 +4084,7 @@ func (x *CrashNodesRequest) String() string {
 func (*CrashNodesRequest) ProtoMessage() {}
 
 func (x *CrashNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[38]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3990,7 +4097,7 @@ func (x *CrashNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CrashNodesRequest.ProtoReflect.Descriptor instead.
 func (*CrashNodesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{38}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *CrashNodesRequest) GetNetwork() string {
@@ -4018,7 +4125,7 @@ type CrashNodesResponse struct {
 
 func (x *CrashNodesResponse) Reset() {
 	*x = CrashNodesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[39]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4030,7 +4137,7 @@ func (x *CrashNodesResponse) String() string {
 func (*CrashNodesResponse) ProtoMessage() {}
 
 func (x *CrashNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[39]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4043,7 +4150,7 @@ func (x *CrashNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CrashNodesResponse.ProtoReflect.Descriptor instead.
 func (*CrashNodesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{39}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *CrashNodesResponse) GetNames() []string {
@@ -4068,7 +4175,7 @@ type RestartNodesRequest struct {
 
 func (x *RestartNodesRequest) Reset() {
 	*x = RestartNodesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[40]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4080,7 +4187,7 @@ func (x *RestartNodesRequest) String() string {
 func (*RestartNodesRequest) ProtoMessage() {}
 
 func (x *RestartNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[40]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4093,7 +4200,7 @@ func (x *RestartNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartNodesRequest.ProtoReflect.Descriptor instead.
 func (*RestartNodesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{40}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RestartNodesRequest) GetNetwork() string {
@@ -4128,7 +4235,7 @@ type RestartNodesResponse struct {
 
 func (x *RestartNodesResponse) Reset() {
 	*x = RestartNodesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[41]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4140,7 +4247,7 @@ func (x *RestartNodesResponse) String() string {
 func (*RestartNodesResponse) ProtoMessage() {}
 
 func (x *RestartNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[41]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4153,7 +4260,7 @@ func (x *RestartNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartNodesResponse.ProtoReflect.Descriptor instead.
 func (*RestartNodesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{41}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RestartNodesResponse) GetNodes() []*NetworkNode {
@@ -4176,7 +4283,7 @@ type PauseNodesRequest struct {
 
 func (x *PauseNodesRequest) Reset() {
 	*x = PauseNodesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[42]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4188,7 +4295,7 @@ func (x *PauseNodesRequest) String() string {
 func (*PauseNodesRequest) ProtoMessage() {}
 
 func (x *PauseNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[42]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4201,7 +4308,7 @@ func (x *PauseNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseNodesRequest.ProtoReflect.Descriptor instead.
 func (*PauseNodesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{42}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *PauseNodesRequest) GetNetwork() string {
@@ -4229,7 +4336,7 @@ type PauseNodesResponse struct {
 
 func (x *PauseNodesResponse) Reset() {
 	*x = PauseNodesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[43]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4241,7 +4348,7 @@ func (x *PauseNodesResponse) String() string {
 func (*PauseNodesResponse) ProtoMessage() {}
 
 func (x *PauseNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[43]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4254,7 +4361,7 @@ func (x *PauseNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseNodesResponse.ProtoReflect.Descriptor instead.
 func (*PauseNodesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{43}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *PauseNodesResponse) GetNames() []string {
@@ -4277,7 +4384,7 @@ type ResumeNodesRequest struct {
 
 func (x *ResumeNodesRequest) Reset() {
 	*x = ResumeNodesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[44]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4289,7 +4396,7 @@ func (x *ResumeNodesRequest) String() string {
 func (*ResumeNodesRequest) ProtoMessage() {}
 
 func (x *ResumeNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[44]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4302,7 +4409,7 @@ func (x *ResumeNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeNodesRequest.ProtoReflect.Descriptor instead.
 func (*ResumeNodesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{44}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ResumeNodesRequest) GetNetwork() string {
@@ -4330,7 +4437,7 @@ type ResumeNodesResponse struct {
 
 func (x *ResumeNodesResponse) Reset() {
 	*x = ResumeNodesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[45]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4342,7 +4449,7 @@ func (x *ResumeNodesResponse) String() string {
 func (*ResumeNodesResponse) ProtoMessage() {}
 
 func (x *ResumeNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[45]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4355,7 +4462,7 @@ func (x *ResumeNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeNodesResponse.ProtoReflect.Descriptor instead.
 func (*ResumeNodesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{45}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ResumeNodesResponse) GetNames() []string {
@@ -4378,7 +4485,7 @@ type AddLinksRequest struct {
 
 func (x *AddLinksRequest) Reset() {
 	*x = AddLinksRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[46]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4390,7 +4497,7 @@ func (x *AddLinksRequest) String() string {
 func (*AddLinksRequest) ProtoMessage() {}
 
 func (x *AddLinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[46]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4403,7 +4510,7 @@ func (x *AddLinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddLinksRequest.ProtoReflect.Descriptor instead.
 func (*AddLinksRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{46}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *AddLinksRequest) GetNetwork() string {
@@ -4429,7 +4536,7 @@ type AddLinksResponse struct {
 
 func (x *AddLinksResponse) Reset() {
 	*x = AddLinksResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[47]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4441,7 +4548,7 @@ func (x *AddLinksResponse) String() string {
 func (*AddLinksResponse) ProtoMessage() {}
 
 func (x *AddLinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[47]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4454,7 +4561,7 @@ func (x *AddLinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddLinksResponse.ProtoReflect.Descriptor instead.
 func (*AddLinksResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{47}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{48}
 }
 
 // Request message for NetworkService.RemoveLinks.
@@ -4470,7 +4577,7 @@ type RemoveLinksRequest struct {
 
 func (x *RemoveLinksRequest) Reset() {
 	*x = RemoveLinksRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[48]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4482,7 +4589,7 @@ func (x *RemoveLinksRequest) String() string {
 func (*RemoveLinksRequest) ProtoMessage() {}
 
 func (x *RemoveLinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[48]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4495,7 +4602,7 @@ func (x *RemoveLinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLinksRequest.ProtoReflect.Descriptor instead.
 func (*RemoveLinksRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{48}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RemoveLinksRequest) GetNetwork() string {
@@ -4521,7 +4628,7 @@ type RemoveLinksResponse struct {
 
 func (x *RemoveLinksResponse) Reset() {
 	*x = RemoveLinksResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[49]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4533,7 +4640,7 @@ func (x *RemoveLinksResponse) String() string {
 func (*RemoveLinksResponse) ProtoMessage() {}
 
 func (x *RemoveLinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[49]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4546,7 +4653,7 @@ func (x *RemoveLinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLinksResponse.ProtoReflect.Descriptor instead.
 func (*RemoveLinksResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{49}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{50}
 }
 
 // Request message for NetworkService.MoveNode.
@@ -4570,7 +4677,7 @@ type MoveNodeRequest struct {
 
 func (x *MoveNodeRequest) Reset() {
 	*x = MoveNodeRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[50]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4582,7 +4689,7 @@ func (x *MoveNodeRequest) String() string {
 func (*MoveNodeRequest) ProtoMessage() {}
 
 func (x *MoveNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[50]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4595,7 +4702,7 @@ func (x *MoveNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveNodeRequest.ProtoReflect.Descriptor instead.
 func (*MoveNodeRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{50}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *MoveNodeRequest) GetNetwork() string {
@@ -4644,7 +4751,7 @@ type MoveNodeResponse struct {
 
 func (x *MoveNodeResponse) Reset() {
 	*x = MoveNodeResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[51]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4656,7 +4763,7 @@ func (x *MoveNodeResponse) String() string {
 func (*MoveNodeResponse) ProtoMessage() {}
 
 func (x *MoveNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[51]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4669,7 +4776,7 @@ func (x *MoveNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveNodeResponse.ProtoReflect.Descriptor instead.
 func (*MoveNodeResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{51}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *MoveNodeResponse) GetDuration() *durationpb.Duration {
@@ -4693,7 +4800,7 @@ type AddFaultsRequest struct {
 
 func (x *AddFaultsRequest) Reset() {
 	*x = AddFaultsRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[52]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4705,7 +4812,7 @@ func (x *AddFaultsRequest) String() string {
 func (*AddFaultsRequest) ProtoMessage() {}
 
 func (x *AddFaultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[52]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4718,7 +4825,7 @@ func (x *AddFaultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddFaultsRequest.ProtoReflect.Descriptor instead.
 func (*AddFaultsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{52}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *AddFaultsRequest) GetNetwork() string {
@@ -4750,7 +4857,7 @@ type AddFaultsResponse struct {
 
 func (x *AddFaultsResponse) Reset() {
 	*x = AddFaultsResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[53]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4762,7 +4869,7 @@ func (x *AddFaultsResponse) String() string {
 func (*AddFaultsResponse) ProtoMessage() {}
 
 func (x *AddFaultsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[53]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4775,7 +4882,7 @@ func (x *AddFaultsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddFaultsResponse.ProtoReflect.Descriptor instead.
 func (*AddFaultsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{53}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *AddFaultsResponse) GetIds() []string {
@@ -4805,7 +4912,7 @@ type HealFaultsRequest struct {
 
 func (x *HealFaultsRequest) Reset() {
 	*x = HealFaultsRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[54]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4817,7 +4924,7 @@ func (x *HealFaultsRequest) String() string {
 func (*HealFaultsRequest) ProtoMessage() {}
 
 func (x *HealFaultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[54]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4830,7 +4937,7 @@ func (x *HealFaultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealFaultsRequest.ProtoReflect.Descriptor instead.
 func (*HealFaultsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{54}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *HealFaultsRequest) GetNetwork() string {
@@ -4858,7 +4965,7 @@ type HealFaultsResponse struct {
 
 func (x *HealFaultsResponse) Reset() {
 	*x = HealFaultsResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[55]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4870,7 +4977,7 @@ func (x *HealFaultsResponse) String() string {
 func (*HealFaultsResponse) ProtoMessage() {}
 
 func (x *HealFaultsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[55]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4883,7 +4990,7 @@ func (x *HealFaultsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealFaultsResponse.ProtoReflect.Descriptor instead.
 func (*HealFaultsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{55}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *HealFaultsResponse) GetIds() []string {
@@ -4909,7 +5016,7 @@ type ListFaultsRequest struct {
 
 func (x *ListFaultsRequest) Reset() {
 	*x = ListFaultsRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[56]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4921,7 +5028,7 @@ func (x *ListFaultsRequest) String() string {
 func (*ListFaultsRequest) ProtoMessage() {}
 
 func (x *ListFaultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[56]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4934,7 +5041,7 @@ func (x *ListFaultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFaultsRequest.ProtoReflect.Descriptor instead.
 func (*ListFaultsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{56}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ListFaultsRequest) GetNetwork() string {
@@ -4971,7 +5078,7 @@ type ListFaultsResponse struct {
 
 func (x *ListFaultsResponse) Reset() {
 	*x = ListFaultsResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[57]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4983,7 +5090,7 @@ func (x *ListFaultsResponse) String() string {
 func (*ListFaultsResponse) ProtoMessage() {}
 
 func (x *ListFaultsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[57]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4996,7 +5103,7 @@ func (x *ListFaultsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFaultsResponse.ProtoReflect.Descriptor instead.
 func (*ListFaultsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{57}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ListFaultsResponse) GetFaults() []*Fault {
@@ -5026,7 +5133,7 @@ type PublishAction struct {
 
 func (x *PublishAction) Reset() {
 	*x = PublishAction{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[58]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5038,7 +5145,7 @@ func (x *PublishAction) String() string {
 func (*PublishAction) ProtoMessage() {}
 
 func (x *PublishAction) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[58]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5051,7 +5158,7 @@ func (x *PublishAction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishAction.ProtoReflect.Descriptor instead.
 func (*PublishAction) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{58}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *PublishAction) GetNode() string {
@@ -5080,7 +5187,7 @@ type HealAction struct {
 
 func (x *HealAction) Reset() {
 	*x = HealAction{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[59]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5092,7 +5199,7 @@ func (x *HealAction) String() string {
 func (*HealAction) ProtoMessage() {}
 
 func (x *HealAction) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[59]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5105,7 +5212,7 @@ func (x *HealAction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealAction.ProtoReflect.Descriptor instead.
 func (*HealAction) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{59}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *HealAction) GetIds() []string {
@@ -5128,7 +5235,7 @@ type RestartAction struct {
 
 func (x *RestartAction) Reset() {
 	*x = RestartAction{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5140,7 +5247,7 @@ func (x *RestartAction) String() string {
 func (*RestartAction) ProtoMessage() {}
 
 func (x *RestartAction) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5153,7 +5260,7 @@ func (x *RestartAction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartAction.ProtoReflect.Descriptor instead.
 func (*RestartAction) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{60}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RestartAction) GetNodes() *NodeSelection {
@@ -5198,7 +5305,7 @@ type TimelineEntry struct {
 
 func (x *TimelineEntry) Reset() {
 	*x = TimelineEntry{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5210,7 +5317,7 @@ func (x *TimelineEntry) String() string {
 func (*TimelineEntry) ProtoMessage() {}
 
 func (x *TimelineEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5223,7 +5330,7 @@ func (x *TimelineEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TimelineEntry.ProtoReflect.Descriptor instead.
 func (*TimelineEntry) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{61}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *TimelineEntry) GetAt() *durationpb.Duration {
@@ -5456,7 +5563,7 @@ type RunTimelineRequest struct {
 
 func (x *RunTimelineRequest) Reset() {
 	*x = RunTimelineRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5468,7 +5575,7 @@ func (x *RunTimelineRequest) String() string {
 func (*RunTimelineRequest) ProtoMessage() {}
 
 func (x *RunTimelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5481,7 +5588,7 @@ func (x *RunTimelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunTimelineRequest.ProtoReflect.Descriptor instead.
 func (*RunTimelineRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{62}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RunTimelineRequest) GetNetwork() string {
@@ -5539,7 +5646,7 @@ type RandomFaults struct {
 
 func (x *RandomFaults) Reset() {
 	*x = RandomFaults{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5551,7 +5658,7 @@ func (x *RandomFaults) String() string {
 func (*RandomFaults) ProtoMessage() {}
 
 func (x *RandomFaults) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5564,7 +5671,7 @@ func (x *RandomFaults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RandomFaults.ProtoReflect.Descriptor instead.
 func (*RandomFaults) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{63}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RandomFaults) GetDuration() *durationpb.Duration {
@@ -5602,7 +5709,7 @@ type RunTimelineResponse struct {
 
 func (x *RunTimelineResponse) Reset() {
 	*x = RunTimelineResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5614,7 +5721,7 @@ func (x *RunTimelineResponse) String() string {
 func (*RunTimelineResponse) ProtoMessage() {}
 
 func (x *RunTimelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5627,7 +5734,7 @@ func (x *RunTimelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunTimelineResponse.ProtoReflect.Descriptor instead.
 func (*RunTimelineResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{64}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RunTimelineResponse) GetEndTime() *durationpb.Duration {
@@ -5657,7 +5764,7 @@ type AdvanceRequest struct {
 
 func (x *AdvanceRequest) Reset() {
 	*x = AdvanceRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5669,7 +5776,7 @@ func (x *AdvanceRequest) String() string {
 func (*AdvanceRequest) ProtoMessage() {}
 
 func (x *AdvanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5682,7 +5789,7 @@ func (x *AdvanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceRequest.ProtoReflect.Descriptor instead.
 func (*AdvanceRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{65}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *AdvanceRequest) GetNetwork() string {
@@ -5710,7 +5817,7 @@ type AdvanceResponse struct {
 
 func (x *AdvanceResponse) Reset() {
 	*x = AdvanceResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5722,7 +5829,7 @@ func (x *AdvanceResponse) String() string {
 func (*AdvanceResponse) ProtoMessage() {}
 
 func (x *AdvanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5735,7 +5842,7 @@ func (x *AdvanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceResponse.ProtoReflect.Descriptor instead.
 func (*AdvanceResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{66}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *AdvanceResponse) GetTime() *durationpb.Duration {
@@ -5755,7 +5862,7 @@ type ConvergedCondition struct {
 
 func (x *ConvergedCondition) Reset() {
 	*x = ConvergedCondition{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5767,7 +5874,7 @@ func (x *ConvergedCondition) String() string {
 func (*ConvergedCondition) ProtoMessage() {}
 
 func (x *ConvergedCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5780,7 +5887,7 @@ func (x *ConvergedCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConvergedCondition.ProtoReflect.Descriptor instead.
 func (*ConvergedCondition) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{67}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{68}
 }
 
 // A condition that is met when specific rumors have been delivered to a set of nodes.
@@ -5798,7 +5905,7 @@ type DeliveredCondition struct {
 
 func (x *DeliveredCondition) Reset() {
 	*x = DeliveredCondition{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5810,7 +5917,7 @@ func (x *DeliveredCondition) String() string {
 func (*DeliveredCondition) ProtoMessage() {}
 
 func (x *DeliveredCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5823,7 +5930,7 @@ func (x *DeliveredCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveredCondition.ProtoReflect.Descriptor instead.
 func (*DeliveredCondition) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{68}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DeliveredCondition) GetNodes() *NodeSelection {
@@ -5853,7 +5960,7 @@ type EventCondition struct {
 
 func (x *EventCondition) Reset() {
 	*x = EventCondition{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5865,7 +5972,7 @@ func (x *EventCondition) String() string {
 func (*EventCondition) ProtoMessage() {}
 
 func (x *EventCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5878,7 +5985,7 @@ func (x *EventCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventCondition.ProtoReflect.Descriptor instead.
 func (*EventCondition) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{69}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *EventCondition) GetFilter() *NetworkEventFilter {
@@ -5916,7 +6023,7 @@ type RunUntilRequest struct {
 
 func (x *RunUntilRequest) Reset() {
 	*x = RunUntilRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5928,7 +6035,7 @@ func (x *RunUntilRequest) String() string {
 func (*RunUntilRequest) ProtoMessage() {}
 
 func (x *RunUntilRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5941,7 +6048,7 @@ func (x *RunUntilRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunUntilRequest.ProtoReflect.Descriptor instead.
 func (*RunUntilRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{70}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *RunUntilRequest) GetNetwork() string {
@@ -6030,7 +6137,7 @@ type RunUntilResponse struct {
 
 func (x *RunUntilResponse) Reset() {
 	*x = RunUntilResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6042,7 +6149,7 @@ func (x *RunUntilResponse) String() string {
 func (*RunUntilResponse) ProtoMessage() {}
 
 func (x *RunUntilResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6055,7 +6162,7 @@ func (x *RunUntilResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunUntilResponse.ProtoReflect.Descriptor instead.
 func (*RunUntilResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{71}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RunUntilResponse) GetConditionMet() bool {
@@ -6102,7 +6209,7 @@ type RunEventLoopRequest struct {
 
 func (x *RunEventLoopRequest) Reset() {
 	*x = RunEventLoopRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6114,7 +6221,7 @@ func (x *RunEventLoopRequest) String() string {
 func (*RunEventLoopRequest) ProtoMessage() {}
 
 func (x *RunEventLoopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6127,7 +6234,7 @@ func (x *RunEventLoopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunEventLoopRequest.ProtoReflect.Descriptor instead.
 func (*RunEventLoopRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{72}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RunEventLoopRequest) GetConsumedEventCount() uint32 {
@@ -6264,7 +6371,7 @@ type OpenLoop struct {
 
 func (x *OpenLoop) Reset() {
 	*x = OpenLoop{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6276,7 +6383,7 @@ func (x *OpenLoop) String() string {
 func (*OpenLoop) ProtoMessage() {}
 
 func (x *OpenLoop) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6289,7 +6396,7 @@ func (x *OpenLoop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenLoop.ProtoReflect.Descriptor instead.
 func (*OpenLoop) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{73}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *OpenLoop) GetNetwork() string {
@@ -6320,7 +6427,7 @@ type StartApplications struct {
 
 func (x *StartApplications) Reset() {
 	*x = StartApplications{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6332,7 +6439,7 @@ func (x *StartApplications) String() string {
 func (*StartApplications) ProtoMessage() {}
 
 func (x *StartApplications) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6345,7 +6452,7 @@ func (x *StartApplications) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartApplications.ProtoReflect.Descriptor instead.
 func (*StartApplications) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{74}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *StartApplications) GetFactoryId() uint32 {
@@ -6382,7 +6489,7 @@ type NextEvents struct {
 
 func (x *NextEvents) Reset() {
 	*x = NextEvents{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6394,7 +6501,7 @@ func (x *NextEvents) String() string {
 func (*NextEvents) ProtoMessage() {}
 
 func (x *NextEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6407,7 +6514,7 @@ func (x *NextEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NextEvents.ProtoReflect.Descriptor instead.
 func (*NextEvents) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{75}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *NextEvents) GetWait() bool {
@@ -6457,7 +6564,7 @@ type LoopTimer struct {
 
 func (x *LoopTimer) Reset() {
 	*x = LoopTimer{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6469,7 +6576,7 @@ func (x *LoopTimer) String() string {
 func (*LoopTimer) ProtoMessage() {}
 
 func (x *LoopTimer) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6482,7 +6589,7 @@ func (x *LoopTimer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopTimer.ProtoReflect.Descriptor instead.
 func (*LoopTimer) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{76}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *LoopTimer) GetId() uint32 {
@@ -6542,7 +6649,7 @@ type HandlerOutput struct {
 
 func (x *HandlerOutput) Reset() {
 	*x = HandlerOutput{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6554,7 +6661,7 @@ func (x *HandlerOutput) String() string {
 func (*HandlerOutput) ProtoMessage() {}
 
 func (x *HandlerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6567,7 +6674,7 @@ func (x *HandlerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandlerOutput.ProtoReflect.Descriptor instead.
 func (*HandlerOutput) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *HandlerOutput) GetTaskId() uint32 {
@@ -6662,7 +6769,7 @@ type BestEffortSend struct {
 
 func (x *BestEffortSend) Reset() {
 	*x = BestEffortSend{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6674,7 +6781,7 @@ func (x *BestEffortSend) String() string {
 func (*BestEffortSend) ProtoMessage() {}
 
 func (x *BestEffortSend) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6687,7 +6794,7 @@ func (x *BestEffortSend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BestEffortSend.ProtoReflect.Descriptor instead.
 func (*BestEffortSend) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *BestEffortSend) GetDestination() string {
@@ -6753,7 +6860,7 @@ type LogLine struct {
 
 func (x *LogLine) Reset() {
 	*x = LogLine{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6765,7 +6872,7 @@ func (x *LogLine) String() string {
 func (*LogLine) ProtoMessage() {}
 
 func (x *LogLine) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6778,7 +6885,7 @@ func (x *LogLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogLine.ProtoReflect.Descriptor instead.
 func (*LogLine) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *LogLine) GetLevel() string {
@@ -6818,7 +6925,7 @@ type HandlerCall struct {
 
 func (x *HandlerCall) Reset() {
 	*x = HandlerCall{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6830,7 +6937,7 @@ func (x *HandlerCall) String() string {
 func (*HandlerCall) ProtoMessage() {}
 
 func (x *HandlerCall) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6843,7 +6950,7 @@ func (x *HandlerCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandlerCall.ProtoReflect.Descriptor instead.
 func (*HandlerCall) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *HandlerCall) GetTaskId() uint32 {
@@ -6921,7 +7028,7 @@ type RunEventLoopResponse struct {
 
 func (x *RunEventLoopResponse) Reset() {
 	*x = RunEventLoopResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6933,7 +7040,7 @@ func (x *RunEventLoopResponse) String() string {
 func (*RunEventLoopResponse) ProtoMessage() {}
 
 func (x *RunEventLoopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6946,7 +7053,7 @@ func (x *RunEventLoopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunEventLoopResponse.ProtoReflect.Descriptor instead.
 func (*RunEventLoopResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RunEventLoopResponse) GetState() *NetworkState {
@@ -7091,7 +7198,7 @@ type NetworkState struct {
 
 func (x *NetworkState) Reset() {
 	*x = NetworkState{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7103,7 +7210,7 @@ func (x *NetworkState) String() string {
 func (*NetworkState) ProtoMessage() {}
 
 func (x *NetworkState) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7116,7 +7223,7 @@ func (x *NetworkState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkState.ProtoReflect.Descriptor instead.
 func (*NetworkState) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *NetworkState) GetNetworkId() string {
@@ -7153,7 +7260,7 @@ type LoopOpened struct {
 
 func (x *LoopOpened) Reset() {
 	*x = LoopOpened{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7165,7 +7272,7 @@ func (x *LoopOpened) String() string {
 func (*LoopOpened) ProtoMessage() {}
 
 func (x *LoopOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7178,7 +7285,7 @@ func (x *LoopOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopOpened.ProtoReflect.Descriptor instead.
 func (*LoopOpened) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *LoopOpened) GetSeed() uint64 {
@@ -7210,7 +7317,7 @@ type CallResult struct {
 
 func (x *CallResult) Reset() {
 	*x = CallResult{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7222,7 +7329,7 @@ func (x *CallResult) String() string {
 func (*CallResult) ProtoMessage() {}
 
 func (x *CallResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7235,7 +7342,7 @@ func (x *CallResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallResult.ProtoReflect.Descriptor instead.
 func (*CallResult) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *CallResult) GetResponses() [][]byte {
@@ -7274,7 +7381,7 @@ type CallError struct {
 
 func (x *CallError) Reset() {
 	*x = CallError{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7286,7 +7393,7 @@ func (x *CallError) String() string {
 func (*CallError) ProtoMessage() {}
 
 func (x *CallError) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7299,7 +7406,7 @@ func (x *CallError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallError.ProtoReflect.Descriptor instead.
 func (*CallError) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *CallError) GetCode() int32 {
@@ -7334,7 +7441,7 @@ type LoopEventBatch struct {
 
 func (x *LoopEventBatch) Reset() {
 	*x = LoopEventBatch{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7346,7 +7453,7 @@ func (x *LoopEventBatch) String() string {
 func (*LoopEventBatch) ProtoMessage() {}
 
 func (x *LoopEventBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7359,7 +7466,7 @@ func (x *LoopEventBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopEventBatch.ProtoReflect.Descriptor instead.
 func (*LoopEventBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *LoopEventBatch) GetEvents() []*LoopEvent {
@@ -7393,7 +7500,7 @@ type LoopEvent struct {
 
 func (x *LoopEvent) Reset() {
 	*x = LoopEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7405,7 +7512,7 @@ func (x *LoopEvent) String() string {
 func (*LoopEvent) ProtoMessage() {}
 
 func (x *LoopEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7418,7 +7525,7 @@ func (x *LoopEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopEvent.ProtoReflect.Descriptor instead.
 func (*LoopEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *LoopEvent) GetTaskId() uint32 {
@@ -7589,7 +7696,7 @@ type ApplicationStarted struct {
 
 func (x *ApplicationStarted) Reset() {
 	*x = ApplicationStarted{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7601,7 +7708,7 @@ func (x *ApplicationStarted) String() string {
 func (*ApplicationStarted) ProtoMessage() {}
 
 func (x *ApplicationStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7614,7 +7721,7 @@ func (x *ApplicationStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplicationStarted.ProtoReflect.Descriptor instead.
 func (*ApplicationStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ApplicationStarted) GetNode() string {
@@ -7666,7 +7773,7 @@ type SetSpeedRequest struct {
 
 func (x *SetSpeedRequest) Reset() {
 	*x = SetSpeedRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7678,7 +7785,7 @@ func (x *SetSpeedRequest) String() string {
 func (*SetSpeedRequest) ProtoMessage() {}
 
 func (x *SetSpeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7691,7 +7798,7 @@ func (x *SetSpeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSpeedRequest.ProtoReflect.Descriptor instead.
 func (*SetSpeedRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *SetSpeedRequest) GetNetwork() string {
@@ -7717,7 +7824,7 @@ type SetSpeedResponse struct {
 
 func (x *SetSpeedResponse) Reset() {
 	*x = SetSpeedResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7729,7 +7836,7 @@ func (x *SetSpeedResponse) String() string {
 func (*SetSpeedResponse) ProtoMessage() {}
 
 func (x *SetSpeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7742,7 +7849,7 @@ func (x *SetSpeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSpeedResponse.ProtoReflect.Descriptor instead.
 func (*SetSpeedResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
 }
 
 // Request message for NetworkService.AwaitConverged.
@@ -7759,7 +7866,7 @@ type AwaitConvergedRequest struct {
 
 func (x *AwaitConvergedRequest) Reset() {
 	*x = AwaitConvergedRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7771,7 +7878,7 @@ func (x *AwaitConvergedRequest) String() string {
 func (*AwaitConvergedRequest) ProtoMessage() {}
 
 func (x *AwaitConvergedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7784,7 +7891,7 @@ func (x *AwaitConvergedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitConvergedRequest.ProtoReflect.Descriptor instead.
 func (*AwaitConvergedRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *AwaitConvergedRequest) GetNetwork() string {
@@ -7815,7 +7922,7 @@ type AwaitConvergedResponse struct {
 
 func (x *AwaitConvergedResponse) Reset() {
 	*x = AwaitConvergedResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7827,7 +7934,7 @@ func (x *AwaitConvergedResponse) String() string {
 func (*AwaitConvergedResponse) ProtoMessage() {}
 
 func (x *AwaitConvergedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7840,7 +7947,7 @@ func (x *AwaitConvergedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitConvergedResponse.ProtoReflect.Descriptor instead.
 func (*AwaitConvergedResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *AwaitConvergedResponse) GetTime() *durationpb.Duration {
@@ -7863,8 +7970,8 @@ type NetworkEventFilter struct {
 	// Optional. Matches only events that involve one of the named nodes. A packet event involves both its sender and its
 	// receiver.
 	Nodes []string `protobuf:"bytes,1,rep,name=nodes,proto3" json:"nodes,omitempty"`
-	// Optional. Matches only events of these types. If empty, all types match, but trace events are included only if
-	// `trace_kinds` is set.
+	// Optional. Matches only events of these types. If empty, all types except moves match, but trace events are included
+	// only if `trace_kinds` is set.
 	Kinds []NetworkEventKind `protobuf:"varint,2,rep,packed,name=kinds,proto3,enum=peerster.v1alpha.NetworkEventKind" json:"kinds,omitempty"`
 	// Optional. The types of trace events to include. If this field is set, `kinds` must be empty or contain
 	// NETWORK_EVENT_KIND_TRACE.
@@ -7877,7 +7984,7 @@ type NetworkEventFilter struct {
 
 func (x *NetworkEventFilter) Reset() {
 	*x = NetworkEventFilter{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7889,7 +7996,7 @@ func (x *NetworkEventFilter) String() string {
 func (*NetworkEventFilter) ProtoMessage() {}
 
 func (x *NetworkEventFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7902,7 +8009,7 @@ func (x *NetworkEventFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEventFilter.ProtoReflect.Descriptor instead.
 func (*NetworkEventFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *NetworkEventFilter) GetNodes() []string {
@@ -7956,7 +8063,7 @@ type WatchNetworkRequest struct {
 
 func (x *WatchNetworkRequest) Reset() {
 	*x = WatchNetworkRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7968,7 +8075,7 @@ func (x *WatchNetworkRequest) String() string {
 func (*WatchNetworkRequest) ProtoMessage() {}
 
 func (x *WatchNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7981,7 +8088,7 @@ func (x *WatchNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchNetworkRequest.ProtoReflect.Descriptor instead.
 func (*WatchNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *WatchNetworkRequest) GetNetwork() string {
@@ -8040,7 +8147,7 @@ type WatchNetworkResponse struct {
 
 func (x *WatchNetworkResponse) Reset() {
 	*x = WatchNetworkResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8052,7 +8159,7 @@ func (x *WatchNetworkResponse) String() string {
 func (*WatchNetworkResponse) ProtoMessage() {}
 
 func (x *WatchNetworkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8065,7 +8172,7 @@ func (x *WatchNetworkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchNetworkResponse.ProtoReflect.Descriptor instead.
 func (*WatchNetworkResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *WatchNetworkResponse) GetEvent() isWatchNetworkResponse_Event {
@@ -8178,7 +8285,7 @@ type NetworkEventBatch struct {
 
 func (x *NetworkEventBatch) Reset() {
 	*x = NetworkEventBatch{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8190,7 +8297,7 @@ func (x *NetworkEventBatch) String() string {
 func (*NetworkEventBatch) ProtoMessage() {}
 
 func (x *NetworkEventBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8203,7 +8310,7 @@ func (x *NetworkEventBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEventBatch.ProtoReflect.Descriptor instead.
 func (*NetworkEventBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *NetworkEventBatch) GetEvents() []*NetworkEvent {
@@ -8234,6 +8341,7 @@ type NetworkEvent struct {
 	//	*NetworkEvent_Fault
 	//	*NetworkEvent_Trace
 	//	*NetworkEvent_Member
+	//	*NetworkEvent_Move
 	Payload       isNetworkEvent_Payload `protobuf_oneof:"payload"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8241,7 +8349,7 @@ type NetworkEvent struct {
 
 func (x *NetworkEvent) Reset() {
 	*x = NetworkEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8253,7 +8361,7 @@ func (x *NetworkEvent) String() string {
 func (*NetworkEvent) ProtoMessage() {}
 
 func (x *NetworkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8266,7 +8374,7 @@ func (x *NetworkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEvent.ProtoReflect.Descriptor instead.
 func (*NetworkEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *NetworkEvent) GetOffset() uint64 {
@@ -8360,6 +8468,15 @@ func (x *NetworkEvent) GetMember() *MemberEvent {
 	return nil
 }
 
+func (x *NetworkEvent) GetMove() *MoveEvent {
+	if x != nil {
+		if x, ok := x.Payload.(*NetworkEvent_Move); ok {
+			return x.Move
+		}
+	}
+	return nil
+}
+
 type isNetworkEvent_Payload interface {
 	isNetworkEvent_Payload()
 }
@@ -8399,6 +8516,11 @@ type NetworkEvent_Member struct {
 	Member *MemberEvent `protobuf:"bytes,10,opt,name=member,proto3,oneof"`
 }
 
+type NetworkEvent_Move struct {
+	// The node was placed or started to travel.
+	Move *MoveEvent `protobuf:"bytes,11,opt,name=move,proto3,oneof"`
+}
+
 func (*NetworkEvent_Packet) isNetworkEvent_Payload() {}
 
 func (*NetworkEvent_Accepted) isNetworkEvent_Payload() {}
@@ -8412,6 +8534,72 @@ func (*NetworkEvent_Fault) isNetworkEvent_Payload() {}
 func (*NetworkEvent_Trace) isNetworkEvent_Payload() {}
 
 func (*NetworkEvent_Member) isNetworkEvent_Payload() {}
+
+func (*NetworkEvent_Move) isNetworkEvent_Payload() {}
+
+// The details of a move. The node travels in a straight line at constant speed, until it arrives or moves again.
+type MoveEvent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The position before the move. Unset if the node had not been placed.
+	Start *Position `protobuf:"bytes,1,opt,name=start,proto3" json:"start,omitempty"`
+	// The destination.
+	End *Position `protobuf:"bytes,2,opt,name=end,proto3" json:"end,omitempty"`
+	// The travel time, which is zero if the node was placed at once.
+	Duration      *durationpb.Duration `protobuf:"bytes,3,opt,name=duration,proto3" json:"duration,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MoveEvent) Reset() {
+	*x = MoveEvent{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MoveEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MoveEvent) ProtoMessage() {}
+
+func (x *MoveEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MoveEvent.ProtoReflect.Descriptor instead.
+func (*MoveEvent) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
+}
+
+func (x *MoveEvent) GetStart() *Position {
+	if x != nil {
+		return x.Start
+	}
+	return nil
+}
+
+func (x *MoveEvent) GetEnd() *Position {
+	if x != nil {
+		return x.End
+	}
+	return nil
+}
+
+func (x *MoveEvent) GetDuration() *durationpb.Duration {
+	if x != nil {
+		return x.Duration
+	}
+	return nil
+}
 
 // The details of a change to a member, as seen by one node.
 type MemberEvent struct {
@@ -8428,7 +8616,7 @@ type MemberEvent struct {
 
 func (x *MemberEvent) Reset() {
 	*x = MemberEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8440,7 +8628,7 @@ func (x *MemberEvent) String() string {
 func (*MemberEvent) ProtoMessage() {}
 
 func (x *MemberEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8453,7 +8641,7 @@ func (x *MemberEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberEvent.ProtoReflect.Descriptor instead.
 func (*MemberEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *MemberEvent) GetName() string {
@@ -8496,7 +8684,7 @@ type PacketEvent struct {
 
 func (x *PacketEvent) Reset() {
 	*x = PacketEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8508,7 +8696,7 @@ func (x *PacketEvent) String() string {
 func (*PacketEvent) ProtoMessage() {}
 
 func (x *PacketEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8521,7 +8709,7 @@ func (x *PacketEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketEvent.ProtoReflect.Descriptor instead.
 func (*PacketEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *PacketEvent) GetReceiver() string {
@@ -8576,7 +8764,7 @@ type AcceptedEvent struct {
 
 func (x *AcceptedEvent) Reset() {
 	*x = AcceptedEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8588,7 +8776,7 @@ func (x *AcceptedEvent) String() string {
 func (*AcceptedEvent) ProtoMessage() {}
 
 func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8601,7 +8789,7 @@ func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptedEvent.ProtoReflect.Descriptor instead.
 func (*AcceptedEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *AcceptedEvent) GetOrigin() string {
@@ -8645,7 +8833,7 @@ type LinkEvent struct {
 
 func (x *LinkEvent) Reset() {
 	*x = LinkEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8657,7 +8845,7 @@ func (x *LinkEvent) String() string {
 func (*LinkEvent) ProtoMessage() {}
 
 func (x *LinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8670,7 +8858,7 @@ func (x *LinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkEvent.ProtoReflect.Descriptor instead.
 func (*LinkEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *LinkEvent) GetPeer() string {
@@ -8695,14 +8883,16 @@ type FaultEvent struct {
 	// True if the fault was injected, or false if it was healed.
 	Active bool `protobuf:"varint,2,opt,name=active,proto3" json:"active,omitempty"`
 	// A human-readable description of the fault, as in `Fault.description`.
-	Description   string `protobuf:"bytes,3,opt,name=description,proto3" json:"description,omitempty"`
+	Description string `protobuf:"bytes,3,opt,name=description,proto3" json:"description,omitempty"`
+	// The fault that was injected or healed, without its `duration`.
+	Fault         *Fault `protobuf:"bytes,4,opt,name=fault,proto3" json:"fault,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FaultEvent) Reset() {
 	*x = FaultEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8714,7 +8904,7 @@ func (x *FaultEvent) String() string {
 func (*FaultEvent) ProtoMessage() {}
 
 func (x *FaultEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8727,7 +8917,7 @@ func (x *FaultEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultEvent.ProtoReflect.Descriptor instead.
 func (*FaultEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *FaultEvent) GetId() string {
@@ -8751,6 +8941,13 @@ func (x *FaultEvent) GetDescription() string {
 	return ""
 }
 
+func (x *FaultEvent) GetFault() *Fault {
+	if x != nil {
+		return x.Fault
+	}
+	return nil
+}
+
 // The total traffic for one packet type.
 type PacketTotal struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -8766,7 +8963,7 @@ type PacketTotal struct {
 
 func (x *PacketTotal) Reset() {
 	*x = PacketTotal{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8778,7 +8975,7 @@ func (x *PacketTotal) String() string {
 func (*PacketTotal) ProtoMessage() {}
 
 func (x *PacketTotal) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8791,7 +8988,7 @@ func (x *PacketTotal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketTotal.ProtoReflect.Descriptor instead.
 func (*PacketTotal) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *PacketTotal) GetKind() string {
@@ -8840,7 +9037,7 @@ type NetworkAggregate struct {
 
 func (x *NetworkAggregate) Reset() {
 	*x = NetworkAggregate{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8852,7 +9049,7 @@ func (x *NetworkAggregate) String() string {
 func (*NetworkAggregate) ProtoMessage() {}
 
 func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8865,7 +9062,7 @@ func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkAggregate.ProtoReflect.Descriptor instead.
 func (*NetworkAggregate) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *NetworkAggregate) GetStartTime() *durationpb.Duration {
@@ -8941,7 +9138,7 @@ type RumorAtNode struct {
 
 func (x *RumorAtNode) Reset() {
 	*x = RumorAtNode{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8953,7 +9150,7 @@ func (x *RumorAtNode) String() string {
 func (*RumorAtNode) ProtoMessage() {}
 
 func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8966,7 +9163,7 @@ func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorAtNode.ProtoReflect.Descriptor instead.
 func (*RumorAtNode) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *RumorAtNode) GetOrigin() string {
@@ -9015,7 +9212,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9027,7 +9224,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9040,7 +9237,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ExplainRequest) GetNetwork() string {
@@ -9086,7 +9283,7 @@ type PrivateMessageQuery struct {
 
 func (x *PrivateMessageQuery) Reset() {
 	*x = PrivateMessageQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9098,7 +9295,7 @@ func (x *PrivateMessageQuery) String() string {
 func (*PrivateMessageQuery) ProtoMessage() {}
 
 func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9111,7 +9308,7 @@ func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrivateMessageQuery.ProtoReflect.Descriptor instead.
 func (*PrivateMessageQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *PrivateMessageQuery) GetOrigin() string {
@@ -9148,7 +9345,7 @@ type DownloadQuery struct {
 
 func (x *DownloadQuery) Reset() {
 	*x = DownloadQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9160,7 +9357,7 @@ func (x *DownloadQuery) String() string {
 func (*DownloadQuery) ProtoMessage() {}
 
 func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9173,7 +9370,7 @@ func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadQuery.ProtoReflect.Descriptor instead.
 func (*DownloadQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *DownloadQuery) GetNode() string {
@@ -9218,7 +9415,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9230,7 +9427,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9243,7 +9440,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Delivery) GetStatus() DeliveryStatus {
@@ -9330,7 +9527,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9342,7 +9539,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9355,7 +9552,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{110}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ExplainResponse) GetConverged() bool {
@@ -9418,7 +9615,7 @@ type MissingRumors struct {
 
 func (x *MissingRumors) Reset() {
 	*x = MissingRumors{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9430,7 +9627,7 @@ func (x *MissingRumors) String() string {
 func (*MissingRumors) ProtoMessage() {}
 
 func (x *MissingRumors) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9443,7 +9640,7 @@ func (x *MissingRumors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingRumors.ProtoReflect.Descriptor instead.
 func (*MissingRumors) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{111}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *MissingRumors) GetNode() string {
@@ -9524,7 +9721,7 @@ type Obstacle struct {
 
 func (x *Obstacle) Reset() {
 	*x = Obstacle{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9536,7 +9733,7 @@ func (x *Obstacle) String() string {
 func (*Obstacle) ProtoMessage() {}
 
 func (x *Obstacle) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9549,7 +9746,7 @@ func (x *Obstacle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
 func (*Obstacle) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{112}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Obstacle) GetKind() ObstacleKind {
@@ -9623,7 +9820,7 @@ type NetworkRumor struct {
 
 func (x *NetworkRumor) Reset() {
 	*x = NetworkRumor{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9635,7 +9832,7 @@ func (x *NetworkRumor) String() string {
 func (*NetworkRumor) ProtoMessage() {}
 
 func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9648,7 +9845,7 @@ func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkRumor.ProtoReflect.Descriptor instead.
 func (*NetworkRumor) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{113}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *NetworkRumor) GetOrigin() string {
@@ -9729,7 +9926,7 @@ type ListRumorsRequest struct {
 
 func (x *ListRumorsRequest) Reset() {
 	*x = ListRumorsRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9741,7 +9938,7 @@ func (x *ListRumorsRequest) String() string {
 func (*ListRumorsRequest) ProtoMessage() {}
 
 func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9754,7 +9951,7 @@ func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsRequest.ProtoReflect.Descriptor instead.
 func (*ListRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{114}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ListRumorsRequest) GetNetwork() string {
@@ -9791,7 +9988,7 @@ type ListRumorsResponse struct {
 
 func (x *ListRumorsResponse) Reset() {
 	*x = ListRumorsResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9803,7 +10000,7 @@ func (x *ListRumorsResponse) String() string {
 func (*ListRumorsResponse) ProtoMessage() {}
 
 func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9816,7 +10013,7 @@ func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsResponse.ProtoReflect.Descriptor instead.
 func (*ListRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{115}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ListRumorsResponse) GetRumors() []*NetworkRumor {
@@ -9854,7 +10051,7 @@ type GetRumorRequest struct {
 
 func (x *GetRumorRequest) Reset() {
 	*x = GetRumorRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9866,7 +10063,7 @@ func (x *GetRumorRequest) String() string {
 func (*GetRumorRequest) ProtoMessage() {}
 
 func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9879,7 +10076,7 @@ func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorRequest.ProtoReflect.Descriptor instead.
 func (*GetRumorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{116}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *GetRumorRequest) GetNetwork() string {
@@ -9939,7 +10136,7 @@ type GetRumorResponse struct {
 
 func (x *GetRumorResponse) Reset() {
 	*x = GetRumorResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9951,7 +10148,7 @@ func (x *GetRumorResponse) String() string {
 func (*GetRumorResponse) ProtoMessage() {}
 
 func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9964,7 +10161,7 @@ func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorResponse.ProtoReflect.Descriptor instead.
 func (*GetRumorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{117}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *GetRumorResponse) GetRumor() *NetworkRumor {
@@ -10009,7 +10206,7 @@ type RumorArrival struct {
 
 func (x *RumorArrival) Reset() {
 	*x = RumorArrival{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10021,7 +10218,7 @@ func (x *RumorArrival) String() string {
 func (*RumorArrival) ProtoMessage() {}
 
 func (x *RumorArrival) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10034,7 +10231,7 @@ func (x *RumorArrival) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorArrival.ProtoReflect.Descriptor instead.
 func (*RumorArrival) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{118}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RumorArrival) GetNode() string {
@@ -10090,7 +10287,7 @@ type ListOutputLinesRequest struct {
 
 func (x *ListOutputLinesRequest) Reset() {
 	*x = ListOutputLinesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10102,7 +10299,7 @@ func (x *ListOutputLinesRequest) String() string {
 func (*ListOutputLinesRequest) ProtoMessage() {}
 
 func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10115,7 +10312,7 @@ func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesRequest.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{119}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ListOutputLinesRequest) GetNetwork() string {
@@ -10158,7 +10355,7 @@ type ListOutputLinesResponse struct {
 
 func (x *ListOutputLinesResponse) Reset() {
 	*x = ListOutputLinesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10170,7 +10367,7 @@ func (x *ListOutputLinesResponse) String() string {
 func (*ListOutputLinesResponse) ProtoMessage() {}
 
 func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10183,7 +10380,7 @@ func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesResponse.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{120}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ListOutputLinesResponse) GetLines() []string {
@@ -10208,7 +10405,7 @@ type ListNodeFailuresRequest struct {
 
 func (x *ListNodeFailuresRequest) Reset() {
 	*x = ListNodeFailuresRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10220,7 +10417,7 @@ func (x *ListNodeFailuresRequest) String() string {
 func (*ListNodeFailuresRequest) ProtoMessage() {}
 
 func (x *ListNodeFailuresRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10233,7 +10430,7 @@ func (x *ListNodeFailuresRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodeFailuresRequest.ProtoReflect.Descriptor instead.
 func (*ListNodeFailuresRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{121}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ListNodeFailuresRequest) GetNetwork() string {
@@ -10271,7 +10468,7 @@ type ListNodeFailuresResponse struct {
 
 func (x *ListNodeFailuresResponse) Reset() {
 	*x = ListNodeFailuresResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10283,7 +10480,7 @@ func (x *ListNodeFailuresResponse) String() string {
 func (*ListNodeFailuresResponse) ProtoMessage() {}
 
 func (x *ListNodeFailuresResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10296,7 +10493,7 @@ func (x *ListNodeFailuresResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodeFailuresResponse.ProtoReflect.Descriptor instead.
 func (*ListNodeFailuresResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{122}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ListNodeFailuresResponse) GetFailures() []*NodeFailure {
@@ -10329,7 +10526,7 @@ type NodeFailure struct {
 
 func (x *NodeFailure) Reset() {
 	*x = NodeFailure{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10341,7 +10538,7 @@ func (x *NodeFailure) String() string {
 func (*NodeFailure) ProtoMessage() {}
 
 func (x *NodeFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10354,7 +10551,7 @@ func (x *NodeFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeFailure.ProtoReflect.Descriptor instead.
 func (*NodeFailure) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{123}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *NodeFailure) GetNode() string {
@@ -10391,7 +10588,7 @@ type GetReportRequest struct {
 
 func (x *GetReportRequest) Reset() {
 	*x = GetReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10403,7 +10600,7 @@ func (x *GetReportRequest) String() string {
 func (*GetReportRequest) ProtoMessage() {}
 
 func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10416,7 +10613,7 @@ func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportRequest.ProtoReflect.Descriptor instead.
 func (*GetReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{124}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *GetReportRequest) GetNetwork() string {
@@ -10452,7 +10649,7 @@ type GetReportResponse struct {
 
 func (x *GetReportResponse) Reset() {
 	*x = GetReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10464,7 +10661,7 @@ func (x *GetReportResponse) String() string {
 func (*GetReportResponse) ProtoMessage() {}
 
 func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10477,7 +10674,7 @@ func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportResponse.ProtoReflect.Descriptor instead.
 func (*GetReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{125}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *GetReportResponse) GetReport() *NetworkReport {
@@ -10528,7 +10725,7 @@ type RunResult struct {
 
 func (x *RunResult) Reset() {
 	*x = RunResult{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10540,7 +10737,7 @@ func (x *RunResult) String() string {
 func (*RunResult) ProtoMessage() {}
 
 func (x *RunResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10553,7 +10750,7 @@ func (x *RunResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunResult.ProtoReflect.Descriptor instead.
 func (*RunResult) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{126}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RunResult) GetOutcome() Outcome {
@@ -10617,7 +10814,7 @@ type Violation struct {
 
 func (x *Violation) Reset() {
 	*x = Violation{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10629,7 +10826,7 @@ func (x *Violation) String() string {
 func (*Violation) ProtoMessage() {}
 
 func (x *Violation) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10642,7 +10839,7 @@ func (x *Violation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Violation.ProtoReflect.Descriptor instead.
 func (*Violation) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{127}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Violation) GetRequirement() string {
@@ -10714,7 +10911,7 @@ type OutputLine struct {
 
 func (x *OutputLine) Reset() {
 	*x = OutputLine{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10726,7 +10923,7 @@ func (x *OutputLine) String() string {
 func (*OutputLine) ProtoMessage() {}
 
 func (x *OutputLine) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10739,7 +10936,7 @@ func (x *OutputLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputLine.ProtoReflect.Descriptor instead.
 func (*OutputLine) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{128}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *OutputLine) GetTime() *durationpb.Duration {
@@ -10775,7 +10972,7 @@ type Evidence struct {
 
 func (x *Evidence) Reset() {
 	*x = Evidence{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10787,7 +10984,7 @@ func (x *Evidence) String() string {
 func (*Evidence) ProtoMessage() {}
 
 func (x *Evidence) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10800,7 +10997,7 @@ func (x *Evidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evidence.ProtoReflect.Descriptor instead.
 func (*Evidence) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{129}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Evidence) GetTime() *durationpb.Duration {
@@ -10899,7 +11096,7 @@ type NetworkReport struct {
 
 func (x *NetworkReport) Reset() {
 	*x = NetworkReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10911,7 +11108,7 @@ func (x *NetworkReport) String() string {
 func (*NetworkReport) ProtoMessage() {}
 
 func (x *NetworkReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10924,7 +11121,7 @@ func (x *NetworkReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkReport.ProtoReflect.Descriptor instead.
 func (*NetworkReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{130}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *NetworkReport) GetVersion() string {
@@ -11105,7 +11302,7 @@ type StablePairsReport struct {
 
 func (x *StablePairsReport) Reset() {
 	*x = StablePairsReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11117,7 +11314,7 @@ func (x *StablePairsReport) String() string {
 func (*StablePairsReport) ProtoMessage() {}
 
 func (x *StablePairsReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11130,7 +11327,7 @@ func (x *StablePairsReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StablePairsReport.ProtoReflect.Descriptor instead.
 func (*StablePairsReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{131}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *StablePairsReport) GetPairCount() uint64 {
@@ -11174,7 +11371,7 @@ type MembershipReport struct {
 
 func (x *MembershipReport) Reset() {
 	*x = MembershipReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[132]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11186,7 +11383,7 @@ func (x *MembershipReport) String() string {
 func (*MembershipReport) ProtoMessage() {}
 
 func (x *MembershipReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[132]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11199,7 +11396,7 @@ func (x *MembershipReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipReport.ProtoReflect.Descriptor instead.
 func (*MembershipReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{132}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *MembershipReport) GetDetectionTime() *durationpb.Duration {
@@ -11251,7 +11448,7 @@ type CoverageTime struct {
 
 func (x *CoverageTime) Reset() {
 	*x = CoverageTime{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[133]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11263,7 +11460,7 @@ func (x *CoverageTime) String() string {
 func (*CoverageTime) ProtoMessage() {}
 
 func (x *CoverageTime) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[133]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11276,7 +11473,7 @@ func (x *CoverageTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageTime.ProtoReflect.Descriptor instead.
 func (*CoverageTime) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{133}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *CoverageTime) GetFraction() float64 {
@@ -11311,7 +11508,7 @@ type GetFailureReportRequest struct {
 
 func (x *GetFailureReportRequest) Reset() {
 	*x = GetFailureReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[134]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11323,7 +11520,7 @@ func (x *GetFailureReportRequest) String() string {
 func (*GetFailureReportRequest) ProtoMessage() {}
 
 func (x *GetFailureReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[134]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11336,7 +11533,7 @@ func (x *GetFailureReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFailureReportRequest.ProtoReflect.Descriptor instead.
 func (*GetFailureReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{134}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *GetFailureReportRequest) GetNetwork() string {
@@ -11387,7 +11584,7 @@ type GetFailureReportResponse struct {
 
 func (x *GetFailureReportResponse) Reset() {
 	*x = GetFailureReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[135]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11399,7 +11596,7 @@ func (x *GetFailureReportResponse) String() string {
 func (*GetFailureReportResponse) ProtoMessage() {}
 
 func (x *GetFailureReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[135]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11412,7 +11609,7 @@ func (x *GetFailureReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFailureReportResponse.ProtoReflect.Descriptor instead.
 func (*GetFailureReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{135}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *GetFailureReportResponse) GetText() string {
@@ -11454,7 +11651,7 @@ type GetReplayRequest struct {
 
 func (x *GetReplayRequest) Reset() {
 	*x = GetReplayRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[136]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11466,7 +11663,7 @@ func (x *GetReplayRequest) String() string {
 func (*GetReplayRequest) ProtoMessage() {}
 
 func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[136]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11479,7 +11676,7 @@ func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayRequest.ProtoReflect.Descriptor instead.
 func (*GetReplayRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{136}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *GetReplayRequest) GetNetwork() string {
@@ -11503,7 +11700,7 @@ type GetReplayResponse struct {
 
 func (x *GetReplayResponse) Reset() {
 	*x = GetReplayResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[137]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11515,7 +11712,7 @@ func (x *GetReplayResponse) String() string {
 func (*GetReplayResponse) ProtoMessage() {}
 
 func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[137]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11528,7 +11725,7 @@ func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayResponse.ProtoReflect.Descriptor instead.
 func (*GetReplayResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{137}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *GetReplayResponse) GetReplay() *Replay {
@@ -11565,7 +11762,7 @@ type Replay struct {
 
 func (x *Replay) Reset() {
 	*x = Replay{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[138]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11577,7 +11774,7 @@ func (x *Replay) String() string {
 func (*Replay) ProtoMessage() {}
 
 func (x *Replay) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[138]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11590,7 +11787,7 @@ func (x *Replay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replay.ProtoReflect.Descriptor instead.
 func (*Replay) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{138}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Replay) GetNetwork() *CreateNetworkRequest {
@@ -11625,7 +11822,7 @@ var File_peerster_v1alpha_network_proto protoreflect.FileDescriptor
 
 const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\n" +
-	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\xa2\x05\n" +
+	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\xaf\x06\n" +
 	"\aNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x12\n" +
@@ -11652,7 +11849,10 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"membership\x12\x1c\n" +
 	"\tencrypted\x18\x11 \x01(\bR\tencrypted\x12$\n" +
 	"\vradio_range\x18\x13 \x01(\x01H\x00R\n" +
-	"radioRange\x88\x01\x01B\x0e\n" +
+	"radioRange\x88\x01\x01\x12\x1a\n" +
+	"\btopology\x18\x14 \x01(\tR\btopology\x124\n" +
+	"\bend_time\x18\x15 \x01(\v2\x19.google.protobuf.DurationR\aendTime\x129\n" +
+	"\trecording\x18\x16 \x01(\v2\x1b.peerster.v1alpha.RecordingR\trecordingB\x0e\n" +
 	"\f_radio_range\"\x8b\x02\n" +
 	"\vNetworkNode\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
@@ -11773,7 +11973,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05links\x18\x01 \x03(\v2\x1d.peerster.v1alpha.NetworkLinkR\x05links\"V\n" +
 	"\fLinkSettings\x122\n" +
 	"\x05delay\x18\x01 \x01(\v2\x1c.peerster.v1alpha.DelayFaultR\x05delay\x12\x12\n" +
-	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\xc6\v\n" +
+	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\xa1\f\n" +
 	"\x14CreateNetworkRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x17\n" +
@@ -11808,7 +12008,9 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\fdefault_seed\x18\x1b \x01(\x04H\x02R\vdefaultSeed\x88\x01\x01\x12%\n" +
 	"\x0edefault_jitter\x18\x1c \x01(\bR\rdefaultJitter\x12$\n" +
 	"\vradio_range\x18\x1e \x01(\x01H\x03R\n" +
-	"radioRange\x88\x01\x01\x1a;\n" +
+	"radioRange\x88\x01\x01\x12\x1e\n" +
+	"\vstop_at_end\x18\x1f \x01(\bR\tstopAtEnd\x129\n" +
+	"\trecording\x18  \x01(\v2\x1b.peerster.v1alpha.RecordingR\trecording\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\x1a8\n" +
@@ -11822,7 +12024,10 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05shapeB\a\n" +
 	"\x05_seedB\x0f\n" +
 	"\r_default_seedB\x0e\n" +
-	"\f_radio_range\"\x9b\x01\n" +
+	"\f_radio_range\"Y\n" +
+	"\tRecording\x124\n" +
+	"\bend_time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\aendTime\x12\x16\n" +
+	"\x06digest\x18\x02 \x01(\tR\x06digest\"\x9b\x01\n" +
 	"\fAttachedNode\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
 	"\vapi_address\x18\x02 \x01(\tR\n" +
@@ -12136,7 +12341,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\fresume_token\x18\x05 \x01(\tR\vresumeTokenB\a\n" +
 	"\x05event\"K\n" +
 	"\x11NetworkEventBatch\x126\n" +
-	"\x06events\x18\x01 \x03(\v2\x1e.peerster.v1alpha.NetworkEventR\x06events\"\xf7\x03\n" +
+	"\x06events\x18\x01 \x03(\v2\x1e.peerster.v1alpha.NetworkEventR\x06events\"\xaa\x04\n" +
 	"\fNetworkEvent\x12\x16\n" +
 	"\x06offset\x18\x01 \x01(\x04R\x06offset\x12-\n" +
 	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12\x12\n" +
@@ -12148,8 +12353,13 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05fault\x18\b \x01(\v2\x1c.peerster.v1alpha.FaultEventH\x00R\x05fault\x12/\n" +
 	"\x05trace\x18\t \x01(\v2\x17.peerster.v1.TraceEventH\x00R\x05trace\x127\n" +
 	"\x06member\x18\n" +
-	" \x01(\v2\x1d.peerster.v1alpha.MemberEventH\x00R\x06memberB\t\n" +
-	"\apayload\"\x8a\x01\n" +
+	" \x01(\v2\x1d.peerster.v1alpha.MemberEventH\x00R\x06member\x121\n" +
+	"\x04move\x18\v \x01(\v2\x1b.peerster.v1alpha.MoveEventH\x00R\x04moveB\t\n" +
+	"\apayload\"\xa2\x01\n" +
+	"\tMoveEvent\x120\n" +
+	"\x05start\x18\x01 \x01(\v2\x1a.peerster.v1alpha.PositionR\x05start\x12,\n" +
+	"\x03end\x18\x02 \x01(\v2\x1a.peerster.v1alpha.PositionR\x03end\x125\n" +
+	"\bduration\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\bduration\"\x8a\x01\n" +
 	"\vMemberEvent\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x18.peerster.v1.MemberStateR\x05state\x127\n" +
@@ -12170,12 +12380,13 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x06_epoch\"/\n" +
 	"\tLinkEvent\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x0e\n" +
-	"\x02up\x18\x02 \x01(\bR\x02up\"V\n" +
+	"\x02up\x18\x02 \x01(\bR\x02up\"\x85\x01\n" +
 	"\n" +
 	"FaultEvent\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06active\x18\x02 \x01(\bR\x06active\x12 \n" +
-	"\vdescription\x18\x03 \x01(\tR\vdescription\"e\n" +
+	"\vdescription\x18\x03 \x01(\tR\vdescription\x12-\n" +
+	"\x05fault\x18\x04 \x01(\v2\x17.peerster.v1alpha.FaultR\x05fault\"e\n" +
 	"\vPacketTotal\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12!\n" +
 	"\fpacket_count\x18\x02 \x01(\x04R\vpacketCount\x12\x1f\n" +
@@ -12436,7 +12647,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x12NODE_CHANGE_PAUSED\x10\x04\x12\x17\n" +
 	"\x13NODE_CHANGE_RESUMED\x10\x05\x12\x17\n" +
 	"\x13NODE_CHANGE_REMOVED\x10\x06\x12'\n" +
-	"#NODE_CHANGE_RESTARTED_WITHOUT_STATE\x10\a*\x8b\x02\n" +
+	"#NODE_CHANGE_RESTARTED_WITHOUT_STATE\x10\a*\xa8\x02\n" +
 	"\x10NetworkEventKind\x12\"\n" +
 	"\x1eNETWORK_EVENT_KIND_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19NETWORK_EVENT_KIND_PACKET\x10\x01\x12\x1f\n" +
@@ -12445,7 +12656,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x17NETWORK_EVENT_KIND_LINK\x10\x04\x12\x1c\n" +
 	"\x18NETWORK_EVENT_KIND_FAULT\x10\x05\x12\x1c\n" +
 	"\x18NETWORK_EVENT_KIND_TRACE\x10\x06\x12\x1d\n" +
-	"\x19NETWORK_EVENT_KIND_MEMBER\x10\a*\x92\x01\n" +
+	"\x19NETWORK_EVENT_KIND_MEMBER\x10\a\x12\x1b\n" +
+	"\x17NETWORK_EVENT_KIND_MOVE\x10\b*\x92\x01\n" +
 	"\x10ProgramInterface\x12!\n" +
 	"\x1dPROGRAM_INTERFACE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19PROGRAM_INTERFACE_SOCKETS\x10\x01\x12\x1b\n" +
@@ -12544,7 +12756,7 @@ func file_peerster_v1alpha_network_proto_rawDescGZIP() []byte {
 }
 
 var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 144)
+var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 146)
 var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(NetworkEngine)(0),                    // 0: peerster.v1alpha.NetworkEngine
 	(NodeState)(0),                        // 1: peerster.v1alpha.NodeState
@@ -12579,413 +12791,424 @@ var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(*EdgeList)(nil),                      // 30: peerster.v1alpha.EdgeList
 	(*LinkSettings)(nil),                  // 31: peerster.v1alpha.LinkSettings
 	(*CreateNetworkRequest)(nil),          // 32: peerster.v1alpha.CreateNetworkRequest
-	(*AttachedNode)(nil),                  // 33: peerster.v1alpha.AttachedNode
-	(*CreateNetworkResponse)(nil),         // 34: peerster.v1alpha.CreateNetworkResponse
-	(*ListNetworksRequest)(nil),           // 35: peerster.v1alpha.ListNetworksRequest
-	(*ListNetworksResponse)(nil),          // 36: peerster.v1alpha.ListNetworksResponse
-	(*GetNetworkRequest)(nil),             // 37: peerster.v1alpha.GetNetworkRequest
-	(*GetNetworkResponse)(nil),            // 38: peerster.v1alpha.GetNetworkResponse
-	(*DeleteNetworkRequest)(nil),          // 39: peerster.v1alpha.DeleteNetworkRequest
-	(*DeleteNetworkResponse)(nil),         // 40: peerster.v1alpha.DeleteNetworkResponse
-	(*ListNodesRequest)(nil),              // 41: peerster.v1alpha.ListNodesRequest
-	(*ListNodesResponse)(nil),             // 42: peerster.v1alpha.ListNodesResponse
-	(*ListLinksRequest)(nil),              // 43: peerster.v1alpha.ListLinksRequest
-	(*ListLinksResponse)(nil),             // 44: peerster.v1alpha.ListLinksResponse
-	(*AddNodesRequest)(nil),               // 45: peerster.v1alpha.AddNodesRequest
-	(*AddNodesResponse)(nil),              // 46: peerster.v1alpha.AddNodesResponse
-	(*RemoveNodesRequest)(nil),            // 47: peerster.v1alpha.RemoveNodesRequest
-	(*RemoveNodesResponse)(nil),           // 48: peerster.v1alpha.RemoveNodesResponse
-	(*CrashNodesRequest)(nil),             // 49: peerster.v1alpha.CrashNodesRequest
-	(*CrashNodesResponse)(nil),            // 50: peerster.v1alpha.CrashNodesResponse
-	(*RestartNodesRequest)(nil),           // 51: peerster.v1alpha.RestartNodesRequest
-	(*RestartNodesResponse)(nil),          // 52: peerster.v1alpha.RestartNodesResponse
-	(*PauseNodesRequest)(nil),             // 53: peerster.v1alpha.PauseNodesRequest
-	(*PauseNodesResponse)(nil),            // 54: peerster.v1alpha.PauseNodesResponse
-	(*ResumeNodesRequest)(nil),            // 55: peerster.v1alpha.ResumeNodesRequest
-	(*ResumeNodesResponse)(nil),           // 56: peerster.v1alpha.ResumeNodesResponse
-	(*AddLinksRequest)(nil),               // 57: peerster.v1alpha.AddLinksRequest
-	(*AddLinksResponse)(nil),              // 58: peerster.v1alpha.AddLinksResponse
-	(*RemoveLinksRequest)(nil),            // 59: peerster.v1alpha.RemoveLinksRequest
-	(*RemoveLinksResponse)(nil),           // 60: peerster.v1alpha.RemoveLinksResponse
-	(*MoveNodeRequest)(nil),               // 61: peerster.v1alpha.MoveNodeRequest
-	(*MoveNodeResponse)(nil),              // 62: peerster.v1alpha.MoveNodeResponse
-	(*AddFaultsRequest)(nil),              // 63: peerster.v1alpha.AddFaultsRequest
-	(*AddFaultsResponse)(nil),             // 64: peerster.v1alpha.AddFaultsResponse
-	(*HealFaultsRequest)(nil),             // 65: peerster.v1alpha.HealFaultsRequest
-	(*HealFaultsResponse)(nil),            // 66: peerster.v1alpha.HealFaultsResponse
-	(*ListFaultsRequest)(nil),             // 67: peerster.v1alpha.ListFaultsRequest
-	(*ListFaultsResponse)(nil),            // 68: peerster.v1alpha.ListFaultsResponse
-	(*PublishAction)(nil),                 // 69: peerster.v1alpha.PublishAction
-	(*HealAction)(nil),                    // 70: peerster.v1alpha.HealAction
-	(*RestartAction)(nil),                 // 71: peerster.v1alpha.RestartAction
-	(*TimelineEntry)(nil),                 // 72: peerster.v1alpha.TimelineEntry
-	(*RunTimelineRequest)(nil),            // 73: peerster.v1alpha.RunTimelineRequest
-	(*RandomFaults)(nil),                  // 74: peerster.v1alpha.RandomFaults
-	(*RunTimelineResponse)(nil),           // 75: peerster.v1alpha.RunTimelineResponse
-	(*AdvanceRequest)(nil),                // 76: peerster.v1alpha.AdvanceRequest
-	(*AdvanceResponse)(nil),               // 77: peerster.v1alpha.AdvanceResponse
-	(*ConvergedCondition)(nil),            // 78: peerster.v1alpha.ConvergedCondition
-	(*DeliveredCondition)(nil),            // 79: peerster.v1alpha.DeliveredCondition
-	(*EventCondition)(nil),                // 80: peerster.v1alpha.EventCondition
-	(*RunUntilRequest)(nil),               // 81: peerster.v1alpha.RunUntilRequest
-	(*RunUntilResponse)(nil),              // 82: peerster.v1alpha.RunUntilResponse
-	(*RunEventLoopRequest)(nil),           // 83: peerster.v1alpha.RunEventLoopRequest
-	(*OpenLoop)(nil),                      // 84: peerster.v1alpha.OpenLoop
-	(*StartApplications)(nil),             // 85: peerster.v1alpha.StartApplications
-	(*NextEvents)(nil),                    // 86: peerster.v1alpha.NextEvents
-	(*LoopTimer)(nil),                     // 87: peerster.v1alpha.LoopTimer
-	(*HandlerOutput)(nil),                 // 88: peerster.v1alpha.HandlerOutput
-	(*BestEffortSend)(nil),                // 89: peerster.v1alpha.BestEffortSend
-	(*LogLine)(nil),                       // 90: peerster.v1alpha.LogLine
-	(*HandlerCall)(nil),                   // 91: peerster.v1alpha.HandlerCall
-	(*RunEventLoopResponse)(nil),          // 92: peerster.v1alpha.RunEventLoopResponse
-	(*NetworkState)(nil),                  // 93: peerster.v1alpha.NetworkState
-	(*LoopOpened)(nil),                    // 94: peerster.v1alpha.LoopOpened
-	(*CallResult)(nil),                    // 95: peerster.v1alpha.CallResult
-	(*CallError)(nil),                     // 96: peerster.v1alpha.CallError
-	(*LoopEventBatch)(nil),                // 97: peerster.v1alpha.LoopEventBatch
-	(*LoopEvent)(nil),                     // 98: peerster.v1alpha.LoopEvent
-	(*ApplicationStarted)(nil),            // 99: peerster.v1alpha.ApplicationStarted
-	(*SetSpeedRequest)(nil),               // 100: peerster.v1alpha.SetSpeedRequest
-	(*SetSpeedResponse)(nil),              // 101: peerster.v1alpha.SetSpeedResponse
-	(*AwaitConvergedRequest)(nil),         // 102: peerster.v1alpha.AwaitConvergedRequest
-	(*AwaitConvergedResponse)(nil),        // 103: peerster.v1alpha.AwaitConvergedResponse
-	(*NetworkEventFilter)(nil),            // 104: peerster.v1alpha.NetworkEventFilter
-	(*WatchNetworkRequest)(nil),           // 105: peerster.v1alpha.WatchNetworkRequest
-	(*WatchNetworkResponse)(nil),          // 106: peerster.v1alpha.WatchNetworkResponse
-	(*NetworkEventBatch)(nil),             // 107: peerster.v1alpha.NetworkEventBatch
-	(*NetworkEvent)(nil),                  // 108: peerster.v1alpha.NetworkEvent
-	(*MemberEvent)(nil),                   // 109: peerster.v1alpha.MemberEvent
-	(*PacketEvent)(nil),                   // 110: peerster.v1alpha.PacketEvent
-	(*AcceptedEvent)(nil),                 // 111: peerster.v1alpha.AcceptedEvent
-	(*LinkEvent)(nil),                     // 112: peerster.v1alpha.LinkEvent
-	(*FaultEvent)(nil),                    // 113: peerster.v1alpha.FaultEvent
-	(*PacketTotal)(nil),                   // 114: peerster.v1alpha.PacketTotal
-	(*NetworkAggregate)(nil),              // 115: peerster.v1alpha.NetworkAggregate
-	(*RumorAtNode)(nil),                   // 116: peerster.v1alpha.RumorAtNode
-	(*ExplainRequest)(nil),                // 117: peerster.v1alpha.ExplainRequest
-	(*PrivateMessageQuery)(nil),           // 118: peerster.v1alpha.PrivateMessageQuery
-	(*DownloadQuery)(nil),                 // 119: peerster.v1alpha.DownloadQuery
-	(*Delivery)(nil),                      // 120: peerster.v1alpha.Delivery
-	(*ExplainResponse)(nil),               // 121: peerster.v1alpha.ExplainResponse
-	(*MissingRumors)(nil),                 // 122: peerster.v1alpha.MissingRumors
-	(*Obstacle)(nil),                      // 123: peerster.v1alpha.Obstacle
-	(*NetworkRumor)(nil),                  // 124: peerster.v1alpha.NetworkRumor
-	(*ListRumorsRequest)(nil),             // 125: peerster.v1alpha.ListRumorsRequest
-	(*ListRumorsResponse)(nil),            // 126: peerster.v1alpha.ListRumorsResponse
-	(*GetRumorRequest)(nil),               // 127: peerster.v1alpha.GetRumorRequest
-	(*GetRumorResponse)(nil),              // 128: peerster.v1alpha.GetRumorResponse
-	(*RumorArrival)(nil),                  // 129: peerster.v1alpha.RumorArrival
-	(*ListOutputLinesRequest)(nil),        // 130: peerster.v1alpha.ListOutputLinesRequest
-	(*ListOutputLinesResponse)(nil),       // 131: peerster.v1alpha.ListOutputLinesResponse
-	(*ListNodeFailuresRequest)(nil),       // 132: peerster.v1alpha.ListNodeFailuresRequest
-	(*ListNodeFailuresResponse)(nil),      // 133: peerster.v1alpha.ListNodeFailuresResponse
-	(*NodeFailure)(nil),                   // 134: peerster.v1alpha.NodeFailure
-	(*GetReportRequest)(nil),              // 135: peerster.v1alpha.GetReportRequest
-	(*GetReportResponse)(nil),             // 136: peerster.v1alpha.GetReportResponse
-	(*RunResult)(nil),                     // 137: peerster.v1alpha.RunResult
-	(*Violation)(nil),                     // 138: peerster.v1alpha.Violation
-	(*OutputLine)(nil),                    // 139: peerster.v1alpha.OutputLine
-	(*Evidence)(nil),                      // 140: peerster.v1alpha.Evidence
-	(*NetworkReport)(nil),                 // 141: peerster.v1alpha.NetworkReport
-	(*StablePairsReport)(nil),             // 142: peerster.v1alpha.StablePairsReport
-	(*MembershipReport)(nil),              // 143: peerster.v1alpha.MembershipReport
-	(*CoverageTime)(nil),                  // 144: peerster.v1alpha.CoverageTime
-	(*GetFailureReportRequest)(nil),       // 145: peerster.v1alpha.GetFailureReportRequest
-	(*GetFailureReportResponse)(nil),      // 146: peerster.v1alpha.GetFailureReportResponse
-	(*GetReplayRequest)(nil),              // 147: peerster.v1alpha.GetReplayRequest
-	(*GetReplayResponse)(nil),             // 148: peerster.v1alpha.GetReplayResponse
-	(*Replay)(nil),                        // 149: peerster.v1alpha.Replay
-	nil,                                   // 150: peerster.v1alpha.NewNode.SettingsEntry
-	nil,                                   // 151: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	nil,                                   // 152: peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	nil,                                   // 153: peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	nil,                                   // 154: peerster.v1alpha.RunResult.CheckCountsEntry
-	(*durationpb.Duration)(nil),           // 155: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),         // 156: google.protobuf.Timestamp
-	(*peersterv1.Setting)(nil),            // 157: peerster.v1.Setting
-	(*peersterv1.VersionVectorEntry)(nil), // 158: peerster.v1.VersionVectorEntry
-	(*peersterv1.Heartbeat)(nil),          // 159: peerster.v1.Heartbeat
-	(*peersterv1.NodeMessage)(nil),        // 160: peerster.v1.NodeMessage
-	(*peersterv1.MemberSnapshot)(nil),     // 161: peerster.v1.MemberSnapshot
-	(*peersterv1.MemberChange)(nil),       // 162: peerster.v1.MemberChange
-	(*peersterv1.CaughtUp)(nil),           // 163: peerster.v1.CaughtUp
-	(peersterv1.EventKind)(0),             // 164: peerster.v1.EventKind
-	(*peersterv1.Subscribed)(nil),         // 165: peerster.v1.Subscribed
-	(*peersterv1.TraceEvent)(nil),         // 166: peerster.v1.TraceEvent
-	(peersterv1.MemberState)(0),           // 167: peerster.v1.MemberState
-	(peersterv1.MemberChangeReason)(0),    // 168: peerster.v1.MemberChangeReason
+	(*Recording)(nil),                     // 33: peerster.v1alpha.Recording
+	(*AttachedNode)(nil),                  // 34: peerster.v1alpha.AttachedNode
+	(*CreateNetworkResponse)(nil),         // 35: peerster.v1alpha.CreateNetworkResponse
+	(*ListNetworksRequest)(nil),           // 36: peerster.v1alpha.ListNetworksRequest
+	(*ListNetworksResponse)(nil),          // 37: peerster.v1alpha.ListNetworksResponse
+	(*GetNetworkRequest)(nil),             // 38: peerster.v1alpha.GetNetworkRequest
+	(*GetNetworkResponse)(nil),            // 39: peerster.v1alpha.GetNetworkResponse
+	(*DeleteNetworkRequest)(nil),          // 40: peerster.v1alpha.DeleteNetworkRequest
+	(*DeleteNetworkResponse)(nil),         // 41: peerster.v1alpha.DeleteNetworkResponse
+	(*ListNodesRequest)(nil),              // 42: peerster.v1alpha.ListNodesRequest
+	(*ListNodesResponse)(nil),             // 43: peerster.v1alpha.ListNodesResponse
+	(*ListLinksRequest)(nil),              // 44: peerster.v1alpha.ListLinksRequest
+	(*ListLinksResponse)(nil),             // 45: peerster.v1alpha.ListLinksResponse
+	(*AddNodesRequest)(nil),               // 46: peerster.v1alpha.AddNodesRequest
+	(*AddNodesResponse)(nil),              // 47: peerster.v1alpha.AddNodesResponse
+	(*RemoveNodesRequest)(nil),            // 48: peerster.v1alpha.RemoveNodesRequest
+	(*RemoveNodesResponse)(nil),           // 49: peerster.v1alpha.RemoveNodesResponse
+	(*CrashNodesRequest)(nil),             // 50: peerster.v1alpha.CrashNodesRequest
+	(*CrashNodesResponse)(nil),            // 51: peerster.v1alpha.CrashNodesResponse
+	(*RestartNodesRequest)(nil),           // 52: peerster.v1alpha.RestartNodesRequest
+	(*RestartNodesResponse)(nil),          // 53: peerster.v1alpha.RestartNodesResponse
+	(*PauseNodesRequest)(nil),             // 54: peerster.v1alpha.PauseNodesRequest
+	(*PauseNodesResponse)(nil),            // 55: peerster.v1alpha.PauseNodesResponse
+	(*ResumeNodesRequest)(nil),            // 56: peerster.v1alpha.ResumeNodesRequest
+	(*ResumeNodesResponse)(nil),           // 57: peerster.v1alpha.ResumeNodesResponse
+	(*AddLinksRequest)(nil),               // 58: peerster.v1alpha.AddLinksRequest
+	(*AddLinksResponse)(nil),              // 59: peerster.v1alpha.AddLinksResponse
+	(*RemoveLinksRequest)(nil),            // 60: peerster.v1alpha.RemoveLinksRequest
+	(*RemoveLinksResponse)(nil),           // 61: peerster.v1alpha.RemoveLinksResponse
+	(*MoveNodeRequest)(nil),               // 62: peerster.v1alpha.MoveNodeRequest
+	(*MoveNodeResponse)(nil),              // 63: peerster.v1alpha.MoveNodeResponse
+	(*AddFaultsRequest)(nil),              // 64: peerster.v1alpha.AddFaultsRequest
+	(*AddFaultsResponse)(nil),             // 65: peerster.v1alpha.AddFaultsResponse
+	(*HealFaultsRequest)(nil),             // 66: peerster.v1alpha.HealFaultsRequest
+	(*HealFaultsResponse)(nil),            // 67: peerster.v1alpha.HealFaultsResponse
+	(*ListFaultsRequest)(nil),             // 68: peerster.v1alpha.ListFaultsRequest
+	(*ListFaultsResponse)(nil),            // 69: peerster.v1alpha.ListFaultsResponse
+	(*PublishAction)(nil),                 // 70: peerster.v1alpha.PublishAction
+	(*HealAction)(nil),                    // 71: peerster.v1alpha.HealAction
+	(*RestartAction)(nil),                 // 72: peerster.v1alpha.RestartAction
+	(*TimelineEntry)(nil),                 // 73: peerster.v1alpha.TimelineEntry
+	(*RunTimelineRequest)(nil),            // 74: peerster.v1alpha.RunTimelineRequest
+	(*RandomFaults)(nil),                  // 75: peerster.v1alpha.RandomFaults
+	(*RunTimelineResponse)(nil),           // 76: peerster.v1alpha.RunTimelineResponse
+	(*AdvanceRequest)(nil),                // 77: peerster.v1alpha.AdvanceRequest
+	(*AdvanceResponse)(nil),               // 78: peerster.v1alpha.AdvanceResponse
+	(*ConvergedCondition)(nil),            // 79: peerster.v1alpha.ConvergedCondition
+	(*DeliveredCondition)(nil),            // 80: peerster.v1alpha.DeliveredCondition
+	(*EventCondition)(nil),                // 81: peerster.v1alpha.EventCondition
+	(*RunUntilRequest)(nil),               // 82: peerster.v1alpha.RunUntilRequest
+	(*RunUntilResponse)(nil),              // 83: peerster.v1alpha.RunUntilResponse
+	(*RunEventLoopRequest)(nil),           // 84: peerster.v1alpha.RunEventLoopRequest
+	(*OpenLoop)(nil),                      // 85: peerster.v1alpha.OpenLoop
+	(*StartApplications)(nil),             // 86: peerster.v1alpha.StartApplications
+	(*NextEvents)(nil),                    // 87: peerster.v1alpha.NextEvents
+	(*LoopTimer)(nil),                     // 88: peerster.v1alpha.LoopTimer
+	(*HandlerOutput)(nil),                 // 89: peerster.v1alpha.HandlerOutput
+	(*BestEffortSend)(nil),                // 90: peerster.v1alpha.BestEffortSend
+	(*LogLine)(nil),                       // 91: peerster.v1alpha.LogLine
+	(*HandlerCall)(nil),                   // 92: peerster.v1alpha.HandlerCall
+	(*RunEventLoopResponse)(nil),          // 93: peerster.v1alpha.RunEventLoopResponse
+	(*NetworkState)(nil),                  // 94: peerster.v1alpha.NetworkState
+	(*LoopOpened)(nil),                    // 95: peerster.v1alpha.LoopOpened
+	(*CallResult)(nil),                    // 96: peerster.v1alpha.CallResult
+	(*CallError)(nil),                     // 97: peerster.v1alpha.CallError
+	(*LoopEventBatch)(nil),                // 98: peerster.v1alpha.LoopEventBatch
+	(*LoopEvent)(nil),                     // 99: peerster.v1alpha.LoopEvent
+	(*ApplicationStarted)(nil),            // 100: peerster.v1alpha.ApplicationStarted
+	(*SetSpeedRequest)(nil),               // 101: peerster.v1alpha.SetSpeedRequest
+	(*SetSpeedResponse)(nil),              // 102: peerster.v1alpha.SetSpeedResponse
+	(*AwaitConvergedRequest)(nil),         // 103: peerster.v1alpha.AwaitConvergedRequest
+	(*AwaitConvergedResponse)(nil),        // 104: peerster.v1alpha.AwaitConvergedResponse
+	(*NetworkEventFilter)(nil),            // 105: peerster.v1alpha.NetworkEventFilter
+	(*WatchNetworkRequest)(nil),           // 106: peerster.v1alpha.WatchNetworkRequest
+	(*WatchNetworkResponse)(nil),          // 107: peerster.v1alpha.WatchNetworkResponse
+	(*NetworkEventBatch)(nil),             // 108: peerster.v1alpha.NetworkEventBatch
+	(*NetworkEvent)(nil),                  // 109: peerster.v1alpha.NetworkEvent
+	(*MoveEvent)(nil),                     // 110: peerster.v1alpha.MoveEvent
+	(*MemberEvent)(nil),                   // 111: peerster.v1alpha.MemberEvent
+	(*PacketEvent)(nil),                   // 112: peerster.v1alpha.PacketEvent
+	(*AcceptedEvent)(nil),                 // 113: peerster.v1alpha.AcceptedEvent
+	(*LinkEvent)(nil),                     // 114: peerster.v1alpha.LinkEvent
+	(*FaultEvent)(nil),                    // 115: peerster.v1alpha.FaultEvent
+	(*PacketTotal)(nil),                   // 116: peerster.v1alpha.PacketTotal
+	(*NetworkAggregate)(nil),              // 117: peerster.v1alpha.NetworkAggregate
+	(*RumorAtNode)(nil),                   // 118: peerster.v1alpha.RumorAtNode
+	(*ExplainRequest)(nil),                // 119: peerster.v1alpha.ExplainRequest
+	(*PrivateMessageQuery)(nil),           // 120: peerster.v1alpha.PrivateMessageQuery
+	(*DownloadQuery)(nil),                 // 121: peerster.v1alpha.DownloadQuery
+	(*Delivery)(nil),                      // 122: peerster.v1alpha.Delivery
+	(*ExplainResponse)(nil),               // 123: peerster.v1alpha.ExplainResponse
+	(*MissingRumors)(nil),                 // 124: peerster.v1alpha.MissingRumors
+	(*Obstacle)(nil),                      // 125: peerster.v1alpha.Obstacle
+	(*NetworkRumor)(nil),                  // 126: peerster.v1alpha.NetworkRumor
+	(*ListRumorsRequest)(nil),             // 127: peerster.v1alpha.ListRumorsRequest
+	(*ListRumorsResponse)(nil),            // 128: peerster.v1alpha.ListRumorsResponse
+	(*GetRumorRequest)(nil),               // 129: peerster.v1alpha.GetRumorRequest
+	(*GetRumorResponse)(nil),              // 130: peerster.v1alpha.GetRumorResponse
+	(*RumorArrival)(nil),                  // 131: peerster.v1alpha.RumorArrival
+	(*ListOutputLinesRequest)(nil),        // 132: peerster.v1alpha.ListOutputLinesRequest
+	(*ListOutputLinesResponse)(nil),       // 133: peerster.v1alpha.ListOutputLinesResponse
+	(*ListNodeFailuresRequest)(nil),       // 134: peerster.v1alpha.ListNodeFailuresRequest
+	(*ListNodeFailuresResponse)(nil),      // 135: peerster.v1alpha.ListNodeFailuresResponse
+	(*NodeFailure)(nil),                   // 136: peerster.v1alpha.NodeFailure
+	(*GetReportRequest)(nil),              // 137: peerster.v1alpha.GetReportRequest
+	(*GetReportResponse)(nil),             // 138: peerster.v1alpha.GetReportResponse
+	(*RunResult)(nil),                     // 139: peerster.v1alpha.RunResult
+	(*Violation)(nil),                     // 140: peerster.v1alpha.Violation
+	(*OutputLine)(nil),                    // 141: peerster.v1alpha.OutputLine
+	(*Evidence)(nil),                      // 142: peerster.v1alpha.Evidence
+	(*NetworkReport)(nil),                 // 143: peerster.v1alpha.NetworkReport
+	(*StablePairsReport)(nil),             // 144: peerster.v1alpha.StablePairsReport
+	(*MembershipReport)(nil),              // 145: peerster.v1alpha.MembershipReport
+	(*CoverageTime)(nil),                  // 146: peerster.v1alpha.CoverageTime
+	(*GetFailureReportRequest)(nil),       // 147: peerster.v1alpha.GetFailureReportRequest
+	(*GetFailureReportResponse)(nil),      // 148: peerster.v1alpha.GetFailureReportResponse
+	(*GetReplayRequest)(nil),              // 149: peerster.v1alpha.GetReplayRequest
+	(*GetReplayResponse)(nil),             // 150: peerster.v1alpha.GetReplayResponse
+	(*Replay)(nil),                        // 151: peerster.v1alpha.Replay
+	nil,                                   // 152: peerster.v1alpha.NewNode.SettingsEntry
+	nil,                                   // 153: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	nil,                                   // 154: peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	nil,                                   // 155: peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	nil,                                   // 156: peerster.v1alpha.RunResult.CheckCountsEntry
+	(*durationpb.Duration)(nil),           // 157: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 158: google.protobuf.Timestamp
+	(*peersterv1.Setting)(nil),            // 159: peerster.v1.Setting
+	(*peersterv1.VersionVectorEntry)(nil), // 160: peerster.v1.VersionVectorEntry
+	(*peersterv1.Heartbeat)(nil),          // 161: peerster.v1.Heartbeat
+	(*peersterv1.NodeMessage)(nil),        // 162: peerster.v1.NodeMessage
+	(*peersterv1.MemberSnapshot)(nil),     // 163: peerster.v1.MemberSnapshot
+	(*peersterv1.MemberChange)(nil),       // 164: peerster.v1.MemberChange
+	(*peersterv1.CaughtUp)(nil),           // 165: peerster.v1.CaughtUp
+	(peersterv1.EventKind)(0),             // 166: peerster.v1.EventKind
+	(*peersterv1.Subscribed)(nil),         // 167: peerster.v1.Subscribed
+	(*peersterv1.TraceEvent)(nil),         // 168: peerster.v1.TraceEvent
+	(peersterv1.MemberState)(0),           // 169: peerster.v1.MemberState
+	(peersterv1.MemberChangeReason)(0),    // 170: peerster.v1.MemberChangeReason
 }
 var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	0,   // 0: peerster.v1alpha.Network.engine:type_name -> peerster.v1alpha.NetworkEngine
-	155, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
-	156, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
-	1,   // 3: peerster.v1alpha.NetworkNode.state:type_name -> peerster.v1alpha.NodeState
-	13,  // 4: peerster.v1alpha.NetworkNode.position:type_name -> peerster.v1alpha.Position
-	15,  // 5: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
-	15,  // 6: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
-	15,  // 7: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
-	155, // 8: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
-	18,  // 9: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
-	19,  // 10: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
-	20,  // 11: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
-	155, // 12: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
-	155, // 13: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
-	155, // 14: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
-	155, // 15: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
-	155, // 16: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
-	155, // 17: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
-	155, // 18: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
-	16,  // 19: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
-	21,  // 20: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
-	17,  // 21: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
-	22,  // 22: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
-	23,  // 23: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
-	24,  // 24: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
-	155, // 25: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
-	155, // 26: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
-	155, // 27: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
-	155, // 28: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
-	26,  // 29: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
-	5,   // 30: peerster.v1alpha.ExternalProgram.program_interface:type_name -> peerster.v1alpha.ProgramInterface
-	150, // 31: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
-	27,  // 32: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
-	14,  // 33: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
-	17,  // 34: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
-	0,   // 35: peerster.v1alpha.CreateNetworkRequest.engine:type_name -> peerster.v1alpha.NetworkEngine
-	29,  // 36: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
-	30,  // 37: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
-	28,  // 38: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	151, // 39: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	31,  // 40: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
-	27,  // 41: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
-	152, // 42: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	33,  // 43: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
-	153, // 44: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	11,  // 45: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	11,  // 46: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
-	11,  // 47: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	12,  // 48: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	14,  // 49: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	25,  // 50: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
-	157, // 51: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
-	25,  // 52: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
-	12,  // 53: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	14,  // 54: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	28,  // 55: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	12,  // 56: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	15,  // 57: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	15,  // 58: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	15,  // 59: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	2,   // 60: peerster.v1alpha.RestartNodesRequest.memory:type_name -> peerster.v1alpha.NodeMemory
-	12,  // 61: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	15,  // 62: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	15,  // 63: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	14,  // 64: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	14,  // 65: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	155, // 66: peerster.v1alpha.MoveNodeResponse.duration:type_name -> google.protobuf.Duration
-	25,  // 67: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
-	25,  // 68: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
-	15,  // 69: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
-	2,   // 70: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
-	155, // 71: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
-	25,  // 72: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
-	70,  // 73: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
-	15,  // 74: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
-	71,  // 75: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
-	15,  // 76: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
-	15,  // 77: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
-	28,  // 78: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
-	15,  // 79: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
-	14,  // 80: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
-	14,  // 81: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
-	69,  // 82: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
-	72,  // 83: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
-	74,  // 84: peerster.v1alpha.RunTimelineRequest.random_faults:type_name -> peerster.v1alpha.RandomFaults
-	155, // 85: peerster.v1alpha.RandomFaults.duration:type_name -> google.protobuf.Duration
-	15,  // 86: peerster.v1alpha.RandomFaults.nodes:type_name -> peerster.v1alpha.NodeSelection
-	155, // 87: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
-	155, // 88: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
-	155, // 89: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
-	15,  // 90: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
-	158, // 91: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	104, // 92: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	78,  // 93: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
-	79,  // 94: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
-	80,  // 95: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
-	155, // 96: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
-	155, // 97: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
-	87,  // 98: peerster.v1alpha.RunEventLoopRequest.new_timers:type_name -> peerster.v1alpha.LoopTimer
-	88,  // 99: peerster.v1alpha.RunEventLoopRequest.outputs:type_name -> peerster.v1alpha.HandlerOutput
-	84,  // 100: peerster.v1alpha.RunEventLoopRequest.open:type_name -> peerster.v1alpha.OpenLoop
-	85,  // 101: peerster.v1alpha.RunEventLoopRequest.start:type_name -> peerster.v1alpha.StartApplications
-	86,  // 102: peerster.v1alpha.RunEventLoopRequest.next:type_name -> peerster.v1alpha.NextEvents
-	91,  // 103: peerster.v1alpha.RunEventLoopRequest.call:type_name -> peerster.v1alpha.HandlerCall
-	155, // 104: peerster.v1alpha.OpenLoop.clock_skew:type_name -> google.protobuf.Duration
-	15,  // 105: peerster.v1alpha.StartApplications.nodes:type_name -> peerster.v1alpha.NodeSelection
-	155, // 106: peerster.v1alpha.NextEvents.deadline:type_name -> google.protobuf.Duration
-	155, // 107: peerster.v1alpha.LoopTimer.due_time:type_name -> google.protobuf.Duration
-	155, // 108: peerster.v1alpha.LoopTimer.interval:type_name -> google.protobuf.Duration
-	89,  // 109: peerster.v1alpha.HandlerOutput.send:type_name -> peerster.v1alpha.BestEffortSend
-	90,  // 110: peerster.v1alpha.HandlerOutput.log:type_name -> peerster.v1alpha.LogLine
-	155, // 111: peerster.v1alpha.HandlerCall.timeout:type_name -> google.protobuf.Duration
-	93,  // 112: peerster.v1alpha.RunEventLoopResponse.state:type_name -> peerster.v1alpha.NetworkState
-	97,  // 113: peerster.v1alpha.RunEventLoopResponse.batch:type_name -> peerster.v1alpha.LoopEventBatch
-	94,  // 114: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
-	95,  // 115: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
-	96,  // 116: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
-	159, // 117: peerster.v1alpha.RunEventLoopResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	155, // 118: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
-	156, // 119: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
-	96,  // 120: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
-	98,  // 121: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
-	99,  // 122: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
-	95,  // 123: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
-	160, // 124: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
-	161, // 125: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
-	162, // 126: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
-	163, // 127: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
-	155, // 128: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
-	155, // 129: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
-	158, // 130: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	4,   // 131: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
-	164, // 132: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
-	104, // 133: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	155, // 134: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
-	165, // 135: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
-	107, // 136: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
-	115, // 137: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
-	159, // 138: peerster.v1alpha.WatchNetworkResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	108, // 139: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
-	155, // 140: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
-	110, // 141: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
-	111, // 142: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
-	3,   // 143: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
-	112, // 144: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
-	113, // 145: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
-	166, // 146: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
-	109, // 147: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
-	167, // 148: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
-	168, // 149: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
-	155, // 150: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
-	155, // 151: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
-	155, // 152: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
-	114, // 153: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
-	116, // 154: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
-	118, // 155: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
-	119, // 156: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
-	7,   // 157: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
-	14,  // 158: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
-	122, // 159: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
-	120, // 160: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
-	123, // 161: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
-	6,   // 162: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
-	14,  // 163: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
-	155, // 164: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
-	155, // 165: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
-	124, // 166: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
-	124, // 167: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
-	129, // 168: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
-	155, // 169: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
-	155, // 170: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
-	134, // 171: peerster.v1alpha.ListNodeFailuresResponse.failures:type_name -> peerster.v1alpha.NodeFailure
-	8,   // 172: peerster.v1alpha.NodeFailure.kind:type_name -> peerster.v1alpha.NodeFailureKind
-	141, // 173: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
-	137, // 174: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
-	9,   // 175: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
-	138, // 176: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
-	154, // 177: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
-	155, // 178: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
-	140, // 179: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
-	139, // 180: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
-	155, // 181: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
-	155, // 182: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
-	0,   // 183: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
-	155, // 184: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
-	144, // 185: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
-	114, // 186: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
-	155, // 187: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
-	143, // 188: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
-	142, // 189: peerster.v1alpha.NetworkReport.stable:type_name -> peerster.v1alpha.StablePairsReport
-	155, // 190: peerster.v1alpha.StablePairsReport.median_latency:type_name -> google.protobuf.Duration
-	155, // 191: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
-	155, // 192: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
-	10,  // 193: peerster.v1alpha.GetFailureReportRequest.format:type_name -> peerster.v1alpha.FailureReportFormat
-	149, // 194: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
-	32,  // 195: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
-	72,  // 196: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
-	155, // 197: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
-	32,  // 198: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
-	35,  // 199: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
-	37,  // 200: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
-	39,  // 201: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
-	41,  // 202: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
-	43,  // 203: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
-	45,  // 204: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
-	47,  // 205: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
-	49,  // 206: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
-	51,  // 207: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
-	53,  // 208: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
-	55,  // 209: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
-	57,  // 210: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
-	59,  // 211: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
-	61,  // 212: peerster.v1alpha.NetworkService.MoveNode:input_type -> peerster.v1alpha.MoveNodeRequest
-	63,  // 213: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
-	65,  // 214: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
-	67,  // 215: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
-	73,  // 216: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
-	76,  // 217: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
-	81,  // 218: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
-	83,  // 219: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
-	100, // 220: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
-	102, // 221: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
-	105, // 222: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
-	117, // 223: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
-	125, // 224: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
-	127, // 225: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
-	130, // 226: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
-	132, // 227: peerster.v1alpha.NetworkService.ListNodeFailures:input_type -> peerster.v1alpha.ListNodeFailuresRequest
-	135, // 228: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
-	147, // 229: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
-	145, // 230: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
-	34,  // 231: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
-	36,  // 232: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
-	38,  // 233: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
-	40,  // 234: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
-	42,  // 235: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
-	44,  // 236: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
-	46,  // 237: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
-	48,  // 238: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
-	50,  // 239: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
-	52,  // 240: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
-	54,  // 241: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
-	56,  // 242: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
-	58,  // 243: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
-	60,  // 244: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
-	62,  // 245: peerster.v1alpha.NetworkService.MoveNode:output_type -> peerster.v1alpha.MoveNodeResponse
-	64,  // 246: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
-	66,  // 247: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
-	68,  // 248: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
-	75,  // 249: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
-	77,  // 250: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
-	82,  // 251: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
-	92,  // 252: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
-	101, // 253: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
-	103, // 254: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
-	106, // 255: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
-	121, // 256: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
-	126, // 257: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
-	128, // 258: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
-	131, // 259: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
-	133, // 260: peerster.v1alpha.NetworkService.ListNodeFailures:output_type -> peerster.v1alpha.ListNodeFailuresResponse
-	136, // 261: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
-	148, // 262: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
-	146, // 263: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
-	231, // [231:264] is the sub-list for method output_type
-	198, // [198:231] is the sub-list for method input_type
-	198, // [198:198] is the sub-list for extension type_name
-	198, // [198:198] is the sub-list for extension extendee
-	0,   // [0:198] is the sub-list for field type_name
+	157, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
+	158, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
+	157, // 3: peerster.v1alpha.Network.end_time:type_name -> google.protobuf.Duration
+	33,  // 4: peerster.v1alpha.Network.recording:type_name -> peerster.v1alpha.Recording
+	1,   // 5: peerster.v1alpha.NetworkNode.state:type_name -> peerster.v1alpha.NodeState
+	13,  // 6: peerster.v1alpha.NetworkNode.position:type_name -> peerster.v1alpha.Position
+	15,  // 7: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
+	15,  // 8: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
+	15,  // 9: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
+	157, // 10: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
+	18,  // 11: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
+	19,  // 12: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
+	20,  // 13: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
+	157, // 14: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
+	157, // 15: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
+	157, // 16: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
+	157, // 17: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
+	157, // 18: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
+	157, // 19: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
+	157, // 20: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
+	16,  // 21: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
+	21,  // 22: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
+	17,  // 23: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
+	22,  // 24: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
+	23,  // 25: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
+	24,  // 26: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
+	157, // 27: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
+	157, // 28: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
+	157, // 29: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
+	157, // 30: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
+	26,  // 31: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
+	5,   // 32: peerster.v1alpha.ExternalProgram.program_interface:type_name -> peerster.v1alpha.ProgramInterface
+	152, // 33: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
+	27,  // 34: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
+	14,  // 35: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
+	17,  // 36: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
+	0,   // 37: peerster.v1alpha.CreateNetworkRequest.engine:type_name -> peerster.v1alpha.NetworkEngine
+	29,  // 38: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
+	30,  // 39: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
+	28,  // 40: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	153, // 41: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	31,  // 42: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
+	27,  // 43: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
+	154, // 44: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	34,  // 45: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
+	155, // 46: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	33,  // 47: peerster.v1alpha.CreateNetworkRequest.recording:type_name -> peerster.v1alpha.Recording
+	157, // 48: peerster.v1alpha.Recording.end_time:type_name -> google.protobuf.Duration
+	11,  // 49: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	11,  // 50: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
+	11,  // 51: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	12,  // 52: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	14,  // 53: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	25,  // 54: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
+	159, // 55: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
+	25,  // 56: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
+	12,  // 57: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	14,  // 58: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	28,  // 59: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	12,  // 60: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	15,  // 61: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	15,  // 62: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	15,  // 63: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	2,   // 64: peerster.v1alpha.RestartNodesRequest.memory:type_name -> peerster.v1alpha.NodeMemory
+	12,  // 65: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	15,  // 66: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	15,  // 67: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	14,  // 68: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	14,  // 69: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	157, // 70: peerster.v1alpha.MoveNodeResponse.duration:type_name -> google.protobuf.Duration
+	25,  // 71: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
+	25,  // 72: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
+	15,  // 73: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
+	2,   // 74: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
+	157, // 75: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
+	25,  // 76: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
+	71,  // 77: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
+	15,  // 78: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
+	72,  // 79: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
+	15,  // 80: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
+	15,  // 81: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
+	28,  // 82: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
+	15,  // 83: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
+	14,  // 84: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
+	14,  // 85: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
+	70,  // 86: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
+	73,  // 87: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
+	75,  // 88: peerster.v1alpha.RunTimelineRequest.random_faults:type_name -> peerster.v1alpha.RandomFaults
+	157, // 89: peerster.v1alpha.RandomFaults.duration:type_name -> google.protobuf.Duration
+	15,  // 90: peerster.v1alpha.RandomFaults.nodes:type_name -> peerster.v1alpha.NodeSelection
+	157, // 91: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
+	157, // 92: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
+	157, // 93: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
+	15,  // 94: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
+	160, // 95: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	105, // 96: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	79,  // 97: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
+	80,  // 98: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
+	81,  // 99: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
+	157, // 100: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
+	157, // 101: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
+	88,  // 102: peerster.v1alpha.RunEventLoopRequest.new_timers:type_name -> peerster.v1alpha.LoopTimer
+	89,  // 103: peerster.v1alpha.RunEventLoopRequest.outputs:type_name -> peerster.v1alpha.HandlerOutput
+	85,  // 104: peerster.v1alpha.RunEventLoopRequest.open:type_name -> peerster.v1alpha.OpenLoop
+	86,  // 105: peerster.v1alpha.RunEventLoopRequest.start:type_name -> peerster.v1alpha.StartApplications
+	87,  // 106: peerster.v1alpha.RunEventLoopRequest.next:type_name -> peerster.v1alpha.NextEvents
+	92,  // 107: peerster.v1alpha.RunEventLoopRequest.call:type_name -> peerster.v1alpha.HandlerCall
+	157, // 108: peerster.v1alpha.OpenLoop.clock_skew:type_name -> google.protobuf.Duration
+	15,  // 109: peerster.v1alpha.StartApplications.nodes:type_name -> peerster.v1alpha.NodeSelection
+	157, // 110: peerster.v1alpha.NextEvents.deadline:type_name -> google.protobuf.Duration
+	157, // 111: peerster.v1alpha.LoopTimer.due_time:type_name -> google.protobuf.Duration
+	157, // 112: peerster.v1alpha.LoopTimer.interval:type_name -> google.protobuf.Duration
+	90,  // 113: peerster.v1alpha.HandlerOutput.send:type_name -> peerster.v1alpha.BestEffortSend
+	91,  // 114: peerster.v1alpha.HandlerOutput.log:type_name -> peerster.v1alpha.LogLine
+	157, // 115: peerster.v1alpha.HandlerCall.timeout:type_name -> google.protobuf.Duration
+	94,  // 116: peerster.v1alpha.RunEventLoopResponse.state:type_name -> peerster.v1alpha.NetworkState
+	98,  // 117: peerster.v1alpha.RunEventLoopResponse.batch:type_name -> peerster.v1alpha.LoopEventBatch
+	95,  // 118: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
+	96,  // 119: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
+	97,  // 120: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
+	161, // 121: peerster.v1alpha.RunEventLoopResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	157, // 122: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
+	158, // 123: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
+	97,  // 124: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
+	99,  // 125: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
+	100, // 126: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
+	96,  // 127: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
+	162, // 128: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
+	163, // 129: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
+	164, // 130: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
+	165, // 131: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
+	157, // 132: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
+	157, // 133: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
+	160, // 134: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	4,   // 135: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
+	166, // 136: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
+	105, // 137: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	157, // 138: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
+	167, // 139: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
+	108, // 140: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
+	117, // 141: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
+	161, // 142: peerster.v1alpha.WatchNetworkResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	109, // 143: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
+	157, // 144: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
+	112, // 145: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
+	113, // 146: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
+	3,   // 147: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
+	114, // 148: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
+	115, // 149: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
+	168, // 150: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
+	111, // 151: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
+	110, // 152: peerster.v1alpha.NetworkEvent.move:type_name -> peerster.v1alpha.MoveEvent
+	13,  // 153: peerster.v1alpha.MoveEvent.start:type_name -> peerster.v1alpha.Position
+	13,  // 154: peerster.v1alpha.MoveEvent.end:type_name -> peerster.v1alpha.Position
+	157, // 155: peerster.v1alpha.MoveEvent.duration:type_name -> google.protobuf.Duration
+	169, // 156: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
+	170, // 157: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
+	157, // 158: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
+	25,  // 159: peerster.v1alpha.FaultEvent.fault:type_name -> peerster.v1alpha.Fault
+	157, // 160: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
+	157, // 161: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
+	116, // 162: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
+	118, // 163: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
+	120, // 164: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
+	121, // 165: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
+	7,   // 166: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
+	14,  // 167: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
+	124, // 168: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
+	122, // 169: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
+	125, // 170: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
+	6,   // 171: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
+	14,  // 172: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
+	157, // 173: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
+	157, // 174: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
+	126, // 175: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
+	126, // 176: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
+	131, // 177: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
+	157, // 178: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
+	157, // 179: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
+	136, // 180: peerster.v1alpha.ListNodeFailuresResponse.failures:type_name -> peerster.v1alpha.NodeFailure
+	8,   // 181: peerster.v1alpha.NodeFailure.kind:type_name -> peerster.v1alpha.NodeFailureKind
+	143, // 182: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
+	139, // 183: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
+	9,   // 184: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
+	140, // 185: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
+	156, // 186: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
+	157, // 187: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
+	142, // 188: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
+	141, // 189: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
+	157, // 190: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
+	157, // 191: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
+	0,   // 192: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
+	157, // 193: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
+	146, // 194: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
+	116, // 195: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
+	157, // 196: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
+	145, // 197: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
+	144, // 198: peerster.v1alpha.NetworkReport.stable:type_name -> peerster.v1alpha.StablePairsReport
+	157, // 199: peerster.v1alpha.StablePairsReport.median_latency:type_name -> google.protobuf.Duration
+	157, // 200: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
+	157, // 201: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
+	10,  // 202: peerster.v1alpha.GetFailureReportRequest.format:type_name -> peerster.v1alpha.FailureReportFormat
+	151, // 203: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
+	32,  // 204: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
+	73,  // 205: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
+	157, // 206: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
+	32,  // 207: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
+	36,  // 208: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
+	38,  // 209: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
+	40,  // 210: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
+	42,  // 211: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
+	44,  // 212: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
+	46,  // 213: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
+	48,  // 214: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
+	50,  // 215: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
+	52,  // 216: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
+	54,  // 217: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
+	56,  // 218: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
+	58,  // 219: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
+	60,  // 220: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
+	62,  // 221: peerster.v1alpha.NetworkService.MoveNode:input_type -> peerster.v1alpha.MoveNodeRequest
+	64,  // 222: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
+	66,  // 223: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
+	68,  // 224: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
+	74,  // 225: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
+	77,  // 226: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
+	82,  // 227: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
+	84,  // 228: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
+	101, // 229: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
+	103, // 230: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
+	106, // 231: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
+	119, // 232: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
+	127, // 233: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
+	129, // 234: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
+	132, // 235: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
+	134, // 236: peerster.v1alpha.NetworkService.ListNodeFailures:input_type -> peerster.v1alpha.ListNodeFailuresRequest
+	137, // 237: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
+	149, // 238: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
+	147, // 239: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
+	35,  // 240: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
+	37,  // 241: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
+	39,  // 242: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
+	41,  // 243: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
+	43,  // 244: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
+	45,  // 245: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
+	47,  // 246: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
+	49,  // 247: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
+	51,  // 248: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
+	53,  // 249: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
+	55,  // 250: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
+	57,  // 251: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
+	59,  // 252: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
+	61,  // 253: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
+	63,  // 254: peerster.v1alpha.NetworkService.MoveNode:output_type -> peerster.v1alpha.MoveNodeResponse
+	65,  // 255: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
+	67,  // 256: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
+	69,  // 257: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
+	76,  // 258: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
+	78,  // 259: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
+	83,  // 260: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
+	93,  // 261: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
+	102, // 262: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
+	104, // 263: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
+	107, // 264: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
+	123, // 265: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
+	128, // 266: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
+	130, // 267: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
+	133, // 268: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
+	135, // 269: peerster.v1alpha.NetworkService.ListNodeFailures:output_type -> peerster.v1alpha.ListNodeFailuresResponse
+	138, // 270: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
+	150, // 271: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
+	148, // 272: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
+	240, // [240:273] is the sub-list for method output_type
+	207, // [207:240] is the sub-list for method input_type
+	207, // [207:207] is the sub-list for extension type_name
+	207, // [207:207] is the sub-list for extension extendee
+	0,   // [0:207] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1alpha_network_proto_init() }
@@ -13020,7 +13243,7 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*CreateNetworkRequest_Graphml)(nil),
 		(*CreateNetworkRequest_NetworkFile)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[61].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[62].OneofWrappers = []any{
 		(*TimelineEntry_Fault)(nil),
 		(*TimelineEntry_Heal)(nil),
 		(*TimelineEntry_Crash)(nil),
@@ -13034,29 +13257,29 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*TimelineEntry_Publish)(nil),
 		(*TimelineEntry_Settle)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[70].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[71].OneofWrappers = []any{
 		(*RunUntilRequest_Converged)(nil),
 		(*RunUntilRequest_Delivered)(nil),
 		(*RunUntilRequest_Event)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[72].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[73].OneofWrappers = []any{
 		(*RunEventLoopRequest_Open)(nil),
 		(*RunEventLoopRequest_Start)(nil),
 		(*RunEventLoopRequest_Next)(nil),
 		(*RunEventLoopRequest_Call)(nil),
 		(*RunEventLoopRequest_Interrupt)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[77].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[78].OneofWrappers = []any{
 		(*HandlerOutput_Send)(nil),
 		(*HandlerOutput_Log)(nil),
 		(*HandlerOutput_Error)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[78].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[79].OneofWrappers = []any{
 		(*BestEffortSend_Text)(nil),
 		(*BestEffortSend_Data)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[80].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[81].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[81].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[82].OneofWrappers = []any{
 		(*RunEventLoopResponse_Opened)(nil),
 		(*RunEventLoopResponse_Result)(nil),
 		(*RunEventLoopResponse_DeadlineReached)(nil),
@@ -13064,8 +13287,8 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*RunEventLoopResponse_Error)(nil),
 		(*RunEventLoopResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[84].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[87].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[85].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[88].OneofWrappers = []any{
 		(*LoopEvent_Started)(nil),
 		(*LoopEvent_Stopped)(nil),
 		(*LoopEvent_Resumed)(nil),
@@ -13075,14 +13298,14 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*LoopEvent_MemberChange)(nil),
 		(*LoopEvent_CaughtUp)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[95].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[96].OneofWrappers = []any{
 		(*WatchNetworkResponse_Subscribed)(nil),
 		(*WatchNetworkResponse_Batch)(nil),
 		(*WatchNetworkResponse_MissedEventCount)(nil),
 		(*WatchNetworkResponse_Aggregate)(nil),
 		(*WatchNetworkResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[97].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[98].OneofWrappers = []any{
 		(*NetworkEvent_Packet)(nil),
 		(*NetworkEvent_Accepted)(nil),
 		(*NetworkEvent_Change)(nil),
@@ -13090,19 +13313,20 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*NetworkEvent_Fault)(nil),
 		(*NetworkEvent_Trace)(nil),
 		(*NetworkEvent_Member)(nil),
+		(*NetworkEvent_Move)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[100].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[105].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[111].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[102].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[107].OneofWrappers = []any{}
 	file_peerster_v1alpha_network_proto_msgTypes[113].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[116].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[115].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[118].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1alpha_network_proto_rawDesc), len(file_peerster_v1alpha_network_proto_rawDesc)),
 			NumEnums:      11,
-			NumMessages:   144,
+			NumMessages:   146,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -270,6 +270,7 @@ type NetworkServiceClient interface {
 	// Errors:
 	//
 	// - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
+	// - FAILED_PRECONDITION (INVALID_STATE): The speed is positive, and the run has reached `Network.end_time`.
 	// - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
 	SetSpeed(ctx context.Context, in *SetSpeedRequest, opts ...grpc.CallOption) (*SetSpeedResponse, error)
 	// Waits until the network has converged.
@@ -888,6 +889,7 @@ type NetworkServiceServer interface {
 	// Errors:
 	//
 	// - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
+	// - FAILED_PRECONDITION (INVALID_STATE): The speed is positive, and the run has reached `Network.end_time`.
 	// - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
 	SetSpeed(context.Context, *SetSpeedRequest) (*SetSpeedResponse, error)
 	// Waits until the network has converged.

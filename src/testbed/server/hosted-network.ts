@@ -34,7 +34,7 @@ import { createExternalNodeControl, createExternalNodeService } from '../launche
 import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from '../launchers/api/program-messages.js';
 import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
-import { checkFault, describeLinkFault, type LinkFault } from '../scenario/faults/fault.js';
+import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
 import { modeOf } from '../scenario/scenario.js';
 import { strategyOf } from '../scenario/strategy.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
@@ -51,6 +51,7 @@ import { StreamedPositions } from './node-calls/streamed-positions.js';
 import { OutputLineStore } from './output-line-store.js';
 import { Radio } from './radio.js';
 import { type FaultHooks, RandomFaultInjector } from './random-fault-injector.js';
+import type { RunEnd } from './run-end.js';
 import { type TimelineCommand, toTimelineCommand } from './timeline-command.js';
 
 interface HostedNetworkOptions {
@@ -100,6 +101,8 @@ export class HostedNetwork {
   readonly randomFaults: RandomFaultInjector;
   /** The positions of the nodes. Undefined if the network has no radio range. */
   readonly radio: Radio | undefined;
+  /** The end of the run. Undefined unless the request asked for one. */
+  end: RunEnd | undefined;
   readonly shrinking: ShrinkHooks = {};
   readonly nodeRoutes: NodeRoutes;
   readonly latestOrigins: LatestOrigins;
@@ -148,9 +151,7 @@ export class HostedNetwork {
     this.eventLog = new NetworkEventLog(engine);
     this.commands = new CommandLog(engine.time);
     this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));
-    faults.onChange((fault, active) =>
-      this.eventLog.recordFault(engine.time.now, { id: fault.id, active, description: describeLinkFault(fault) }),
-    );
+    faults.onChange((fault, active) => this.eventLog.recordFault(engine.time.now, fault, active));
     this.trace = new Trace(engine, faults, network, network.scenario.storage !== undefined);
     this.randomFaults = new RandomFaultInjector(this);
     this.radio = request?.radioRange === undefined ? undefined : new Radio(this, request.radioRange);

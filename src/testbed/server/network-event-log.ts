@@ -8,7 +8,9 @@ import { MemberChangeReason, MemberState } from '../../gen/peerster/v1/node.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
 import { splitOrigin } from '../../text/origin.js';
 import type { Engine } from '../engines/engine.js';
+import { toFaultMessage } from '../engines/fault-messages.js';
 import type { NetworkObserver } from '../engines/network-observer.js';
+import type { LinkFault } from '../scenario/faults/fault.js';
 import { DROP } from '../scenario/links/link-rule.js';
 
 /** An event in a network. Nodes are identified by their index in the engine. */
@@ -62,7 +64,7 @@ const DEFAULT_CAPACITY = 65_536;
 /**
  * A ring buffer of a network's most recent events, numbered from 0.
  *
- * Changes to nodes, links, members and faults are always recorded. Recording packets and deliveries is expensive, so it starts
+ * Changes to nodes, links, positions, members and faults are always recorded. Recording packets and deliveries is expensive, so it starts
  * with the first reader. It then stays enabled so that readers can resume.
  *
  * Invariant: every position from `oldest` up to, but not including, `end` can be read.
@@ -132,12 +134,18 @@ export class NetworkEventLog {
     this.stopObserving = undefined;
   }
 
-  recordFault(at: number, event: api.FaultEvent): void {
-    this.append({
-      kind: api.NetworkEventKind.NETWORK_EVENT_KIND_FAULT,
-      at,
-      payload: () => ({ $case: 'fault', value: event }),
-    });
+  recordFault(at: number, active: LinkFault & { readonly id: string }, isActive: boolean): void {
+    const payload = () => {
+      const fault = toFaultMessage(active.id, active);
+      const value = { id: fault.id, active: isActive, description: fault.description, fault };
+      return { $case: 'fault', value } as const;
+    };
+    this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_FAULT, at, payload });
+  }
+
+  recordMove(at: number, node: number, value: api.MoveEvent): void {
+    const payload = () => ({ $case: 'move', value }) as const;
+    this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_MOVE, at, node, payload });
   }
 
   /**

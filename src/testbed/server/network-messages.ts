@@ -49,6 +49,9 @@ export function toNetworkMessage(hosted: HostedNetwork): api.Network {
     membership: engine.membership !== undefined,
     encrypted: network.scenario.encrypted,
     radioRange: hosted.radio?.range,
+    topology: typeof network.scenario.topology === 'string' ? network.scenario.topology : '',
+    endTime: hosted.end && toDuration(hosted.end.at),
+    recording: hosted.request?.recording,
   };
 }
 

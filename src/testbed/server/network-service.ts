@@ -137,7 +137,9 @@ function commandMethods(networks: NetworkRegistry, find: FindNetwork) {
     advance: (request, call) => withinBudget(find(request), (hosted) => advance(hosted, request, call)),
     runUntil: (request, call) => withinBudget(find(request), (hosted) => runUntil(hosted, request, call)),
     setSpeed: (request) => {
-      find(request).engine.time.setSpeed(request.speed);
+      const { end, engine } = find(request);
+      end?.checkSpeed(request.speed);
+      engine.time.setSpeed(request.speed);
       return {};
     },
     awaitConverged: (request, call) => withinBudget(find(request), (hosted) => awaitConverged(hosted, request, call)),

@@ -3,6 +3,7 @@
 // Positions exist only here. The engine, reports and replays see the resulting `link` and `unlink` actions. The links of
 // a node are updated when the node is placed, at each step of the mobility model while it travels, and when it arrives.
 
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { formatSeconds } from '../checker/format.js';
 import type { Engine } from '../engines/engine.js';
@@ -11,6 +12,7 @@ import { distance, isWithin, PathPosition, type Point, RangeGrid } from '../scen
 import { MOBILITY_FIELDS } from '../scenario/mobility/plan-mobility.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
+import type { NetworkEventLog } from './network-event-log.js';
 
 const STEP_MS = MOBILITY_FIELDS.step.default;
 /** Limit of the range and the coordinates, far below the values whose squares overflow. */
@@ -21,6 +23,7 @@ const MAX_TRAVEL_MS = 100 * 365 * 86_400_000;
 /** The part of `HostedNetwork` that a radio uses. */
 interface RadioHost {
   readonly engine: Engine;
+  readonly eventLog: NetworkEventLog;
   readonly closing: AbortSignal;
   runAction(action: TimelineAction): Promise<void>;
   runInTurn(change: () => Promise<void>): void;
@@ -65,11 +68,13 @@ export class Radio {
    */
   async move(node: number, { x, y }: Point, speed: number): Promise<number> {
     const { now } = this.hosted.engine.time;
-    const start = this.positionOf(node) ?? { x, y };
+    const previous = this.positionOf(node);
+    const start = previous ?? { x, y };
     const travelMs = this.measureTravel(node, start, { x, y }, speed);
     const arrival = roundToMicroseconds(now + travelMs);
     const end = { x, y, at: arrival };
     this.setPath(node, new PathPosition(travelMs === 0 ? [end] : [{ ...start, at: now }, end]));
+    this.hosted.eventLog.recordMove(now, node, { start: previous, end: { x, y }, duration: toDuration(travelMs) });
     this.endJourney(node);
     if (travelMs > 0) {
       this.journeys.set(node, { arrival, cancelTimer: this.runAt(arrival, () => this.update([node])) });

@@ -318,7 +318,8 @@ export function readEventFilter(engine: Engine, filter: api.NetworkEventFilter |
 
 function readKinds(requested: readonly api.NetworkEventKind[], isTraced: boolean): ReadonlySet<api.NetworkEventKind> {
   const trace = api.NetworkEventKind.NETWORK_EVENT_KIND_TRACE;
-  if (requested.length === 0) return new Set(KINDS.filter((kind) => kind !== trace || isTraced));
+  const move = api.NetworkEventKind.NETWORK_EVENT_KIND_MOVE;
+  if (requested.length === 0) return new Set(KINDS.filter((kind) => kind !== move && (kind !== trace || isTraced)));
   const unknown = requested.find((kind) => !KINDS.includes(kind));
   if (unknown !== undefined) throw invalidRequest(`invalid filter.kinds value ${unknown}: must be a NetworkEventKind`);
   if (requested.includes(trace) !== isTraced)

@@ -48,13 +48,15 @@ test('WatchNetwork streams delivery, node, link and fault events in order', asyn
   await networks.addFaults({ faults: [{ id: 'f', kind: { $case: 'loss', value: 0.5 } }] });
   await networks.healFaults({});
   const events = await collect(watch, 6);
+  const description = '50% packet loss on all links';
+  const fault = expect.objectContaining({ id: 'f', description, kind: { $case: 'loss', value: 0.5 } });
   expect(events.map(({ node: at, payload }) => [at, payload])).toEqual([
     ['n1', { $case: 'accepted', value: { origin: 'n1', epoch, id: 1, sender: '' } }],
     ['n2', { $case: 'accepted', value: { origin: 'n1', epoch, id: 1, sender: 'n1' } }],
     ['n2', { $case: 'change', value: NodeChange.NODE_CHANGE_CRASHED }],
     ['n1', { $case: 'link', value: { peer: 'n2', up: false } }],
-    ['', { $case: 'fault', value: { id: 'f', active: true, description: '50% packet loss on all links' } }],
-    ['', { $case: 'fault', value: { id: 'f', active: false, description: '50% packet loss on all links' } }],
+    ['', { $case: 'fault', value: { id: 'f', active: true, description, fault } }],
+    ['', { $case: 'fault', value: { id: 'f', active: false, description, fault } }],
   ]);
 });
 
@@ -145,7 +147,12 @@ test('WatchNetwork keeps the events in order if the network continues while the 
   await connection.networks.createNetwork(networkRequest('line', 2));
   const { eventLog } = registry.find('');
   const record = (count: number): void => {
-    while (count-- > 0) eventLog.recordFault(0, { id: String(eventLog.end + 1), active: true, description: '' });
+    while (count-- > 0)
+      eventLog.recordFault(
+        0,
+        { id: String(eventLog.end + 1), on: { links: 'all' }, fault: { kind: 'linkFailure' } },
+        true,
+      );
   };
   const watch = stepReader(connection.networks.watchNetwork({}));
   await watch.next();

@@ -286,6 +286,8 @@ class NetworkEventKind(_StrEnum):
     """A node recorded an event in its trace."""
     MEMBER = "member"
     """A member changed in a node's member list."""
+    MOVE = "move"
+    """A node was placed or started to travel. A watch gets these events only if its ``kinds`` name them."""
 
 
 class FaultKind(_StrEnum):

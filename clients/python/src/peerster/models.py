@@ -752,6 +752,21 @@ class MemberEvent:
 
 
 @dataclass(frozen=True)
+class MoveEvent:
+    """A move of a node, which travels in a straight line until it arrives or moves again.
+
+    Attributes:
+        start: Position before the move. None if the node had not been placed.
+        end: The destination.
+        duration: Travel time, in seconds. 0 if the node was placed at once.
+    """
+
+    start: Position | None
+    end: Position
+    duration: float
+
+
+@dataclass(frozen=True)
 class NetworkEvent:
     """An event in a network. Only the payload field that corresponds to ``kind`` is set.
 
@@ -767,6 +782,7 @@ class NetworkEvent:
         fault: Payload for FAULT.
         trace: Payload for TRACE.
         member: Payload for MEMBER.
+        move: Payload for MOVE.
     """
 
     kind: NetworkEventKind
@@ -780,6 +796,7 @@ class NetworkEvent:
     fault: FaultEvent | None
     trace: TraceEvent | None
     member: MemberEvent | None
+    move: MoveEvent | None = None
 
 
 @dataclass(frozen=True)

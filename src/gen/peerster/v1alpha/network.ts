@@ -347,6 +347,8 @@ export enum NetworkEventKind {
   NETWORK_EVENT_KIND_TRACE = 6,
   /** NETWORK_EVENT_KIND_MEMBER - A member changed in a node's member list. */
   NETWORK_EVENT_KIND_MEMBER = 7,
+  /** NETWORK_EVENT_KIND_MOVE - MoveNode placed a node or started its journey. These events are sent only if `NetworkEventFilter.kinds` names them. */
+  NETWORK_EVENT_KIND_MOVE = 8,
   UNRECOGNIZED = -1,
 }
 
@@ -376,6 +378,9 @@ export function networkEventKindFromJSON(object: any): NetworkEventKind {
     case 7:
     case "NETWORK_EVENT_KIND_MEMBER":
       return NetworkEventKind.NETWORK_EVENT_KIND_MEMBER;
+    case 8:
+    case "NETWORK_EVENT_KIND_MOVE":
+      return NetworkEventKind.NETWORK_EVENT_KIND_MOVE;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -401,6 +406,8 @@ export function networkEventKindToJSON(object: NetworkEventKind): string {
       return "NETWORK_EVENT_KIND_TRACE";
     case NetworkEventKind.NETWORK_EVENT_KIND_MEMBER:
       return "NETWORK_EVENT_KIND_MEMBER";
+    case NetworkEventKind.NETWORK_EVENT_KIND_MOVE:
+      return "NETWORK_EVENT_KIND_MOVE";
     case NetworkEventKind.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
@@ -855,7 +862,17 @@ export interface Network {
   /** True if the nodes encrypt their datagrams with a cluster key. */
   encrypted: boolean;
   /** The distance up to which placed nodes are linked. Unset if the network was created without `radio_range`. */
-  radioRange?: number | undefined;
+  radioRange?:
+    | number
+    | undefined;
+  /** The generator of the initial links, for example `ring` or `regular:4`. Empty if the links were not generated. */
+  topology: string;
+  /** The network time at which the run ends. Set only by `CreateNetworkRequest.stop_at_end` and `recording`. */
+  endTime:
+    | Duration
+    | undefined;
+  /** The run that this network repeats. Unset if the network was created without `recording`. */
+  recording: Recording | undefined;
 }
 
 /** A node in a network. */
@@ -1428,7 +1445,20 @@ export interface CreateNetworkRequest {
    * than 0 and at most 10^12. A `topology` without a name then has no links. The links of any other shape remain until
    * both of their nodes are placed. Cannot be combined with `network_file` or `join`.
    */
-  radioRange?: number | undefined;
+  radioRange?:
+    | number
+    | undefined;
+  /**
+   * Optional. If true, the run ends at the `end` of `network_file`, if the file has that key. An emulated clock then
+   * pauses, Advance stops there, and SetSpeed cannot start the clock again. On every engine, GetReport keeps returning
+   * the report of that moment.
+   */
+  stopAtEnd: boolean;
+  /**
+   * Optional. Marks the network as the repetition of a recorded run. The run ends at the recording's `end_time`, in the
+   * way that `stop_at_end` describes.
+   */
+  recording: Recording | undefined;
 }
 
 export interface CreateNetworkRequest_SettingsEntry {
@@ -1444,6 +1474,16 @@ export interface CreateNetworkRequest_FilesEntry {
 export interface CreateNetworkRequest_TagsEntry {
   key: string;
   value: string;
+}
+
+/** The end of a recorded run, as in `Replay`. */
+export interface Recording {
+  /** The network time at which the recording ends. */
+  endTime:
+    | Duration
+    | undefined;
+  /** The digest of the original run, for comparison with `GetReportResponse.digest`. May be empty. */
+  digest: string;
 }
 
 /** The connection details of a running node that the `attached` engine can use. */
@@ -2367,8 +2407,8 @@ export interface NetworkEventFilter {
    */
   nodes: string[];
   /**
-   * Optional. Matches only events of these types. If empty, all types match, but trace events are included only if
-   * `trace_kinds` is set.
+   * Optional. Matches only events of these types. If empty, all types except moves match, but trace events are included
+   * only if `trace_kinds` is set.
    */
   kinds: NetworkEventKind[];
   /**
@@ -2475,7 +2515,24 @@ export interface NetworkEvent {
     | //
     /** A member changed in the node's member list. */
     { $case: "member"; value: MemberEvent }
+    | //
+    /** The node was placed or started to travel. */
+    { $case: "move"; value: MoveEvent }
     | undefined;
+}
+
+/** The details of a move. The node travels in a straight line at constant speed, until it arrives or moves again. */
+export interface MoveEvent {
+  /** The position before the move. Unset if the node had not been placed. */
+  start:
+    | Position
+    | undefined;
+  /** The destination. */
+  end:
+    | Position
+    | undefined;
+  /** The travel time, which is zero if the node was placed at once. */
+  duration: Duration | undefined;
 }
 
 /** The details of a change to a member, as seen by one node. */
@@ -2530,6 +2587,8 @@ export interface FaultEvent {
   active: boolean;
   /** A human-readable description of the fault, as in `Fault.description`. */
   description: string;
+  /** The fault that was injected or healed, without its `duration`. */
+  fault: Fault | undefined;
 }
 
 /** The total traffic for one packet type. */
@@ -3173,6 +3232,9 @@ function createBaseNetwork(): Network {
     membership: false,
     encrypted: false,
     radioRange: undefined,
+    topology: "",
+    endTime: undefined,
+    recording: undefined,
   };
 }
 
@@ -3240,6 +3302,15 @@ export const Network: MessageFns<Network> = {
     }
     if (message.radioRange !== undefined) {
       writer.uint32(153).double(message.radioRange);
+    }
+    if (message.topology !== "") {
+      writer.uint32(162).string(message.topology);
+    }
+    if (message.endTime !== undefined) {
+      Duration.encode(message.endTime, writer.uint32(170).fork()).join();
+    }
+    if (message.recording !== undefined) {
+      Recording.encode(message.recording, writer.uint32(178).fork()).join();
     }
     return writer;
   },
@@ -3409,6 +3480,30 @@ export const Network: MessageFns<Network> = {
             message.radioRange = reader.double();
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.topology = reader.string();
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.endTime = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.recording = Recording.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3472,6 +3567,13 @@ export const Network: MessageFns<Network> = {
         : isSet(object.radio_range)
         ? globalThis.Number(object.radio_range)
         : undefined,
+      topology: isSet(object.topology) ? globalThis.String(object.topology) : "",
+      endTime: isSet(object.endTime)
+        ? Duration.fromJSON(object.endTime)
+        : isSet(object.end_time)
+        ? Duration.fromJSON(object.end_time)
+        : undefined,
+      recording: isSet(object.recording) ? Recording.fromJSON(object.recording) : undefined,
     };
   },
 
@@ -3534,6 +3636,15 @@ export const Network: MessageFns<Network> = {
     if (message.radioRange !== undefined) {
       obj.radioRange = floatToJson(message.radioRange);
     }
+    if (message.topology !== "") {
+      obj.topology = message.topology;
+    }
+    if (message.endTime !== undefined) {
+      obj.endTime = Duration.toJSON(message.endTime);
+    }
+    if (message.recording !== undefined) {
+      obj.recording = Recording.toJSON(message.recording);
+    }
     return obj;
   },
 
@@ -3563,6 +3674,13 @@ export const Network: MessageFns<Network> = {
     message.membership = object.membership ?? false;
     message.encrypted = object.encrypted ?? false;
     message.radioRange = object.radioRange ?? undefined;
+    message.topology = object.topology ?? "";
+    message.endTime = (object.endTime !== undefined && object.endTime !== null)
+      ? Duration.fromPartial(object.endTime)
+      : undefined;
+    message.recording = (object.recording !== undefined && object.recording !== null)
+      ? Recording.fromPartial(object.recording)
+      : undefined;
     return message;
   },
 };
@@ -6258,6 +6376,8 @@ function createBaseCreateNetworkRequest(): CreateNetworkRequest {
     defaultSeed: undefined,
     defaultJitter: false,
     radioRange: undefined,
+    stopAtEnd: false,
+    recording: undefined,
   };
 }
 
@@ -6360,6 +6480,12 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     }
     if (message.radioRange !== undefined) {
       writer.uint32(241).double(message.radioRange);
+    }
+    if (message.stopAtEnd !== false) {
+      writer.uint32(248).bool(message.stopAtEnd);
+    }
+    if (message.recording !== undefined) {
+      Recording.encode(message.recording, writer.uint32(258).fork()).join();
     }
     return writer;
   },
@@ -6626,6 +6752,22 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
             message.radioRange = reader.double();
             continue;
           }
+          case 31: {
+            if (tag !== 248) {
+              break;
+            }
+
+            message.stopAtEnd = reader.bool();
+            continue;
+          }
+          case 32: {
+            if (tag !== 258) {
+              break;
+            }
+
+            message.recording = Recording.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6744,6 +6886,12 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
         : isSet(object.radio_range)
         ? globalThis.Number(object.radio_range)
         : undefined,
+      stopAtEnd: isSet(object.stopAtEnd)
+        ? globalThis.Boolean(object.stopAtEnd)
+        : isSet(object.stop_at_end)
+        ? globalThis.Boolean(object.stop_at_end)
+        : false,
+      recording: isSet(object.recording) ? Recording.fromJSON(object.recording) : undefined,
     };
   },
 
@@ -6854,6 +7002,12 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     if (message.radioRange !== undefined) {
       obj.radioRange = floatToJson(message.radioRange);
     }
+    if (message.stopAtEnd !== false) {
+      obj.stopAtEnd = message.stopAtEnd;
+    }
+    if (message.recording !== undefined) {
+      obj.recording = Recording.toJSON(message.recording);
+    }
     return obj;
   },
 
@@ -6944,6 +7098,10 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
       : undefined;
     message.defaultJitter = object.defaultJitter ?? false;
     message.radioRange = object.radioRange ?? undefined;
+    message.stopAtEnd = object.stopAtEnd ?? false;
+    message.recording = (object.recording !== undefined && object.recording !== null)
+      ? Recording.fromPartial(object.recording)
+      : undefined;
     return message;
   },
 };
@@ -7199,6 +7357,97 @@ export const CreateNetworkRequest_TagsEntry: MessageFns<CreateNetworkRequest_Tag
     const message = createBaseCreateNetworkRequest_TagsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseRecording(): Recording {
+  return { endTime: undefined, digest: "" };
+}
+
+export const Recording: MessageFns<Recording> = {
+  encode(message: Recording, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.endTime !== undefined) {
+      Duration.encode(message.endTime, writer.uint32(10).fork()).join();
+    }
+    if (message.digest !== "") {
+      writer.uint32(18).string(message.digest);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Recording {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRecording();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.endTime = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.digest = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Recording {
+    return {
+      endTime: isSet(object.endTime)
+        ? Duration.fromJSON(object.endTime)
+        : isSet(object.end_time)
+        ? Duration.fromJSON(object.end_time)
+        : undefined,
+      digest: isSet(object.digest) ? globalThis.String(object.digest) : "",
+    };
+  },
+
+  toJSON(message: Recording): unknown {
+    const obj: any = {};
+    if (message.endTime !== undefined) {
+      obj.endTime = Duration.toJSON(message.endTime);
+    }
+    if (message.digest !== "") {
+      obj.digest = message.digest;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<Recording>): Recording {
+    return Recording.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Recording>): Recording {
+    const message = createBaseRecording();
+    message.endTime = (object.endTime !== undefined && object.endTime !== null)
+      ? Duration.fromPartial(object.endTime)
+      : undefined;
+    message.digest = object.digest ?? "";
     return message;
   },
 };
@@ -15116,6 +15365,9 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
       case "member":
         MemberEvent.encode(message.payload.value, writer.uint32(82).fork()).join();
         break;
+      case "move":
+        MoveEvent.encode(message.payload.value, writer.uint32(90).fork()).join();
+        break;
     }
     return writer;
   },
@@ -15213,6 +15465,14 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
             message.payload = { $case: "member", value: MemberEvent.decode(reader, reader.uint32()) };
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.payload = { $case: "move", value: MoveEvent.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -15244,6 +15504,8 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
         ? { $case: "trace", value: TraceEvent.fromJSON(object.trace) }
         : isSet(object.member)
         ? { $case: "member", value: MemberEvent.fromJSON(object.member) }
+        : isSet(object.move)
+        ? { $case: "move", value: MoveEvent.fromJSON(object.move) }
         : undefined,
     };
   },
@@ -15273,6 +15535,8 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
       obj.trace = TraceEvent.toJSON(message.payload.value);
     } else if (message.payload?.$case === "member") {
       obj.member = MemberEvent.toJSON(message.payload.value);
+    } else if (message.payload?.$case === "move") {
+      obj.move = MoveEvent.toJSON(message.payload.value);
     }
     return obj;
   },
@@ -15328,7 +15592,118 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
         }
         break;
       }
+      case "move": {
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "move", value: MoveEvent.fromPartial(object.payload.value) };
+        }
+        break;
+      }
     }
+    return message;
+  },
+};
+
+function createBaseMoveEvent(): MoveEvent {
+  return { start: undefined, end: undefined, duration: undefined };
+}
+
+export const MoveEvent: MessageFns<MoveEvent> = {
+  encode(message: MoveEvent, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.start !== undefined) {
+      Position.encode(message.start, writer.uint32(10).fork()).join();
+    }
+    if (message.end !== undefined) {
+      Position.encode(message.end, writer.uint32(18).fork()).join();
+    }
+    if (message.duration !== undefined) {
+      Duration.encode(message.duration, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MoveEvent {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMoveEvent();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.start = Position.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.end = Position.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.duration = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MoveEvent {
+    return {
+      start: isSet(object.start) ? Position.fromJSON(object.start) : undefined,
+      end: isSet(object.end) ? Position.fromJSON(object.end) : undefined,
+      duration: isSet(object.duration) ? Duration.fromJSON(object.duration) : undefined,
+    };
+  },
+
+  toJSON(message: MoveEvent): unknown {
+    const obj: any = {};
+    if (message.start !== undefined) {
+      obj.start = Position.toJSON(message.start);
+    }
+    if (message.end !== undefined) {
+      obj.end = Position.toJSON(message.end);
+    }
+    if (message.duration !== undefined) {
+      obj.duration = Duration.toJSON(message.duration);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MoveEvent>): MoveEvent {
+    return MoveEvent.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MoveEvent>): MoveEvent {
+    const message = createBaseMoveEvent();
+    message.start = (object.start !== undefined && object.start !== null)
+      ? Position.fromPartial(object.start)
+      : undefined;
+    message.end = (object.end !== undefined && object.end !== null) ? Position.fromPartial(object.end) : undefined;
+    message.duration = (object.duration !== undefined && object.duration !== null)
+      ? Duration.fromPartial(object.duration)
+      : undefined;
     return message;
   },
 };
@@ -15776,7 +16151,7 @@ export const LinkEvent: MessageFns<LinkEvent> = {
 };
 
 function createBaseFaultEvent(): FaultEvent {
-  return { id: "", active: false, description: "" };
+  return { id: "", active: false, description: "", fault: undefined };
 }
 
 export const FaultEvent: MessageFns<FaultEvent> = {
@@ -15789,6 +16164,9 @@ export const FaultEvent: MessageFns<FaultEvent> = {
     }
     if (message.description !== "") {
       writer.uint32(26).string(message.description);
+    }
+    if (message.fault !== undefined) {
+      Fault.encode(message.fault, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -15830,6 +16208,14 @@ export const FaultEvent: MessageFns<FaultEvent> = {
             message.description = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.fault = Fault.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -15847,6 +16233,7 @@ export const FaultEvent: MessageFns<FaultEvent> = {
       id: isSet(object.id) ? globalThis.String(object.id) : "",
       active: isSet(object.active) ? globalThis.Boolean(object.active) : false,
       description: isSet(object.description) ? globalThis.String(object.description) : "",
+      fault: isSet(object.fault) ? Fault.fromJSON(object.fault) : undefined,
     };
   },
 
@@ -15861,6 +16248,9 @@ export const FaultEvent: MessageFns<FaultEvent> = {
     if (message.description !== "") {
       obj.description = message.description;
     }
+    if (message.fault !== undefined) {
+      obj.fault = Fault.toJSON(message.fault);
+    }
     return obj;
   },
 
@@ -15872,6 +16262,7 @@ export const FaultEvent: MessageFns<FaultEvent> = {
     message.id = object.id ?? "";
     message.active = object.active ?? false;
     message.description = object.description ?? "";
+    message.fault = (object.fault !== undefined && object.fault !== null) ? Fault.fromPartial(object.fault) : undefined;
     return message;
   },
 };
@@ -21394,6 +21785,7 @@ export const NetworkServiceDefinition = {
      * Errors:
      *
      * - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
+     * - FAILED_PRECONDITION (INVALID_STATE): The speed is positive, and the run has reached `Network.end_time`.
      * - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
      */
     setSpeed: {
@@ -21833,6 +22225,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
+   * - FAILED_PRECONDITION (INVALID_STATE): The speed is positive, and the run has reached `Network.end_time`.
    * - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
    */
   setSpeed(request: SetSpeedRequest, context: CallContext & CallContextExt): Promise<DeepPartial<SetSpeedResponse>>;
@@ -22212,6 +22605,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
+   * - FAILED_PRECONDITION (INVALID_STATE): The speed is positive, and the run has reached `Network.end_time`.
    * - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
    */
   setSpeed(request: DeepPartial<SetSpeedRequest>, options?: CallOptions & CallOptionsExt): Promise<SetSpeedResponse>;

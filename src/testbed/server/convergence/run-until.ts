@@ -47,7 +47,8 @@ const NEVER: WaitCondition = { holds: () => false };
 /** Waits until the requested amount of network time has passed. Throws INVALID_REQUEST or CLOSED. */
 export const advance: NetworkHandler<'advance'> = async (hosted, { duration }, { signal }) => {
   if (duration === undefined) throw invalidRequest('duration is required');
-  await wait(hosted, NEVER, toMilliseconds(duration, 'duration'), signal);
+  const ms = toMilliseconds(duration, 'duration');
+  await wait(hosted, NEVER, hosted.end?.limit(ms) ?? ms, signal);
   const { engine, radio } = hosted;
   // Real nodes take time to change their links. After advancing by a travel time, the caller expects the final links.
   if (radio !== undefined && !engine.time.isVirtual) await hosted.runExclusively(() => radio.updateTravelers());

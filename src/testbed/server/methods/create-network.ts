@@ -56,8 +56,10 @@ import {
 import { checkStrategyAllowed, readAttachedMessage, readLinkSettings, readStrategy } from '../network-messages.js';
 import type { NetworkRegistry } from '../network-registry.js';
 import { checkRadioRange } from '../radio.js';
+import { RunEnd, readEndTime } from '../run-end.js';
 import type { ScenarioWithFiles } from '../uploaded-strategies.js';
 import { addLinks, addNodes, readScenarioNode } from './commands.js';
+import { measureReport } from './queries.js';
 
 /**
  * Creates and registers a network. If creation fails or the call is canceled, all resources are released.
@@ -171,6 +173,9 @@ async function startNetwork(hosted: HostedNetwork, policy: ProgramPolicy, signal
   commands.begin(request as CreateNetworkRequest);
   const { engine, nodes, timeline, warmUp } = network.scenario;
   hosted.memory.reserve(estimateTimeline(engine, nodes.length, timeline));
+  const { time } = hosted.engine;
+  const endTime = readEndTime(request as CreateNetworkRequest, network.scenario, time.now);
+  if (endTime !== undefined) hosted.end = new RunEnd(time, endTime, hosted.closing, () => measureReport(hosted));
   await runInTimeSlices(network.startScheduleIncrementally(warmUp), { signal, loop: hosted.memory.loop });
 }
 

@@ -142,12 +142,17 @@ function toMessage(engine: Engine, rumor: RumorRecord): api.NetworkRumor {
 }
 
 /**
- * Returns the content of a rumor from its publisher's log, or undefined if the publisher is not up, runs in another
- * process, or no longer has the rumor among the recent entries in its memory.
+ * Returns the content of a rumor from the log of its publisher or, if the publisher is not up or has lost the rumor, of
+ * another node. Returns undefined if that node runs in another process, or no longer has the rumor among the recent
+ * entries in its memory.
  */
-function findContent(engine: Engine, { origin, id, source }: RumorRecord): Content | undefined {
-  if (source === NO_NODE || engine.state(source) !== 'up') return undefined;
-  return engine.control(source)?.query(({ log }) => {
+function findContent(engine: Engine, rumor: RumorRecord): Content | undefined {
+  const { origin, id, source } = rumor;
+  if (source === NO_NODE) return undefined;
+  const hasRumor = (node: number): boolean => engine.state(node) === 'up' && rumor.isStoredAt(node);
+  const node = hasRumor(source) ? source : engine.names.findIndex((_, other) => hasRumor(other));
+  if (node < 0) return undefined;
+  return engine.control(node)?.query(({ log }) => {
     for (let position = log.end - 1; position >= Math.max(log.oldest, log.end - MAX_SCANNED_ENTRIES); position--) {
       const stored = log.read(position, 'inspection');
       if (stored === undefined) break;
@@ -187,17 +192,26 @@ export const listNodeFailures: NetworkHandler<'listNodeFailures'> = async ({ net
   return { failures: [...page], nextPageToken };
 };
 
-/** Evaluates a network, and returns the report both as a protobuf message and as JSON. */
-export const getReport: NetworkHandler<'getReport'> = async ({ network, engine, digest }, { failures }) => {
-  await engine.awaitPendingExits?.();
+/** Returns the report of the run so far, or the report at its end if the run has ended. */
+export const getReport: NetworkHandler<'getReport'> = async (hosted, { failures }) => {
+  await hosted.engine.awaitPendingExits?.();
+  return hosted.end !== undefined && failures.length === 0 ? hosted.end.report() : measureReport(hosted, failures);
+};
+
+/** Evaluates a network at the current time, and returns the report both as a protobuf message and as JSON. */
+export async function measureReport(
+  { network, digest }: HostedNetwork,
+  failures: readonly string[] = [],
+): Promise<api.GetReportResponse> {
+  const hex = digest?.hex() ?? '';
   const { report, result } = await network.evaluate(failures);
   return {
     report: toReportMessage(report),
     json: JSON.stringify({ version: VERSION, ...report, graph: network.measureGraph(), result }),
     result: toResultMessage(result),
-    digest: digest?.hex() ?? '',
+    digest: hex,
   };
-};
+}
 
 function toReportMessage(report: NetworkReport): api.NetworkReport {
   const { perDelivery, lowerBounds, membership, stable } = report;
@@ -253,7 +267,7 @@ export const getReplay: NetworkHandler<'getReplay'> = ({ engine, commands: comma
   const { request, commands } = commandLog.read();
   return {
     replay: {
-      network: { ...request, seed: BigInt(engine.seed) },
+      network: { ...request, seed: BigInt(engine.seed), recording: undefined },
       actions: commands.map(({ at, command }) => ({ at: toDuration(at), action: command })),
       endTime: toDuration(engine.time.now),
       digest: digest?.hex() ?? '',

@@ -238,6 +238,8 @@ class _NetworkEventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrappe
     """A node emitted a protocol event. Select the event types with `NetworkEventFilter.trace_kinds`."""
     NETWORK_EVENT_KIND_MEMBER: _NetworkEventKind.ValueType  # 7
     """A member changed in a node's member list."""
+    NETWORK_EVENT_KIND_MOVE: _NetworkEventKind.ValueType  # 8
+    """MoveNode placed a node or started its journey. These events are sent only if `NetworkEventFilter.kinds` names them."""
 
 class NetworkEventKind(_NetworkEventKind, metaclass=_NetworkEventKindEnumTypeWrapper):
     """The type of an event in a network."""
@@ -258,6 +260,8 @@ NETWORK_EVENT_KIND_TRACE: NetworkEventKind.ValueType  # 6
 """A node emitted a protocol event. Select the event types with `NetworkEventFilter.trace_kinds`."""
 NETWORK_EVENT_KIND_MEMBER: NetworkEventKind.ValueType  # 7
 """A member changed in a node's member list."""
+NETWORK_EVENT_KIND_MOVE: NetworkEventKind.ValueType  # 8
+"""MoveNode placed a node or started its journey. These events are sent only if `NetworkEventFilter.kinds` names them."""
 global___NetworkEventKind = NetworkEventKind
 
 class _ProgramInterface:
@@ -519,6 +523,9 @@ class Network(google.protobuf.message.Message):
     MEMBERSHIP_FIELD_NUMBER: builtins.int
     ENCRYPTED_FIELD_NUMBER: builtins.int
     RADIO_RANGE_FIELD_NUMBER: builtins.int
+    TOPOLOGY_FIELD_NUMBER: builtins.int
+    END_TIME_FIELD_NUMBER: builtins.int
+    RECORDING_FIELD_NUMBER: builtins.int
     name: builtins.str
     """The name of the network, which is unique on its server."""
     engine: global___NetworkEngine.ValueType
@@ -555,6 +562,8 @@ class Network(google.protobuf.message.Message):
     """True if the nodes encrypt their datagrams with a cluster key."""
     radio_range: builtins.float
     """The distance up to which placed nodes are linked. Unset if the network was created without `radio_range`."""
+    topology: builtins.str
+    """The generator of the initial links, for example `ring` or `regular:4`. Empty if the links were not generated."""
     @property
     def time(self) -> google.protobuf.duration_pb2.Duration:
         """The current network time, measured from the creation of the network."""
@@ -566,6 +575,14 @@ class Network(google.protobuf.message.Message):
     @property
     def join(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
         """The names of the seed nodes, if the network is a self-organizing cluster."""
+
+    @property
+    def end_time(self) -> google.protobuf.duration_pb2.Duration:
+        """The network time at which the run ends. Set only by `CreateNetworkRequest.stop_at_end` and `recording`."""
+
+    @property
+    def recording(self) -> global___Recording:
+        """The run that this network repeats. Unset if the network was created without `recording`."""
 
     def __init__(
         self,
@@ -589,9 +606,12 @@ class Network(google.protobuf.message.Message):
         membership: builtins.bool = ...,
         encrypted: builtins.bool = ...,
         radio_range: builtins.float | None = ...,
+        topology: builtins.str = ...,
+        end_time: google.protobuf.duration_pb2.Duration | None = ...,
+        recording: global___Recording | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_radio_range", b"_radio_range", "create_time", b"create_time", "radio_range", b"radio_range", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_radio_range", b"_radio_range", "active_fault_count", b"active_fault_count", "cluster", b"cluster", "course", b"course", "create_time", b"create_time", "encrypted", b"encrypted", "engine", b"engine", "failure", b"failure", "join", b"join", "link_count", b"link_count", "membership", b"membership", "name", b"name", "node_count", b"node_count", "radio_range", b"radio_range", "scheduled_action_count", b"scheduled_action_count", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time", "up_node_count", b"up_node_count"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_radio_range", b"_radio_range", "create_time", b"create_time", "end_time", b"end_time", "radio_range", b"radio_range", "recording", b"recording", "time", b"time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_radio_range", b"_radio_range", "active_fault_count", b"active_fault_count", "cluster", b"cluster", "course", b"course", "create_time", b"create_time", "encrypted", b"encrypted", "end_time", b"end_time", "engine", b"engine", "failure", b"failure", "join", b"join", "link_count", b"link_count", "membership", b"membership", "name", b"name", "node_count", b"node_count", "radio_range", b"radio_range", "recording", b"recording", "scheduled_action_count", b"scheduled_action_count", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time", "topology", b"topology", "up_node_count", b"up_node_count"]) -> None: ...
     def WhichOneof(self, oneof_group: typing.Literal["_radio_range", b"_radio_range"]) -> typing.Literal["radio_range"] | None: ...
 
 global___Network = Network
@@ -1459,6 +1479,8 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     DEFAULT_SEED_FIELD_NUMBER: builtins.int
     DEFAULT_JITTER_FIELD_NUMBER: builtins.int
     RADIO_RANGE_FIELD_NUMBER: builtins.int
+    STOP_AT_END_FIELD_NUMBER: builtins.int
+    RECORDING_FIELD_NUMBER: builtins.int
     name: builtins.str
     """Optional. The name of the network, up to 255 bytes. If empty, the server assigns a name such as `net1` or `net2`."""
     engine: global___NetworkEngine.ValueType
@@ -1543,6 +1565,11 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     than 0 and at most 10^12. A `topology` without a name then has no links. The links of any other shape remain until
     both of their nodes are placed. Cannot be combined with `network_file` or `join`.
     """
+    stop_at_end: builtins.bool
+    """Optional. If true, the run ends at the `end` of `network_file`, if the file has that key. An emulated clock then
+    pauses, Advance stops there, and SetSpeed cannot start the clock again. On every engine, GetReport keeps returning
+    the report of that moment.
+    """
     @property
     def topology(self) -> global___Topology:
         """A generated topology, such as a ring or a complete graph."""
@@ -1605,6 +1632,12 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     def tags(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
         """Optional. The initial tags of every node. Requires `join` or `membership`."""
 
+    @property
+    def recording(self) -> global___Recording:
+        """Optional. Marks the network as the repetition of a recorded run. The run ends at the recording's `end_time`, in the
+        way that `stop_at_end` describes.
+        """
+
     def __init__(
         self,
         *,
@@ -1638,9 +1671,11 @@ class CreateNetworkRequest(google.protobuf.message.Message):
         default_seed: builtins.int | None = ...,
         default_jitter: builtins.bool = ...,
         radio_range: builtins.float | None = ...,
+        stop_at_end: builtins.bool = ...,
+        recording: global___Recording | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_radio_range", b"_radio_range", "_seed", b"_seed", "default_seed", b"default_seed", "edges", b"edges", "graphml", b"graphml", "links", b"links", "network_file", b"network_file", "program", b"program", "radio_range", b"radio_range", "seed", b"seed", "shape", b"shape", "topology", b"topology"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_radio_range", b"_radio_range", "_seed", b"_seed", "attached", b"attached", "cluster", b"cluster", "course", b"course", "default_jitter", b"default_jitter", "default_seed", b"default_seed", "digest", b"digest", "edges", b"edges", "encrypted", b"encrypted", "engine", b"engine", "files", b"files", "graphml", b"graphml", "join", b"join", "links", b"links", "max_output_lines", b"max_output_lines", "membership", b"membership", "name", b"name", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "private_directory", b"private_directory", "program", b"program", "radio_range", b"radio_range", "seed", b"seed", "settings", b"settings", "shape", b"shape", "storage", b"storage", "strategy", b"strategy", "tags", b"tags", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_radio_range", b"_radio_range", "_seed", b"_seed", "default_seed", b"default_seed", "edges", b"edges", "graphml", b"graphml", "links", b"links", "network_file", b"network_file", "program", b"program", "radio_range", b"radio_range", "recording", b"recording", "seed", b"seed", "shape", b"shape", "topology", b"topology"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_radio_range", b"_radio_range", "_seed", b"_seed", "attached", b"attached", "cluster", b"cluster", "course", b"course", "default_jitter", b"default_jitter", "default_seed", b"default_seed", "digest", b"digest", "edges", b"edges", "encrypted", b"encrypted", "engine", b"engine", "files", b"files", "graphml", b"graphml", "join", b"join", "links", b"links", "max_output_lines", b"max_output_lines", "membership", b"membership", "name", b"name", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "private_directory", b"private_directory", "program", b"program", "radio_range", b"radio_range", "recording", b"recording", "seed", b"seed", "settings", b"settings", "shape", b"shape", "stop_at_end", b"stop_at_end", "storage", b"storage", "strategy", b"strategy", "tags", b"tags", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
     @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_default_seed", b"_default_seed"]) -> typing.Literal["default_seed"] | None: ...
     @typing.overload
@@ -1651,6 +1686,31 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     def WhichOneof(self, oneof_group: typing.Literal["shape", b"shape"]) -> typing.Literal["topology", "edges", "graphml", "network_file"] | None: ...
 
 global___CreateNetworkRequest = CreateNetworkRequest
+
+@typing.final
+class Recording(google.protobuf.message.Message):
+    """The end of a recorded run, as in `Replay`."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    END_TIME_FIELD_NUMBER: builtins.int
+    DIGEST_FIELD_NUMBER: builtins.int
+    digest: builtins.str
+    """The digest of the original run, for comparison with `GetReportResponse.digest`. May be empty."""
+    @property
+    def end_time(self) -> google.protobuf.duration_pb2.Duration:
+        """The network time at which the recording ends."""
+
+    def __init__(
+        self,
+        *,
+        end_time: google.protobuf.duration_pb2.Duration | None = ...,
+        digest: builtins.str = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["end_time", b"end_time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["digest", b"digest", "end_time", b"end_time"]) -> None: ...
+
+global___Recording = Recording
 
 @typing.final
 class AttachedNode(google.protobuf.message.Message):
@@ -3765,8 +3825,8 @@ class NetworkEventFilter(google.protobuf.message.Message):
 
     @property
     def kinds(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[global___NetworkEventKind.ValueType]:
-        """Optional. Matches only events of these types. If empty, all types match, but trace events are included only if
-        `trace_kinds` is set.
+        """Optional. Matches only events of these types. If empty, all types except moves match, but trace events are included
+        only if `trace_kinds` is set.
         """
 
     @property
@@ -3919,6 +3979,7 @@ class NetworkEvent(google.protobuf.message.Message):
     FAULT_FIELD_NUMBER: builtins.int
     TRACE_FIELD_NUMBER: builtins.int
     MEMBER_FIELD_NUMBER: builtins.int
+    MOVE_FIELD_NUMBER: builtins.int
     offset: builtins.int
     """The position of the event in the network's event trace, starting at 1."""
     node: builtins.str
@@ -3955,6 +4016,10 @@ class NetworkEvent(google.protobuf.message.Message):
     def member(self) -> global___MemberEvent:
         """A member changed in the node's member list."""
 
+    @property
+    def move(self) -> global___MoveEvent:
+        """The node was placed or started to travel."""
+
     def __init__(
         self,
         *,
@@ -3968,12 +4033,46 @@ class NetworkEvent(google.protobuf.message.Message):
         fault: global___FaultEvent | None = ...,
         trace: peerster.v1.node_pb2.TraceEvent | None = ...,
         member: global___MemberEvent | None = ...,
+        move: global___MoveEvent | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "member", b"member", "packet", b"packet", "payload", b"payload", "time", b"time", "trace", b"trace"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "member", b"member", "node", b"node", "offset", b"offset", "packet", b"packet", "payload", b"payload", "time", b"time", "trace", b"trace"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["packet", "accepted", "change", "link", "fault", "trace", "member"] | None: ...
+    def HasField(self, field_name: typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "member", b"member", "move", b"move", "packet", b"packet", "payload", b"payload", "time", b"time", "trace", b"trace"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "member", b"member", "move", b"move", "node", b"node", "offset", b"offset", "packet", b"packet", "payload", b"payload", "time", b"time", "trace", b"trace"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["packet", "accepted", "change", "link", "fault", "trace", "member", "move"] | None: ...
 
 global___NetworkEvent = NetworkEvent
+
+@typing.final
+class MoveEvent(google.protobuf.message.Message):
+    """The details of a move. The node travels in a straight line at constant speed, until it arrives or moves again."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    START_FIELD_NUMBER: builtins.int
+    END_FIELD_NUMBER: builtins.int
+    DURATION_FIELD_NUMBER: builtins.int
+    @property
+    def start(self) -> global___Position:
+        """The position before the move. Unset if the node had not been placed."""
+
+    @property
+    def end(self) -> global___Position:
+        """The destination."""
+
+    @property
+    def duration(self) -> google.protobuf.duration_pb2.Duration:
+        """The travel time, which is zero if the node was placed at once."""
+
+    def __init__(
+        self,
+        *,
+        start: global___Position | None = ...,
+        end: global___Position | None = ...,
+        duration: google.protobuf.duration_pb2.Duration | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["duration", b"duration", "end", b"end", "start", b"start"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["duration", b"duration", "end", b"end", "start", b"start"]) -> None: ...
+
+global___MoveEvent = MoveEvent
 
 @typing.final
 class MemberEvent(google.protobuf.message.Message):
@@ -4101,20 +4200,27 @@ class FaultEvent(google.protobuf.message.Message):
     ID_FIELD_NUMBER: builtins.int
     ACTIVE_FIELD_NUMBER: builtins.int
     DESCRIPTION_FIELD_NUMBER: builtins.int
+    FAULT_FIELD_NUMBER: builtins.int
     id: builtins.str
     """The ID of the fault."""
     active: builtins.bool
     """True if the fault was injected, or false if it was healed."""
     description: builtins.str
     """A human-readable description of the fault, as in `Fault.description`."""
+    @property
+    def fault(self) -> global___Fault:
+        """The fault that was injected or healed, without its `duration`."""
+
     def __init__(
         self,
         *,
         id: builtins.str = ...,
         active: builtins.bool = ...,
         description: builtins.str = ...,
+        fault: global___Fault | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["active", b"active", "description", b"description", "id", b"id"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["fault", b"fault"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["active", b"active", "description", b"description", "fault", b"fault", "id", b"id"]) -> None: ...
 
 global___FaultEvent = FaultEvent
 

@@ -482,6 +482,7 @@ class NetworkServiceServicer(object):
         Errors:
 
         - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
+        - FAILED_PRECONDITION (INVALID_STATE): The speed is positive, and the run has reached `Network.end_time`.
         - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)

@@ -339,6 +339,7 @@ class NetworkServiceStub:
     Errors:
 
     - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
+    - FAILED_PRECONDITION (INVALID_STATE): The speed is positive, and the run has reached `Network.end_time`.
     - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
     """
 
@@ -762,6 +763,7 @@ class NetworkServiceAsyncStub:
     Errors:
 
     - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
+    - FAILED_PRECONDITION (INVALID_STATE): The speed is positive, and the run has reached `Network.end_time`.
     - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
     """
 
@@ -1231,6 +1233,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         Errors:
 
         - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
+        - FAILED_PRECONDITION (INVALID_STATE): The speed is positive, and the run has reached `Network.end_time`.
         - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
         """
 

@@ -19,7 +19,7 @@ export const networkWatchParser = clientSubcommand({
   summary: 'stream node and link events until interrupted',
   options: [
     new Option('--node <nodes>', 'show only events from these nodes, for example n1,n2').completes('nodes'),
-    new Option('--kind <kinds>', 'show only these event kinds: packet, accepted, node, link, member or fault'),
+    new Option('--kind <kinds>', 'show only these event kinds: packet, accepted, node, link, member, fault or move'),
     new Option('--from-beginning', 'start from the oldest retained event'),
     new Option(
       '--aggregate <duration>',
@@ -37,7 +37,7 @@ interface WatchFlags {
   readonly aggregate?: string;
 }
 
-const EVENT_KINDS = ['packet', 'accepted', 'node', 'link', 'member', 'fault'];
+const EVENT_KINDS = ['packet', 'accepted', 'node', 'link', 'member', 'fault', 'move'];
 
 /** Prints the events of a network, one per line, until the user presses Ctrl-C or the network is deleted. */
 async function watch({ networks, network, flags, io }: HandlerContext<WatchFlags>): Promise<void> {
@@ -110,6 +110,11 @@ function formatEvent({ node: name, payload }: api.NetworkEvent, origins: OriginF
     }
     case 'fault':
       return `fault ${escapeName(payload.value.id)} ${payload.value.active ? 'started' : 'ended'}`;
+    case 'move': {
+      const { end, duration } = payload.value;
+      const ms = Math.round(fromDuration(duration));
+      return `${node} ${ms === 0 ? 'was placed at' : `travels for ${ms} ms to`} (${end?.x}, ${end?.y})`;
+    }
     case 'trace':
     case undefined:
       return node;
