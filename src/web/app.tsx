@@ -15,7 +15,16 @@ import { REPLAY_FRAGMENT } from './network/replay.js';
 import { ReplayView } from './network/replay-view.js';
 import { NetworkView } from './network-view.js';
 import { NodeView } from './node/node-view.js';
-import { LESSON_LIST_FRAGMENT, linkTo, NETWORK_LIST_FRAGMENT, type PageRoute, redirect, route } from './route.js';
+import {
+  LESSON_LIST_FRAGMENT,
+  linkTo,
+  linkToNetwork,
+  NETWORK_LIST_FRAGMENT,
+  type PageRoute,
+  redirect,
+  route,
+} from './route.js';
+import { SameNetwork } from './same-network.js';
 import { wait } from './ui/browser.js';
 import { EmptyState, ErrorState, LoadingState } from './ui/components.js';
 import { useCommand } from './ui/controls.js';
@@ -49,23 +58,34 @@ export function App({ api }: { readonly api: Api }) {
  */
 function findHomeRedirect([first, second]: readonly Network[]): string | undefined {
   if (first === undefined) return linkTo(lessonNetworkName(INTRO_LESSON));
-  return second === undefined ? linkTo(first.name) : undefined;
+  return second === undefined ? linkToNetwork(first) : undefined;
 }
 
 function Content({
   api,
   server,
-  currentRoute: { network, node, page },
+  currentRoute: { network, instance, node, page },
 }: {
   readonly api: Api;
   readonly server: ServerState;
   readonly currentRoute: PageRoute;
 }) {
   if (server.kind === 'node') return <NodeView api={api} name={undefined} />;
-  if (network !== undefined && node !== undefined) return <NodeView api={api} name={{ network, node }} />;
+  if (network !== undefined && node !== undefined) {
+    const view = <NodeView api={api} name={{ network, node }} />;
+    return instance === undefined ? (
+      view
+    ) : (
+      <SameNetwork api={api} name={network} instance={instance}>
+        {view}
+      </SameNetwork>
+    );
+  }
   if (network !== undefined)
     return parseLessonName(network) === undefined ? (
-      <NetworkView api={api} name={network} />
+      <SameNetwork api={api} name={network} instance={instance}>
+        <NetworkView api={api} name={network} />
+      </SameNetwork>
     ) : (
       <LessonView api={api} name={network} />
     );

@@ -1,15 +1,15 @@
-// The top-level view of a network. It owns the `NetworkSession` and creates a new session if the network is replaced by
-// another one with the same name.
+// The top-level view of a network. It owns the `NetworkSession` and creates a new session if the network of a lesson is
+// created again.
 
 import { useSignal } from '@preact/signals';
-import { Hourglass, Info, MousePointerClick, Pause, Zap } from 'lucide-preact';
 import { useCallback, useEffect, useMemo } from 'preact/hooks';
 import { type Api, describeError } from './api/api.js';
 import { LessonCard } from './lessons/lesson-card.js';
 import { adaptClicksToLesson } from './lessons/lesson-clicks.js';
 import { type Lesson, LessonRunner } from './lessons/lesson-runner.js';
-import { findCuts, handleLinkClick, handleNodeClick } from './network/commands.js';
-import { summarizeFaults } from './network/fault-summary.js';
+import { Caption, Notice, RunFacts, Verdict } from './network/caption.js';
+import { handleLinkClick, handleNodeClick } from './network/commands.js';
+import { findCuts } from './network/connectivity.js';
 import type { GraphClickHandlers } from './network/graph/graph-overlay.js';
 import { GraphView } from './network/graph/graph-view.js';
 import { Legend } from './network/graph/legend.js';
@@ -17,7 +17,6 @@ import { ClusterSummary } from './network/graph/member-marks.js';
 import { MessageSidebar, Panels } from './network/panels.js';
 import { areSidePanelsOpen, NetworkSession } from './network/session.js';
 import { Timeline } from './network/timeline.js';
-import { Badge, Callout } from './ui/components.js';
 import { AreCommandsLocked, ConnectionBanner, ConnectionPlaceholder } from './ui/controls.js';
 import { useAnimationFrame, useTitle } from './ui/hooks.js';
 
@@ -41,10 +40,10 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   useEffect(
     () =>
       session.watcher.state.subscribe(({ kind }) => {
-        if (kind === 'replaced') replacements.value++;
+        if (kind === 'replaced' && lesson !== undefined) replacements.value++;
         else if (kind === 'ended') onEnded?.();
       }),
-    [session, replacements, onEnded],
+    [session, replacements, lesson, onEnded],
   );
   useEffect(() => () => session.close(), [session]);
   useTitle(lesson?.title ?? name);
@@ -53,7 +52,7 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   const isStale = session.watcher.state.value.kind !== 'live';
   const handlers = createClickHandlers(session);
   const isLocked = runner?.isLocked === true;
-  const { outcome, cause } = session.replayFailure ?? {};
+  const hasTimeline = areSidePanelsOpen.value || (lesson === undefined && !session.model.canChange);
   return (
     <div
       class={`network ${areSidePanelsOpen.value ? 'with-tools' : ''} ${lesson?.id ?? ''}`}
@@ -62,18 +61,14 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
     >
       <ConnectionBanner of={session.watcher} />
       <div class="card stage">
-        {outcome !== undefined && (
-          <Callout tone={outcome === 'FAIL' ? 'bad' : 'warn'} role="alert" title={`${outcome}:`}>
-            {cause}
-          </Callout>
-        )}
+        {session.model.hasEnded && <Verdict session={session} />}
+        <Notice session={session} />
         {runner === undefined ? <Caption session={session} /> : <LessonCard runner={runner} session={session} />}
+        {lesson === undefined && <RunFacts session={session} />}
         <GraphView session={session} handlers={runner ? adaptClicksToLesson(handlers, runner, session) : handlers} />
         {session.cluster.isEnabled && <ClusterSummary session={session} />}
         <Legend session={session} />
-        <AreCommandsLocked value={isLocked}>
-          {areSidePanelsOpen.value && <Timeline session={session} />}
-        </AreCommandsLocked>
+        <AreCommandsLocked value={isLocked}>{hasTimeline && <Timeline session={session} />}</AreCommandsLocked>
       </div>
       {areSidePanelsOpen.value ? (
         <AreCommandsLocked value={isLocked}>
@@ -86,43 +81,12 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   );
 }
 
-/**
- * Displays the result of the last command next to a summary of the network. Before the first command, the caption
- * describes the active faults and gives a usage hint.
- */
-function Caption({ session: { statusText, model, watcher } }: { readonly session: NetworkSession }) {
-  const hint = areSidePanelsOpen.value
-    ? 'Select a link to cut or heal it. Select a node to crash, pause or inspect it.'
-    : 'Click a node to start a rumor, or click a link to cut or heal it.';
-  const text = statusText.value || [...summarizeFaults(model), hint].join(' ');
-  const { states, faults } = model.displayedTopology;
-  const present = states.filter((state) => state !== 'removed').length;
-  const up = states.filter((state) => state === 'up').length;
-  return (
-    <section class="caption toolbar" aria-label="Network status">
-      {text === hint ? <MousePointerClick /> : <Info />}
-      <p role="status">{text}</p>
-      <div class="buttons">
-        {watcher.isBehind.value && (
-          <Badge tone="warn" icon={Hourglass}>
-            Catching up on events
-          </Badge>
-        )}
-        {model.info.value?.speed === 0 && <Badge icon={Pause}>Clock stopped</Badge>}
-        {faults.size > 0 && (
-          <Badge tone="bad" icon={Zap}>
-            {faults.size} {faults.size === 1 ? 'fault' : 'faults'}
-          </Badge>
-        )}
-        {present > 0 && (
-          <Badge tone={up === present ? 'good' : 'warn'}>
-            {up}/{present} up
-          </Badge>
-        )}
-      </div>
-    </section>
-  );
-}
+const READ_ONLY_HANDLERS: GraphClickHandlers = {
+  onNode: () => {},
+  onLink: () => {},
+  describeNodeClick: () => '',
+  describeLinkClick: () => '',
+};
 
 const NODE_CLICK_HINTS = {
   up: 'Click to start a rumor',
@@ -137,20 +101,23 @@ const NODE_CLICK_HINTS = {
  */
 function createClickHandlers(session: NetworkSession): GraphClickHandlers {
   const { selection, model, statusText } = session;
-  const linkAction = (link: string): string => (findCuts(model, link).length > 0 ? 'heal' : 'cut');
+  const linkAction = (link: string): string =>
+    findCuts(model.nodes, model.displayedTopology, link).length > 0 ? 'heal' : 'cut';
   if (areSidePanelsOpen.value)
     return {
       onNode: (node) => selection.selectNode(node),
       onLink: (link) => selection.selectLink(link),
-      describeNodeClick: () => 'Select to see its actions',
-      describeLinkClick: (link) => `Select to ${linkAction(link)} this link`,
+      describeNodeClick: () => (model.canChange ? 'Select to see its actions' : 'Select to see its state'),
+      describeLinkClick: (link) =>
+        model.canChange ? `Select to ${linkAction(link)} this link` : 'Select to see its state',
     };
+  if (!model.canChange) return READ_ONLY_HANDLERS;
   const act = (command: Promise<void>): void =>
     void command.catch((error: unknown) => (statusText.value = describeError(error)));
   return {
     onNode: (node) => act(handleNodeClick(session, node)),
     onLink: (link) => act(handleLinkClick(session, link)),
-    describeNodeClick: (node) => NODE_CLICK_HINTS[model.changes.states[node] ?? 'removed'],
+    describeNodeClick: (node) => NODE_CLICK_HINTS[model.displayedTopology.states[node] ?? 'removed'],
     describeLinkClick: (link) => `Click to ${linkAction(link)} this link`,
   };
 }

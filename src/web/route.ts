@@ -1,6 +1,8 @@
 // Client-side routing based on the URL fragment, and tracking of tab visibility.
 
+import { timestampMs } from '@bufbuild/protobuf/wkt';
 import { signal } from '@preact/signals';
+import type { Network } from '../gen/web/peerster/v1alpha/network_pb.js';
 import { decodePercentEncoding } from '../text/percent-encoding.js';
 import type { NodeRef } from './api/api.js';
 
@@ -8,6 +10,8 @@ import type { NodeRef } from './api/api.js';
 export interface PageRoute {
   /** Network name from a fragment of the form `#/NETWORK` or `#/NETWORK/NODE`. */
   readonly network: string | undefined;
+  /** The result of `instanceOf`, from a fragment that starts with `#/NETWORK@INSTANCE`. */
+  readonly instance?: string | undefined;
   readonly node: string | undefined;
   /** Page name from a fragment of the form `#PAGE`, for example `networks`. */
   readonly page: string | undefined;
@@ -44,9 +48,21 @@ export function redirect(fragment: string): void {
   if (JSON.stringify(parseRoute(location.hash)) === JSON.stringify(route.peek())) location.replace(fragment);
 }
 
-/** Returns the URL fragment for a network or one of its nodes. */
+/** Returns the URL fragment for a network or one of its nodes. A link within the open network keeps its instance. */
 export function linkTo(network: string, node?: string): string {
-  return `#/${[network, node].flatMap((name) => (name === undefined ? [] : encodeURIComponent(name))).join('/')}`;
+  const current = route.peek();
+  const instance = current.network === network && current.instance !== undefined ? `@${current.instance}` : '';
+  return `#/${encodeURIComponent(network)}${instance}${node === undefined ? '' : `/${encodeURIComponent(node)}`}`;
+}
+
+/** Returns the URL fragment that opens exactly this network, and never a later network with the same name. */
+export function linkToNetwork(network: Network): string {
+  return `#/${encodeURIComponent(network.name)}@${instanceOf(network)}`;
+}
+
+/** Returns the creation time in base 36, which distinguishes networks that have had the same name. */
+export function instanceOf({ createTime }: Network): string {
+  return (createTime === undefined ? 0 : timestampMs(createTime)).toString(36);
 }
 
 /**
@@ -68,6 +84,7 @@ export function readPartner(hash: string): string | undefined {
 /** Parses a URL fragment. Malformed percent-encoding is kept as is instead of causing an error. */
 export function parseRoute(hash: string): PageRoute {
   if (/^#[^/]/.test(hash)) return { network: undefined, node: undefined, page: hash.slice(1) };
-  const [network, node] = hash.slice(2).split('/').map(decodePercentEncoding);
-  return { network: network || undefined, node: node || undefined, page: undefined };
+  const [, name = '', instance, rest = ''] = /^#\/([^/]*?)(?:@([0-9a-z]{8,9}))?(?:\/(.*))?$/s.exec(hash) ?? [];
+  const [network, node] = [name, ...rest.split('/')].map(decodePercentEncoding);
+  return { network: network || undefined, instance, node: node || undefined, page: undefined };
 }

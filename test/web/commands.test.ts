@@ -1,25 +1,19 @@
-// Tests the network commands of the web UI and the status messages that describe their results.
+// Tests the network commands of the web UI and the caption that describes their effect.
 
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { signal } from '@preact/signals';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ExplainResponseSchema, FaultSchema } from '../../src/gen/web/peerster/v1alpha/network_pb.js';
-import {
-  describeConnectivity,
-  describeDisconnect,
-  NODE_COMMAND_RESULTS,
-} from '../../src/web/network/command-results.js';
+import { FaultSchema } from '../../src/gen/web/peerster/v1alpha/network_pb.js';
+import { describeTopology } from '../../src/web/network/caption-text.js';
 import {
   findFaults,
   readLinkQuality,
-  runCommand,
   runNodeCommand,
   setLinkQuality,
   splitNodesInHalf,
 } from '../../src/web/network/commands.js';
-import { summarizeFaults } from '../../src/web/network/fault-summary.js';
 import { describeQuality } from '../../src/web/network/link-quality.js';
-import { findHighlights } from '../../src/web/network/missing-reasons.js';
+import { diagnoseRumor } from '../../src/web/network/missing-rumor.js';
 import { linkKey, type NodeLifecycleState } from '../../src/web/network/model/changes.js';
 import { NetworkModel } from '../../src/web/network/model/network-model.js';
 import type { NetworkSession } from '../../src/web/network/session.js';
@@ -42,9 +36,8 @@ export function buildModel({ links, states = {}, faults = [] }: Network): Networ
   model.changes.setSnapshot(0, {
     states: names.map((name) => states[name] ?? 'up'),
     links: new Set(links.map(key)),
-    faults: new Set(known.map(({ id }) => id)),
+    faults: new Map(known.map((fault) => [fault.id, fault])),
   });
-  model.setFaults(known);
   return model;
 }
 
@@ -56,59 +49,56 @@ export function cutBetween(a: string, b: string): MessageInitShape<typeof FaultS
 }
 
 const RING = ['A-B', 'B-C', 'C-D', 'D-E', 'E-A'];
-const PARTITION_NOTICE = 'Messages cannot cross the partition until the nodes are reconnected.';
 
-describe('command result descriptions', () => {
-  test('the status message lists the detour that messages take around a cut link', () => {
-    const network = buildModel({ links: RING, faults: [cutBetween('A', 'B')] });
-    expect(describeDisconnect('A', 'B', 'They are apart.')(network)).toBe(
-      'They are apart. Messages now travel via E, D and C.',
+function caption(network: Network): string {
+  const { nodes, changes } = buildModel(network);
+  return describeTopology(nodes, changes).join(' ');
+}
+
+describe('the paths in the caption', () => {
+  test('the caption lists the detour around a cut link', () => {
+    expect(caption({ links: RING, faults: [cutBetween('A', 'B')] })).toBe(
+      'A and B cannot reach each other directly. Messages can travel via E, D and C.',
     );
   });
 
-  test('the status message names the isolated nodes if a cut link has no detour', () => {
-    const network = buildModel({ links: ['A-B', 'B-C'], faults: [cutBetween('B', 'A')] });
-    expect(describeDisconnect('A', 'B', 'They are apart.')(network)).toBe(
-      `They are apart. There is no path from A to the other nodes. ${PARTITION_NOTICE}`,
+  test('the caption names the isolated nodes if a cut link has no detour', () => {
+    expect(caption({ links: ['A-B', 'B-C'], faults: [cutBetween('B', 'A')] })).toBe(
+      'B and A cannot reach each other directly. There is no path from A to the other nodes.',
     );
   });
 
-  test('the status message reports the number of disconnected groups of nodes if there are more than two', () => {
-    const network = buildModel({ links: ['A-B', 'B-C'], states: { B: 'down', D: 'up' } });
-    expect(NODE_COMMAND_RESULTS.crash(['B'])(network)).toBe(
-      `B crashed. The network is split into 3 groups. ${PARTITION_NOTICE}`,
+  test('the caption reports the number of disconnected groups of nodes if there are more than two', () => {
+    expect(caption({ links: ['A-B', 'B-C'], states: { B: 'down', D: 'up' } })).toBe(
+      'B crashed. The network is split into 3 groups.',
     );
   });
 
-  test('describeConnectivity ignores paths through paused nodes', () => {
-    const network = buildModel({ links: ['A-B', 'B-C', 'C-D'], states: { B: 'paused' } });
-    expect(describeConnectivity(network)).toBe(`There is no path from A to the other nodes. ${PARTITION_NOTICE}`);
-  });
-
-  test('describeConnectivity reports no partition if the running nodes are connected', () => {
-    expect(describeConnectivity(buildModel({ links: RING, states: { A: 'down' } }))).toBe(
-      'The remaining nodes are still connected.',
-    );
-    expect(describeConnectivity(buildModel({ links: ['A-B'], states: { A: 'down' } }))).toBe('Only one node is up.');
-    expect(describeConnectivity(buildModel({ links: ['A-B'], states: { A: 'down', B: 'down' } }))).toBe(
-      'No nodes are up.',
+  test('the caption ignores paths through paused nodes', () => {
+    expect(caption({ links: ['A-B', 'B-C', 'C-D'], states: { B: 'paused' } })).toBe(
+      'B is paused. There is no path from A to the other nodes.',
     );
   });
 
-  test('describeConnectivity treats a link as cut only if its packet loss is 100%', () => {
+  test('the caption reports no partition if the running nodes are connected', () => {
+    expect(caption({ links: RING })).toBe('');
+    expect(caption({ links: RING, states: { A: 'down' } })).toBe('A crashed.');
+    expect(caption({ links: ['A-B'], states: { A: 'down', B: 'down' } })).toBe('A and B crashed.');
+  });
+
+  test('the caption treats a link as cut only if its packet loss is 100%', () => {
     const lossy = (value: number) =>
-      buildModel({ links: ['A-B'], faults: [{ ...cutBetween('A', 'B'), kind: { case: 'loss', value } }] });
-    expect(describeConnectivity(lossy(0.9))).toBe('The remaining nodes are still connected.');
-    expect(describeConnectivity(lossy(1))).toContain('There is no path from B');
+      caption({
+        links: ['A-B'],
+        faults: [{ ...cutBetween('A', 'B'), kind: { case: 'loss', value }, description: 'loss' }],
+      });
+    expect(lossy(0.9)).toBe('Loss.');
+    expect(lossy(1)).toContain('There is no path from B');
   });
 
   test('a partition between groups does not affect nodes outside those groups', () => {
-    const groups = [{ names: ['A'] }, { names: ['B'] }];
-    expect(
-      describeConnectivity(
-        buildModel({ links: ['A-B', 'B-C', 'C-A'], faults: [{ kind: CUT, selection: { groups } }] }),
-      ),
-    ).toBe('The remaining nodes are still connected.');
+    const faults = [{ kind: CUT, selection: { groups: [{ names: ['A'] }, { names: ['B'] }] }, description: 'cut' }];
+    expect(caption({ links: ['A-B', 'B-C', 'C-A'], faults })).toBe('Cut.');
   });
 });
 
@@ -130,16 +120,16 @@ describe('readLinkQuality and findFaults', () => {
         { id: 'extra-4', kind: { case: 'loss', value: 0.9 }, selection: { ...between, oneWay: true } },
       ],
     });
-    expect(readLinkQuality(network, ['B', 'A'])).toEqual({ loss: 0.3, delay: 5 });
-    expect(readLinkQuality(network, ['B', 'C'])).toEqual({ loss: 0, delay: 0 });
-    expect(readLinkQuality(network, undefined)).toEqual({ loss: 0.7, delay: 0 });
+    expect(readLinkQuality(network.changes, ['B', 'A'])).toEqual({ loss: 0.3, delay: 5 });
+    expect(readLinkQuality(network.changes, ['B', 'C'])).toEqual({ loss: 0, delay: 0 });
+    expect(readLinkQuality(network.changes, undefined)).toEqual({ loss: 0.7, delay: 0 });
   });
 
   test('findFaults ignores healed faults', () => {
     const network = buildModel({ links: LINKS, faults: [cutBetween('A', 'B')] });
-    expect(findFaults(network, ['A', 'B'])).toHaveLength(1);
-    network.changes.add({ kind: 'fault', at: 1, id: 'fault-0', isActive: false, description: '' });
-    expect(findFaults(network, ['A', 'B'])).toEqual([]);
+    expect(findFaults(network.changes, ['A', 'B'])).toHaveLength(1);
+    network.changes.add({ kind: 'fault', at: 1, fault: create(FaultSchema, { id: 'fault-0' }), isActive: false });
+    expect(findFaults(network.changes, ['A', 'B'])).toEqual([]);
   });
 });
 
@@ -152,12 +142,25 @@ test('describeQuality describes each direction of a one-way partition, in which 
   expect(describeQuality(faults, undefined)).toContain('Some links differ.');
 });
 
-test('findHighlights returns the nodes that are missing rumors and the links that prevent delivery', () => {
-  const { nodes } = buildModel({ links: LINKS });
-  const missing = [{ node: 'D', obstacles: [{ link: { a: 'B', b: 'C' } }] }];
-  expect(findHighlights(create(ExplainResponseSchema, { missing }), nodes)).toEqual({
-    nodes: new Set([3, 1, 2]),
-    links: new Set([linkKey(1, 2)]),
+describe('diagnoseRumor', () => {
+  /** Diagnoses a rumor that only A has. */
+  function diagnose(network: Network) {
+    const model = buildModel(network);
+    model.rumors.accept({ origin: 'A', id: 1 }, 0, 0, -1);
+    return diagnoseRumor(model, model.rumors.newest[0]!);
+  }
+
+  test('diagnoseRumor separates the nodes behind a cut from those that can still receive the rumor', () => {
+    expect(diagnose({ links: LINKS, faults: [{ ...cutBetween('B', 'C'), description: 'cut' }] })).toEqual({
+      text: 'No path leads from a node that has this message to C and D. The cut is in the way. The message has not reached B yet, although a path exists.',
+      nodes: new Set([1, 2, 3]),
+      links: new Set([linkKey(1, 2)]),
+    });
+  });
+
+  test('diagnoseRumor names stopped nodes, and reports a rumor that no running node has', () => {
+    expect(diagnose({ links: LINKS, states: { B: 'down' } }).text).toContain('Crashed or paused on the way: B.');
+    expect(diagnose({ links: LINKS, states: { A: 'down' } }).text).toBe('No running node has this message.');
   });
 });
 
@@ -183,7 +186,7 @@ describe('splitNodesInHalf', () => {
   });
 });
 
-describe('summarizeFaults', () => {
+describe('the faults in the caption', () => {
   const links = ['A-B', 'B-C', 'C-D'];
   const cut = (groups: readonly string[], oneWay = false) => ({
     kind: CUT,
@@ -192,33 +195,37 @@ describe('summarizeFaults', () => {
   });
   const loss = { ...cut(['A', '*']), kind: { case: 'loss', value: 0.1 }, description: '10% packet loss' } as const;
 
-  test('summarizeFaults names both sides of a partition, even if a milder fault is newer', () => {
-    expect(summarizeFaults(buildModel({ links, faults: [cut(['A B', 'C D', '*']), loss] }))).toEqual([
-      'The network is partitioned: A and B cannot reach C and D.',
-    ]);
+  test('the caption names both sides of a partition, even if a milder fault is newer', () => {
+    expect(caption({ links, faults: [cut(['A B', 'C D', '*']), loss] })).toBe(
+      'The network is partitioned: A and B cannot reach C and D. 1 other fault is active.',
+    );
   });
 
   test.each([
     ['a one-way partition', cut(['A', '*'], true)],
     ['a partition that omits a node', cut(['A', 'B C'])],
     ['three groups', cut(['A', 'B', 'C'])],
-  ])("summarizeFaults uses the server's description for %s", (_, fault) => {
-    expect(summarizeFaults(buildModel({ links, faults: [fault] }))).toEqual(['Link failure.']);
+  ])("the caption uses the server's description for %s", (_, fault) => {
+    expect(caption({ links, faults: [fault] })).toMatch(/^Link failure\. The/);
   });
 
-  test('summarizeFaults describes packet loss and stopped nodes', () => {
-    const model = buildModel({ links, faults: [loss], states: { A: 'down', B: 'paused', C: 'removed' } });
-    expect(summarizeFaults(model)).toEqual(['10% packet loss.', 'A crashed.', 'B is paused.']);
+  test('the caption describes packet loss and stopped nodes', () => {
+    expect(caption({ links, faults: [loss], states: { A: 'down', B: 'paused', C: 'removed' } })).toBe(
+      '10% packet loss. A crashed. B is paused.',
+    );
   });
 });
 
 describe('network commands', () => {
-  /** Returns a fake session that records each API call in `calls` and increments the model's revision. */
+  /** Returns a fake session that records each API call in `calls` and applies its faults to the model. */
   function fakeSession(model: NetworkModel, response = {}) {
     const calls: [string, unknown][] = [];
     const call = (name: string) => (request: unknown) => {
       calls.push([name, request]);
       model.changes.revision++;
+      const { faults = [], ids = [] } = request as { faults?: MessageInitShape<typeof FaultSchema>[]; ids?: string[] };
+      for (const fault of faults.map((each) => create(FaultSchema, each))) model.changes.faults.set(fault.id, fault);
+      for (const id of ids) model.changes.faults.delete(id);
       return Promise.resolve(response);
     };
     const networks = new Proxy({}, { get: (_, name) => call(String(name)) });
@@ -245,22 +252,26 @@ describe('network commands', () => {
     ]);
   });
 
-  test('setLinkQuality reports the effective values, including the baseline and the faults that it keeps', async () => {
+  test('setLinkQuality adds to the baseline and to the faults that it keeps', async () => {
     const uniform = { case: 'uniform', value: { min: { seconds: 1n }, max: { seconds: 3n } } } as const;
     const model = buildModel({ links: LINKS, faults: [{ kind: { case: 'delay', value: { distribution: uniform } } }] });
     model.baseline = [create(FaultSchema, { kind: { case: 'loss', value: 0.3 } })];
     const { session, calls } = fakeSession(model);
     await setLinkQuality(session, undefined, { loss: 0.1, delay: 5 });
-    expect(session.statusText.value).toBe('All links: 37% packet loss and 2005 ms mean delay.');
+    expect(describeQuality(model.faultsIn(model.changes), undefined)).toBe(
+      'All links: 37% packet loss and 2005 ms mean delay.',
+    );
     expect(calls.map(([name]) => name)).toEqual(['addFaults']);
   });
 
   test('setLinkQuality neither copies nor heals a fault from a timeline or from another client', async () => {
     const model = buildModel({ links: LINKS, faults: [{ kind: { case: 'loss', value: 0.3 } }] });
     const { session, calls } = fakeSession(model);
-    await setLinkQuality(session, undefined, { ...readLinkQuality(model, undefined), delay: 5 });
+    await setLinkQuality(session, undefined, { ...readLinkQuality(model.changes, undefined), delay: 5 });
     expect(calls).toMatchObject([['addFaults', { faults: [{ kind: { case: 'delay' } }] }]]);
-    expect(session.statusText.value).toBe('All links: 30% packet loss and 5 ms delay.');
+    expect(describeQuality(model.faultsIn(model.changes), undefined)).toBe(
+      'All links: 30% packet loss and 5 ms delay.',
+    );
   });
 
   test('setLinkQuality displays the notes about faults without effect', async () => {
@@ -269,17 +280,17 @@ describe('network commands', () => {
     expect(session.statusText.value).toBe('The fault has no effect.');
   });
 
-  test("runCommand sets the status text only after the network model reflects the command's effect", async () => {
+  test('a command ends only after the model reflects its effect', async () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const model = buildModel({ links: ['A-B'] });
-    const { session } = fakeSession(model);
-    const pending = runCommand(session, () => Promise.resolve(), describeConnectivity);
+    const session = { model, statusText: signal(''), api: { networks: { crashNodes: async () => ({}) } } };
+    const onEnd = vi.fn<() => void>();
+    void runNodeCommand(session as unknown as NetworkSession, 'crash', [0]).then(onEnd);
     await vi.advanceTimersByTimeAsync(100);
-    expect(session.statusText.value).toBe('');
+    expect(onEnd).not.toHaveBeenCalled();
     model.changes.add({ kind: 'node', at: 1, node: 0, change: 'crashed' });
     await vi.advanceTimersByTimeAsync(100);
-    await pending;
-    expect(session.statusText.value).toBe('Only one node is up.');
+    expect(onEnd).toHaveBeenCalled();
   });
 });

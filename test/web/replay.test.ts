@@ -124,7 +124,7 @@ describe('runReplay', () => {
     const api = await connect();
     const network = { name: 'mine', shape: PAIR, engine: NetworkEngine.EMULATED, temporary: true, openExisting: true };
     await api.networks.createNetwork(network);
-    expect((await replay(api, { network })).network).not.toBe('mine');
+    expect((await replay(api, { network })).name).not.toBe('mine');
   });
 
   test('runReplay deletes its network if it is canceled', async () => {
@@ -140,7 +140,7 @@ describe('runReplay', () => {
   }, async () => {
     const api = await connect();
     const finished = replay(api, { network: { shape: PAIR, engine: NetworkEngine.LOCAL } });
-    const { network } = await api.networks.getNetwork({ network: (await finished).network });
+    const { network } = await api.networks.getNetwork({ network: (await finished).name });
     expect(network?.engine).toBe(NetworkEngine.EMULATED);
   });
 });

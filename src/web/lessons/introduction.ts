@@ -1,7 +1,8 @@
 // The introductory lesson. It asks for no predictions, so the user may change its network at any time, and each caption
 // is derived from the network's current state.
 
-import { describeConnectivity, findCutLinks, isConnected } from '../network/command-results.js';
+import { describeComponents } from '../network/caption-text.js';
+import { buildAdjacency, findComponents, findCutLinks } from '../network/connectivity.js';
 import type { NetworkModel } from '../network/model/network-model.js';
 import type { TrackedRumor } from '../network/model/rumors.js';
 import type { Lesson, LessonRunner } from './lesson-runner.js';
@@ -47,7 +48,7 @@ warmUp: 0
     },
     {
       caption: ({ model }) =>
-        findCutLinks(model).size === 1
+        findCutLinks(model.nodes, model.changes).size === 1
           ? 'The rumor took a different path. Click the dashed link to heal it.'
           : 'The rumor took a different path. Click the dashed links to heal them.',
       isComplete: ({ model }) => !hasCutLink(model),
@@ -59,18 +60,21 @@ warmUp: 0
 /** Returns a caption that explains how to continue if the step cannot end because the network is split. */
 function unlessSplit(caption: (model: NetworkModel) => string): (runner: LessonRunner) => string {
   return ({ model }) => {
-    if (isConnected(model)) return caption(model);
+    const components = findComponents(buildAdjacency(model.nodes, model.changes));
+    if (components.length === 1) return caption(model);
     const remedy = hasCutLink(model) ? 'Click a dashed link to heal it.' : 'Reconnect the nodes or restart the lesson.';
-    return `${describeConnectivity(model)} ${remedy}`;
+    return `${components.length === 0 ? 'No nodes are up.' : describeComponents(model.nodes, components)} ${remedy}`;
   };
 }
 
 function hasCutLink(model: NetworkModel): boolean {
-  return findCutLinks(model).size > 0;
+  return findCutLinks(model.nodes, model.changes).size > 0;
 }
 
 /** Reports whether a rumor reached every node although a link has been cut since before its publication. */
 function hasBypassedCut(rumor: TrackedRumor, model: NetworkModel): boolean {
-  const cutBefore = findCutLinks(model, model.changes.at(rumor.publishedAt));
-  return isFullyDelivered(rumor, model) && [...findCutLinks(model)].some((link) => cutBefore.has(link));
+  const cutBefore = findCutLinks(model.nodes, model.changes.at(rumor.publishedAt));
+  return (
+    isFullyDelivered(rumor, model) && [...findCutLinks(model.nodes, model.changes)].some((link) => cutBefore.has(link))
+  );
 }

@@ -1,73 +1,54 @@
-// User actions that modify a network: publishing rumors, controlling nodes, changing links and injecting faults. Most
-// actions go through `runCommand`, which waits for the model to reflect the change and then updates the status text.
+// User actions that modify a network: publishing rumors, controlling nodes, changing links and injecting faults. A
+// command describes no result, because the page derives everything that it shows from the model.
 
-import { create } from '@bufbuild/protobuf';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import {
   type AddFaultsResponse,
   type Fault,
-  FaultSchema,
   type LinkSelection,
   NodeMemory,
   type NodeSelection,
 } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import type { Point } from '../../testbed/scenario/mobility/geometry.js';
 import { bisect } from '../../testbed/scenario/topology/measures.js';
 import { type Api } from '../api/api.js';
 import { wait } from '../ui/browser.js';
 import { asSentence } from '../ui/text.js';
-import {
-  describeAddedNodes,
-  describeDisconnect,
-  describeHealResult,
-  describeJoiningNodes,
-  describePartitionResult,
-  findCutLinks,
-  NODE_COMMAND_RESULTS,
-  type ResultDescriber,
-  type TopologyModel,
-} from './command-results.js';
-import { combineFaults, describeQuality, type LinkQuality, type LinkScope } from './link-quality.js';
-import { type NodeLifecycleState, parseLinkKey } from './model/changes.js';
+import { findCuts } from './connectivity.js';
+import { combineFaults, type LinkQuality, type LinkScope } from './link-quality.js';
+import { type NodeLifecycleState, parseLinkKey, type TopologySnapshot } from './model/changes.js';
+import type { NetworkModel } from './model/network-model.js';
 import type { NetworkSession } from './session.js';
 
 /** Maximum time to wait for the model to reflect a command, in milliseconds. */
 const MODEL_UPDATE_TIMEOUT_MS = 5_000;
 const MODEL_POLL_INTERVAL_MS = 20;
 
-/** The most recent command. A slow earlier command must not overwrite the status text of a later command. */
-let lastCommand: unknown;
-
 /** The part of a response that lists warnings about faults without effect. Only AddFaults returns such notes. */
 type CommandResponse = Partial<Pick<AddFaultsResponse, 'notes'>>;
 
 /**
- * Runs a command, waits until the model reflects the change or a timeout expires, and then sets the session's status
- * text to the result of `describe`. If the response has notes, they replace that result, which assumes that the
- * command was effective.
+ * Runs a command and displays the notes of its response. Then waits until the model reflects the change or a timeout
+ * expires, so that the control stays busy and cannot repeat the command on the basis of the old state.
  */
-export async function runCommand(
-  session: NetworkSession,
+async function runCommand(
+  { model, statusText }: NetworkSession,
   command: () => Promise<unknown>,
-  describe: ResultDescriber,
+  isApplied?: () => boolean,
 ): Promise<void> {
-  const { changes, faultsById, playback } = session.model;
-  const { revision } = changes;
-  const isApplied = (): boolean =>
-    changes.revision !== revision && [...changes.faults].every((id) => faultsById.has(id));
-  lastCommand = command;
+  const { revision } = model.changes;
+  const isDone = isApplied ?? (() => model.changes.revision !== revision);
   const { notes = [] } = ((await command()) ?? {}) as CommandResponse;
-  playback.goLive();
-  for (let waited = 0; waited < MODEL_UPDATE_TIMEOUT_MS && !isApplied(); waited += MODEL_POLL_INTERVAL_MS)
+  statusText.value = notes.map(asSentence).join(' ');
+  for (let waited = 0; waited < MODEL_UPDATE_TIMEOUT_MS && !isDone(); waited += MODEL_POLL_INTERVAL_MS)
     await wait(MODEL_POLL_INTERVAL_MS);
-  if (lastCommand === command)
-    session.statusText.value = notes.length > 0 ? notes.map(asSentence).join(' ') : describe(session.model);
 }
 
-/** Publishes a rumor from a node, then switches to live playback and displays the newest rumor. */
+/** Publishes a rumor from a node, and then displays the newest rumor. */
 export async function publishRumor(session: NetworkSession, node: string, text = `hello from ${node}`): Promise<void> {
   await session.api.node({ network: session.name, node }).sendMessage({ text });
+  session.statusText.value = '';
   session.selectRumor(undefined);
-  session.model.playback.goLive();
 }
 
 /** Handles a click on a node. Restarts a crashed node, resumes a paused node, and otherwise publishes a rumor. */
@@ -79,26 +60,17 @@ export function handleNodeClick(session: NetworkSession, node: number): Promise<
   return publishRumor(session, nodes.nameOf(node));
 }
 
-/** Returns the active faults that drop all packets on a link, including partitions that separate its ends. */
-export function findCuts(model: TopologyModel, link: string): readonly Fault[] {
-  const { states, faults } = model.changes;
-  return [...faults]
-    .filter((id) => findCutLinks(model, { states, links: new Set([link]), faults: new Set([id]) }).size > 0)
-    .flatMap((id) => model.faultsById.get(id) ?? []);
-}
-
 /** Handles a click on a link. Heals the link if it is cut, and otherwise cuts it. */
 export function handleLinkClick(session: NetworkSession, link: string): Promise<void> {
   const { model } = session;
-  const cuts = findCuts(model, link).map(({ id }) => id);
+  const cuts = findCuts(model.nodes, model.changes, link).map(({ id }) => id);
   if (cuts.length > 0) return healFaults(session, cuts);
-  const cut = cutLink(session, model.nodes.namesOf(parseLinkKey(link)) as [string, string]);
-  return cut.then(() => void (session.statusText.value += ' Click the link again to heal it.'));
+  return cutLink(session, model.nodes.namesOf(parseLinkKey(link)) as [string, string]);
 }
 
 /** A node lifecycle command that the UI offers as a button. */
 interface NodeCommand {
-  readonly name: keyof typeof NODE_COMMAND_RESULTS;
+  readonly name: 'crash' | 'pause' | 'resume' | 'restart' | 'forget' | 'remove';
   readonly label: string;
   readonly description: string;
   /** Node states in which the command is available. */
@@ -157,27 +129,47 @@ export function runNodeCommand(
   const { api, model, name: network } = session;
   const from = NODE_COMMANDS.find(({ name }) => name === command)?.allowedStates ?? [];
   const names = model.nodes.namesOf(nodes.filter((node) => from.includes(model.changes.states[node] ?? 'removed')));
-  return runCommand(
-    session,
-    () => CALLS[command](api.networks, { network, nodes: { names } }),
-    NODE_COMMAND_RESULTS[command](names),
-  );
+  return runCommand(session, () => CALLS[command](api.networks, { network, nodes: { names } }));
 }
 
-/** Adds `count` nodes and links each new node to up to `neighbors` random running nodes. */
-export async function addNodes(session: NetworkSession, count: number, neighbors: number): Promise<void> {
+/** Distance of a new node from an existing node in a network with a radio range, as a fraction of the range. */
+const NEW_NODE_DISTANCE = 0.7;
+
+/**
+ * Adds `count` nodes and links each new node to up to `neighbors` random running nodes. In a network with a radio range,
+ * places each new node within range of a random running node.
+ */
+export function addNodes(session: NetworkSession, count: number, neighbors: number): Promise<void> {
   const { model, api, name: network } = session;
   const nodes = Array.from({ length: count }, () => ({
     neighbors: model.nodes.namesOf(pickRandomNodes(session, neighbors)),
   }));
-  let added: string[] = [];
-  const add = async (): Promise<void> => {
-    added = (await api.networks.addNodes({ network, nodes })).nodes.map(({ name }) => name);
-  };
-  await runCommand(session, add, () =>
-    model.isSelfOrganizing
-      ? describeJoiningNodes(added)
-      : describeAddedNodes(added, [...new Set(nodes.flatMap((node) => node.neighbors))]),
+  return runCommand(session, async () => {
+    const added = await api.networks.addNodes({ network, nodes });
+    if (model.radioRange === undefined) return;
+    const distance = NEW_NODE_DISTANCE * model.radioRange;
+    const anchors = model.changes.states.flatMap((state, node) => (state === 'up' && model.positionOf(node)) || []);
+    for (const { name: node } of added.nodes) {
+      const { x, y } = anchors[Math.floor(Math.random() * anchors.length)] ?? { x: 0, y: 0 };
+      const angle = 2 * Math.PI * Math.random();
+      await api.networks.moveNode({
+        network,
+        node,
+        x: x + distance * Math.cos(angle),
+        y: y + distance * Math.sin(angle),
+      });
+    }
+  });
+}
+
+/** Places a node at a position at once. */
+export function moveNode(session: NetworkSession, node: number, { x, y }: Point): Promise<void> {
+  const { model, api, name: network } = session;
+  const hasArrived = (): boolean => model.positionOf(node)?.x === x && model.positionOf(node)?.y === y;
+  return runCommand(
+    session,
+    () => api.networks.moveNode({ network, node: model.nodes.nameOf(node), x, y }),
+    hasArrived,
   );
 }
 
@@ -191,20 +183,19 @@ function pickRandomNodes({ model }: NetworkSession, count: number): readonly num
 
 export function linkNodes(session: NetworkSession, a: string, b: string): Promise<void> {
   const link = (): Promise<unknown> => session.api.networks.addLinks({ network: session.name, links: [{ a, b }] });
-  return runCommand(session, link, () => `${a} and ${b} are now neighbors and will sync their messages.`);
+  return runCommand(session, link);
 }
 
 export function unlinkNodes(session: NetworkSession, a: string, b: string): Promise<void> {
   const unlink = (): Promise<unknown> => session.api.networks.removeLinks({ network: session.name, links: [{ a, b }] });
-  return runCommand(session, unlink, describeDisconnect(a, b, `${a} and ${b} are no longer neighbors.`));
+  return runCommand(session, unlink);
 }
 
 /**
  * Returns the active faults that target exactly the given link. If no link is given, returns the network-wide faults.
  */
-export function findFaults({ changes, faultsById }: TopologyModel, between: LinkScope): readonly Fault[] {
-  const active = [...changes.faults].flatMap((id) => faultsById.get(id) ?? []);
-  return active.filter(({ selection }) => matchesScope(selection, between));
+export function findFaults({ faults }: TopologySnapshot, between: LinkScope): readonly Fault[] {
+  return [...faults.values()].filter(({ selection }) => matchesScope(selection, between));
 }
 
 /** ID prefix of the faults that the link form creates. The prefix identifies these faults after a page reload too. */
@@ -214,8 +205,8 @@ const FORM_FAULT_PREFIX = 'extra-';
  * Returns the faults that the link form created for exactly this scope. The form must not replace other faults,
  * because a timer or a timeline may be due to heal them, and their replacements would never end.
  */
-function findEditableFaults(network: TopologyModel, between: LinkScope): readonly Fault[] {
-  return findFaults(network, between).filter(({ id }) => id.startsWith(FORM_FAULT_PREFIX));
+function findEditableFaults(topology: TopologySnapshot, between: LinkScope): readonly Fault[] {
+  return findFaults(topology, between).filter(({ id }) => id.startsWith(FORM_FAULT_PREFIX));
 }
 
 function generateFaultId(): string {
@@ -223,41 +214,37 @@ function generateFaultId(): string {
 }
 
 /** Returns the packet loss and delay that `setLinkQuality` would replace. */
-export function readLinkQuality(network: TopologyModel, between: LinkScope): LinkQuality {
-  return combineFaults(findEditableFaults(network, between));
+export function readLinkQuality(topology: TopologySnapshot, between: LinkScope): LinkQuality {
+  return combineFaults(findEditableFaults(topology, between));
 }
 
 /** Replaces the packet loss and constant delay that the link form adds to one link or to all links. */
 export function setLinkQuality(session: NetworkSession, between: LinkScope, quality: LinkQuality): Promise<void> {
   const { api, name: network, model } = session;
-  const ids = findEditableFaults(model, between).map(({ id }) => id);
+  const ids = findEditableFaults(model.changes, between).map(({ id }) => id);
   const faults = toFaults(quality).map((kind) => ({ id: generateFaultId(), kind, selection: toSelection(between) }));
-  // Compute the status text in advance. When the command ends, the model may contain the new faults while the old
-  // faults are still active, and the text would describe their combined effect.
-  const kept = model.faultsIn(model.changes).filter(({ id }) => !ids.includes(id));
-  const result = describeQuality([...kept, ...faults.map((fault) => create(FaultSchema, fault))], between);
   const replace = async (): Promise<CommandResponse> => {
     const response = faults.length > 0 ? await api.networks.addFaults({ network, faults }) : {};
     if (ids.length > 0) await api.networks.healFaults({ network, ids });
     return response;
   };
-  return runCommand(session, replace, () => result);
+  const isReplaced = (): boolean => {
+    const active = model.displayedTopology.faults;
+    return faults.every(({ id }) => active.has(id)) && !ids.some((id) => active.has(id));
+  };
+  return runCommand(session, replace, isReplaced);
 }
 
 /** Injects a link failure that drops all packets between two nodes. The nodes remain neighbors. */
 export function cutLink(session: NetworkSession, [a, b]: readonly [string, string]): Promise<void> {
   const fault = { kind: { case: 'linkFailure' as const, value: {} }, selection: toSelection([a, b]) };
   const cut = (): Promise<unknown> => session.api.networks.addFaults({ network: session.name, faults: [fault] });
-  return runCommand(session, cut, describeDisconnect(a, b, `${a} and ${b} can no longer reach each other directly.`));
+  return runCommand(session, cut);
 }
 
 /** Heals the given faults, or all faults if `ids` is empty. */
 export function healFaults(session: NetworkSession, ids: readonly string[]): Promise<void> {
-  return runCommand(
-    session,
-    () => session.api.networks.healFaults({ network: session.name, ids: [...ids] }),
-    describeHealResult,
-  );
+  return runCommand(session, () => session.api.networks.healFaults({ network: session.name, ids: [...ids] }));
 }
 
 function toFaults({ loss, delay }: LinkQuality) {
@@ -293,10 +280,10 @@ type Sides = readonly [readonly number[], readonly number[]];
 export function splitNodesInHalf({
   changes: { states, links },
   isSelfOrganizing,
-}: TopologyModel & { readonly isSelfOrganizing?: boolean }): Sides {
+}: Pick<NetworkModel, 'changes' | 'isSelfOrganizing'>): Sides {
   const present = presentNodes(states);
   // Each half of a self-organizing cluster reconnects itself, so the current links do not matter.
-  if (isSelfOrganizing === true) return [present.slice(0, present.length / 2), present.slice(present.length / 2)];
+  if (isSelfOrganizing) return [present.slice(0, present.length / 2), present.slice(present.length / 2)];
   const indexes = new Map(present.map((node, index) => [node, index]));
   const edges = [...links].map(
     (link) => parseLinkKey(link).map((node) => indexes.get(node) as number) as [number, number],
@@ -312,13 +299,9 @@ export function partition(session: NetworkSession, sides: Sides): Promise<void> 
     kind: { case: 'linkFailure' as const, value: {} },
     selection: { groups: [...names, ['*']].map((group) => ({ names: group })) },
   };
-  return runCommand(
-    session,
-    () => session.api.networks.addFaults({ network: session.name, faults: [fault] }),
-    describePartitionResult(names),
-  );
+  return runCommand(session, () => session.api.networks.addFaults({ network: session.name, faults: [fault] }));
 }
 
-function presentNodes(states: TopologyModel['changes']['states']): number[] {
+function presentNodes(states: TopologySnapshot['states']): number[] {
   return states.flatMap((state, node) => (state === 'removed' ? [] : [node]));
 }

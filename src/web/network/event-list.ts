@@ -35,10 +35,11 @@ function* listPublicationsAndChanges({ changes: { changes }, rumors }: EventSour
   const published = rumors.newest.values();
   let rumor = published.next().value;
   for (let index = changes.length - 1; index >= 0; ) {
-    const group = groupEndingAt(changes, index);
-    const { at } = group[0];
-    for (; rumor !== undefined && rumor.publishedAt > at; rumor = published.next().value) yield toPublication(rumor);
-    yield { kind: 'change', at, changes: group };
+    const last = changes[index] as TopologyChange;
+    for (; rumor !== undefined && !isBefore(rumor, last); rumor = published.next().value)
+      if (rumor.publishedAt >= 0) yield toPublication(rumor);
+    const group = groupEndingAt(changes, index, rumor);
+    yield { kind: 'change', at: group[0].at, changes: group };
     index -= group.length;
   }
   for (; rumor !== undefined; rumor = published.next().value) if (rumor.publishedAt >= 0) yield toPublication(rumor);
@@ -46,24 +47,41 @@ function* listPublicationsAndChanges({ changes: { changes }, rumors }: EventSour
 
 /** Returns the times of the nearest events before and after `time`, defaulting to 0 and Infinity. */
 export function adjacentEventTimes(past: EventSources, time: number): { before: number; after: number } {
-  const times = [...listEvents(past)].map(
-    (entry) => (entry.kind === 'change' ? (entry.changes.at(-1) as TopologyChange) : entry).at,
-  );
+  const times = [...listEvents(past)].map(endTimeOf);
   return { before: times.find((at) => at < time) ?? 0, after: times.findLast((at) => at > time) ?? Infinity };
+}
+
+/** Returns the time of the last change in an entry, at which the graph shows the effect of the whole entry. */
+export function endTimeOf(entry: EventListEntry): number {
+  return (entry.kind === 'change' ? (entry.changes.at(-1) as TopologyChange) : entry).at;
+}
+
+/** Returns a key that identifies an entry across renders. */
+export function keyOfEvent(entry: EventListEntry): string {
+  if (entry.kind === 'member') return `${entry.at} ${entry.report.reason} ${entry.report.members[0]}`;
+  return entry.kind === 'publication' ? entry.rumor.key : `${entry.changes[0].offset}`;
+}
+
+/** Reports whether a rumor was published before a change. While the clock is paused, only their offsets differ. */
+function isBefore({ publishedAt, offset }: TrackedRumor, change: TopologyChange): boolean {
+  return publishedAt === change.at ? offset <= (change.offset ?? 0) : !(publishedAt > change.at);
 }
 
 function toPublication(rumor: TrackedRumor): EventListEntry {
   return { kind: 'publication', at: rumor.publishedAt, rumor };
 }
 
-/** Returns the change at index `last` and the similar changes that immediately precede it, oldest first. */
+/** Returns the change at index `last` and the similar changes between `previous` and that change, oldest first. */
 function groupEndingAt(
   changes: readonly TopologyChange[],
   last: number,
+  previous: TrackedRumor | undefined,
 ): readonly [TopologyChange, ...TopologyChange[]] {
   const change = changes[last] as TopologyChange;
   let first = last;
-  while (first > 0 && isSimilar(changes[first - 1] as TopologyChange, change)) first--;
+  const belongs = (earlier: TopologyChange): boolean =>
+    isSimilar(earlier, change) && (previous === undefined || isBefore(previous, earlier));
+  while (first > 0 && belongs(changes[first - 1] as TopologyChange)) first--;
   return changes.slice(first, last + 1) as [TopologyChange, ...TopologyChange[]];
 }
 
@@ -130,6 +148,8 @@ function describeChanges(changes: readonly [TopologyChange, ...TopologyChange[]]
     );
     return `${formatNames(pairs, 3)} ${first.isUp ? 'were linked' : 'were unlinked'}`;
   }
-  const descriptions = changes.flatMap((change) => (change.kind === 'fault' ? [`the ${change.description}`] : []));
+  const descriptions = changes.flatMap((change) =>
+    change.kind === 'fault' ? [`the ${change.fault.description}`] : [],
+  );
   return `${formatNames(descriptions, 3)} ${first.isActive ? 'started' : 'ended'}`;
 }

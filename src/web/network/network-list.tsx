@@ -1,11 +1,12 @@
 // The list of a server's networks, with the form that creates a network.
 
 import { useSignal } from '@preact/signals';
-import { Pause, Trash2, Waypoints } from 'lucide-preact';
+import { Flag, Pause, Trash2, Waypoints } from 'lucide-preact';
+import { fromDuration } from '../../../clients/typescript/src/durations.js';
 import { type Network, NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { formatCount } from '../../text/format.js';
 import type { Api } from '../api/api.js';
-import { LESSON_LIST_FRAGMENT, linkTo } from '../route.js';
+import { LESSON_LIST_FRAGMENT, linkToNetwork } from '../route.js';
 import { Badge, Callout, EmptyState, Page } from '../ui/components.js';
 import { ConfirmButton } from '../ui/controls.js';
 import { useFileDrop, useTitle } from '../ui/hooks.js';
@@ -25,9 +26,9 @@ export function NetworkList({ api, networks, failure }: NetworkListProps) {
   const deleted = useSignal<readonly string[]>([]);
   const remove = async (network: Network): Promise<void> => {
     await api.networks.deleteNetwork({ network: network.name });
-    deleted.value = [...deleted.value, keyOf(network)];
+    deleted.value = [...deleted.value, linkToNetwork(network)];
   };
-  const present = networks.filter((network) => !deleted.value.includes(keyOf(network)));
+  const present = networks.filter((network) => !deleted.value.includes(linkToNetwork(network)));
   const place = api.hasSockets ? 'on this server' : 'in this browser tab until you close or reload it';
   return (
     <Page title="Networks" description={`These networks run ${place}. Open one to send messages and inject faults.`}>
@@ -53,7 +54,7 @@ export function NetworkList({ api, networks, failure }: NetworkListProps) {
           ) : (
             <ul class="networks" aria-label="Networks">
               {present.map((network) => (
-                <NetworkRow key={keyOf(network)} network={network} onDelete={() => remove(network)} />
+                <NetworkRow key={linkToNetwork(network)} network={network} onDelete={() => remove(network)} />
               ))}
             </ul>
           )}
@@ -75,7 +76,7 @@ function NetworkRow({ network, onDelete }: { readonly network: Network; readonly
   return (
     <li>
       <div class="network-summary">
-        <a href={linkTo(name)}>
+        <a href={linkToNetwork(network)}>
           <bdi>{name}</bdi>
         </a>
         <StatusBadges network={network} />
@@ -97,18 +98,20 @@ function NetworkRow({ network, onDelete }: { readonly network: Network; readonly
 
 function StatusBadges({ network }: { readonly network: Network }) {
   const { engine, speed, failure, nodeCount, upNodeCount, activeFaultCount } = network;
+  const hasEnded = network.endTime !== undefined && fromDuration(network.time) >= fromDuration(network.endTime);
   const isPaused = engine === NetworkEngine.EMULATED && speed === 0;
   return (
     <>
-      {isPaused ? <Badge icon={Pause}>Paused</Badge> : <Badge tone="good">Running</Badge>}
+      {hasEnded ? (
+        <Badge icon={Flag}>Ended</Badge>
+      ) : isPaused ? (
+        <Badge icon={Pause}>Paused</Badge>
+      ) : (
+        <Badge tone="good">Running</Badge>
+      )}
       {failure !== '' && <Badge tone="bad">Action failed</Badge>}
       {upNodeCount < nodeCount && <Badge tone="warn">{formatCount(nodeCount - upNodeCount, 'node')} down</Badge>}
       {activeFaultCount > 0 && <Badge tone="warn">{formatCount(activeFaultCount, 'fault')}</Badge>}
     </>
   );
-}
-
-/** Returns a unique key for a network. The key includes the creation time because names can be reused. */
-function keyOf({ name, createTime }: Network): string {
-  return `${createTime?.seconds}.${createTime?.nanos} ${name}`;
 }

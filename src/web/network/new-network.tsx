@@ -5,11 +5,18 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import { signal } from '@preact/signals';
 import { Plus, X } from 'lucide-preact';
 import { useRef } from 'preact/hooks';
-import { type CreateNetworkRequestSchema, NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { parseDocument } from 'yaml';
+import {
+  type CreateNetworkRequestSchema,
+  type Network,
+  NetworkEngine,
+} from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { formatBytes } from '../../text/format.js';
 import type { Api } from '../api/api.js';
 import { Callout, Card } from '../ui/components.js';
 import { FilePicker, useCommand } from '../ui/controls.js';
+import { asSentence } from '../ui/text.js';
+import { placeInGrid, RadioFields, toRadioRequest } from './new-radio-network.js';
 import { openNetwork } from './session.js';
 
 const DEFAULT_NETWORK_FILE = `nodes: 20
@@ -83,11 +90,17 @@ export function toFileRequest({ text, referencedFiles }: FileDraft): NetworkRequ
     pathsTo(text, name).map((path) => [path, bytes] as const),
   );
   return {
+    name: readName(text),
     shape: { case: 'networkFile', value: text },
     files: Object.fromEntries(files),
-    digest: true,
-    maxOutputLines: MAX_OUTPUT_LINES,
+    stopAtEnd: true,
   };
+}
+
+/** Returns the `name` of a network file as written, or an empty string. The server reports the errors in the file. */
+function readName(text: string): string {
+  const name = text.includes('name') ? parseDocument(text, { schema: 'failsafe' }).get('name') : undefined;
+  return typeof name === 'string' ? name : '';
 }
 
 function pathsTo(text: string, name: string): readonly string[] {
@@ -119,6 +132,8 @@ export function toCharacterOffset(text: string, { line, column }: Pick<FileError
 
 /** The form's contents, stored at module level so that they survive navigation to another view. */
 const draft = signal(DEFAULT_DRAFT);
+/** Whether the form describes a network with a radio range instead of the draft. */
+const isRadio = signal(false);
 
 /** Form that creates a network from typed or uploaded files. */
 export function NewNetwork({ api }: { readonly api: Api }) {
@@ -136,33 +151,39 @@ export function NewNetwork({ api }: { readonly api: Api }) {
         class="fields"
         onSubmit={(event) => {
           event.preventDefault();
-          void command.run(() => createNetwork(api, toFileRequest(draft.value)));
+          void command.run(() => createNetwork(api, isRadio.value ? toRadioRequest() : toFileRequest(draft.value)));
         }}
       >
         <TemplateButtons />
-        <label>
-          Network file contents
-          <textarea
-            ref={editor}
-            required
-            rows={7}
-            spellcheck={false}
-            value={text}
-            onInput={({ currentTarget }) => (draft.value = { ...draft.value, text: currentTarget.value })}
-          />
-        </label>
-        {api.hasSockets && (
-          <p class="quiet">
-            The network is emulated by default. To use real sockets, add <code>engine: local</code>.
-          </p>
+        {isRadio.value ? (
+          <RadioFields />
+        ) : (
+          <>
+            <label>
+              Network file contents
+              <textarea
+                ref={editor}
+                required
+                rows={7}
+                spellcheck={false}
+                value={text}
+                onInput={({ currentTarget }) => (draft.value = { ...draft.value, text: currentTarget.value })}
+              />
+            </label>
+            {api.hasSockets && (
+              <p class="quiet">
+                The network is emulated by default. To use real sockets, add <code>engine: local</code>.
+              </p>
+            )}
+            <FilePicker
+              label="Upload a network file"
+              hint="Add the files it references, or use a GraphML, GML or CSV graph."
+              multiple
+              onFiles={(files) => void loadFiles(files)}
+            />
+            <ReferencedFiles />
+          </>
         )}
-        <FilePicker
-          label="Upload a network file"
-          hint="Add the files it references, or use a GraphML, GML or CSV graph."
-          multiple
-          onFiles={(files) => void loadFiles(files)}
-        />
-        <ReferencedFiles />
         <button disabled={command.isRunning.value}>Create</button>
         <FileErrorList
           error={command.error.value}
@@ -183,21 +204,29 @@ function TemplateButtons() {
           key={label}
           type="button"
           class="small"
-          aria-pressed={draft.value.text === text}
-          onClick={() => (draft.value = { ...draft.value, text })}
+          aria-pressed={!isRadio.value && draft.value.text === text}
+          onClick={() => setDraft({ ...draft.value, text })}
         >
           {label}
         </button>
       ))}
+      <button type="button" class="small" aria-pressed={isRadio.value} onClick={() => (isRadio.value = !isRadio.value)}>
+        Moving nodes
+      </button>
     </div>
   );
+}
+
+function setDraft(next: FileDraft): void {
+  draft.value = next;
+  isRadio.value = false;
 }
 
 /** Reads the dropped or selected files and adds them to the draft. */
 export async function loadFiles(files: readonly File[]): Promise<void> {
   const read = async (file: File) => ({ name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) });
   const uploaded = await Promise.all(files.map(read));
-  if (uploaded.length > 0) draft.value = addFiles(draft.value, uploaded);
+  if (uploaded.length > 0) setDraft(addFiles(draft.value, uploaded));
 }
 
 /** Lists the referenced files, each with a button that removes it. */
@@ -258,10 +287,12 @@ function FileErrorList({ error, fileErrors, onSelect }: FileErrorListProps) {
 }
 
 /** Creates a network and navigates to its view, which starts the clock of an emulated network. */
-async function createNetwork({ networks }: Api, request: NetworkRequest): Promise<void> {
+async function createNetwork(api: Api, request: NetworkRequest): Promise<void> {
   const origin = location.hash;
-  const { network, notes } = await networks.createNetwork(request);
-  const { name, engine } = network ?? { name: '', engine: NetworkEngine.UNSPECIFIED };
-  const statusText = notes.map((note) => `${note}.`).join(' ');
-  openNetwork(name, { statusText, startsClock: engine === NetworkEngine.EMULATED }, origin);
+  const response = await api.networks.createNetwork({ ...request, digest: true, maxOutputLines: MAX_OUTPUT_LINES });
+  const network = response.network as Network;
+  const { name, engine, nodeCount, radioRange } = network;
+  if (radioRange !== undefined) await placeInGrid(api, name, nodeCount, radioRange);
+  const statusText = response.notes.map(asSentence).join(' ');
+  openNetwork(network, { statusText, startsClock: engine === NetworkEngine.EMULATED }, origin);
 }

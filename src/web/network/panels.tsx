@@ -2,7 +2,7 @@
 // selection, spread and report panels have their own files.
 
 import { useSignal } from '@preact/signals';
-import { CircleDot, History, MessagesSquare, Split, Unplug, Zap } from 'lucide-preact';
+import { CircleDot, CircleHelp, History, MessagesSquare, Split, Unplug, Zap } from 'lucide-preact';
 import { RecentCalls } from '../calls/calls.js';
 import { Card } from '../ui/components.js';
 import {
@@ -16,10 +16,11 @@ import {
   TextField,
 } from '../ui/controls.js';
 import { formatTime } from '../ui/text.js';
+import { ReadOnlyNote } from './caption.js';
 import { MembersPanel } from './cluster/members-panel.js';
 import { addNodes, healFaults, partition, publishRumor, splitNodesInHalf } from './commands.js';
-import { describeEvent, type EventListEntry, listEvents } from './event-list.js';
-import { ExplainMissingButton } from './missing-reasons.js';
+import { describeEvent, endTimeOf, keyOfEvent, listEvents } from './event-list.js';
+import { Explanation } from './explanation.js';
 import { type NodeLifecycleState, neighborLists } from './model/changes.js';
 import type { TrackedRumor } from './model/rumors.js';
 import { ReportPanel } from './report-panel.js';
@@ -60,7 +61,6 @@ function MessagePanel({ session }: { readonly session: NetworkSession }) {
     <Card title="Messages" icon={MessagesSquare}>
       <SendForm session={session} />
       <RumorList session={session} />
-      <ExplainMissingButton session={session} />
     </Card>
   );
 }
@@ -71,15 +71,20 @@ function MessagePanel({ session }: { readonly session: NetworkSession }) {
 function SendForm({ session }: { readonly session: NetworkSession }) {
   const { model, selection } = session;
   const text = useSignal('');
-  void model.version.value;
-  const { states } = model.changes;
+  const { states } = model.displayedTopology;
   const selected = selection.node.value ?? -1;
   const node = states[selected] === 'up' ? selected : states.indexOf('up');
   const sender = node < 0 ? undefined : model.nodes.nameOf(node);
   const send = async (): Promise<void> => {
-    await publishRumor(session, sender as string, text.value);
+    // Clear the field at once, so that text that is typed during the call starts a new message.
+    const sent = text.value;
     text.value = '';
+    await publishRumor(session, sender as string, sent).catch((error: unknown) => {
+      text.value ||= sent;
+      throw error;
+    });
   };
+  if (!model.canChange) return <ReadOnlyNote session={session} />;
   return (
     <CommandForm class="send" label="Send" disabled={sender === undefined} onCommand={send}>
       <TextField label={`Message from ${sender ?? 'a node'}`} text={text} required />
@@ -92,24 +97,26 @@ const RUMOR_PAGE_SIZE = 50;
 /** The filter field is shown only if there are more rumors than this. */
 const FILTER_THRESHOLD = 10;
 
-/** Lists the rumors, newest first. Selecting a rumor displays its spread in the graph. */
+/** Lists the rumors that were published by the displayed time, newest first. Selecting a rumor displays its spread in the graph. */
 function RumorList({ session }: { readonly session: NetworkSession }) {
   const { rumors, displayedTopology, now } = session.model;
   const query = useSignal('');
   const length = useSignal(RUMOR_PAGE_SIZE);
-  void session.model.version.value;
-  if (rumors.newest.length === 0) return <p class="quiet">No messages yet. Send one to watch it spread.</p>;
-  const found =
-    query.value === ''
-      ? rumors.newest
-      : rumors.newest.filter(({ label, text }) => matchesFilter(`${label} ${text}`, query.value));
+  const published = rumors.newest.filter(({ publishedAt }) => !(publishedAt > now));
+  if (published.length === 0)
+    return <p class="quiet">No messages yet.{session.model.canChange && ' Send one to watch it spread.'}</p>;
+  const found = published.filter(({ label, text }) => matchesFilter(`${label} ${text}`, query.value));
+  const explained = session.diagnosis && session.displayedRumor;
+  const listed = found.filter((rumor, index) => index < length.value || rumor === explained);
   const up = displayedTopology.states.filter((state) => state === 'up').length;
   return (
     <>
-      {rumors.newest.length > FILTER_THRESHOLD && <SearchField label="Filter messages by ID or text" text={query} />}
+      {(published.length > FILTER_THRESHOLD || query.value !== '') && (
+        <SearchField label="Filter messages by ID or text" text={query} />
+      )}
       {found.length === 0 && <p class="quiet">No messages match the filter.</p>}
       <ol class="rumors rows">
-        {found.slice(0, length.value).map((rumor) => (
+        {listed.map((rumor) => (
           <RumorRow
             key={rumor.key}
             session={session}
@@ -117,6 +124,7 @@ function RumorList({ session }: { readonly session: NetworkSession }) {
             text={rumor.text}
             replicas={rumor.countReplicas(displayedTopology.states, now)}
             up={up}
+            isComplete={rumor.isComplete}
           />
         ))}
       </ol>
@@ -132,9 +140,14 @@ interface RumorRowProps {
   /** Number of running nodes that have the rumor. */
   readonly replicas: number;
   readonly up: number;
+  /** Whether the arrivals are known. If not, `replicas` is the server's count, which describes only the present. */
+  readonly isComplete: boolean;
 }
 
-function RumorRow({ session, rumor, text, replicas, up }: RumorRowProps) {
+function RumorRow({ session, rumor, text, replicas, up, isComplete }: RumorRowProps) {
+  const isKnown = isComplete || (session.model.isLive && !session.model.isPastLimit);
+  useArrivals(session, isKnown ? undefined : rumor);
+  const isExplained = rumor === session.displayedRumor && session.diagnosis !== undefined;
   const isSelected = session.selection.rumor.value === rumor.key;
   return (
     <li>
@@ -145,11 +158,22 @@ function RumorRow({ session, rumor, text, replicas, up }: RumorRowProps) {
       >
         <bdi class="message-id">{rumor.label}</bdi>
         <span class="text">{text}</span>
-        <meter min={0} max={up || 1} value={replicas} aria-hidden="true" />
-        <span class="quiet">
-          {replicas} of {up}
-        </span>
+        <meter min={0} max={up || 1} value={isKnown ? replicas : 0} aria-hidden="true" />
+        <span class="quiet">{isKnown ? `${replicas} of ${up}` : '…'}</span>
       </button>
+      {isKnown && replicas < up && (
+        <button
+          type="button"
+          class="explain"
+          aria-label={`Explain ${rumor.label}`}
+          aria-expanded={isExplained}
+          onClick={() => (isExplained ? session.selectRumor(rumor.key) : session.explain(rumor.key))}
+        >
+          <CircleHelp />
+          Explain
+        </button>
+      )}
+      {isExplained && <Explanation session={session} />}
     </li>
   );
 }
@@ -157,30 +181,36 @@ function RumorRow({ session, rumor, text, replicas, up }: RumorRowProps) {
 /** Panel that lists the active faults with buttons to heal them, and injects network-wide faults. */
 function FaultPanel({ session }: { readonly session: NetworkSession }) {
   const { model } = session;
-  void model.version.value;
-  const faults = [...model.displayedTopology.faults].flatMap((id) => model.faultsById.get(id) ?? []);
+  const { canChange } = model;
+  const faults = [...model.displayedTopology.faults.values()];
   const present = model.displayedTopology.states.filter((state) => state !== 'removed').length;
   return (
     <Card title="Faults" icon={Zap}>
-      {faults.length === 0 && <p class="quiet">No active faults. To cut a link, select it in the graph.</p>}
+      {faults.length === 0 && (
+        <p class="quiet">No active faults.{canChange && ' To cut a link, select it in the graph.'}</p>
+      )}
       <ul class="faults">
         {faults.map((fault) => (
           <li key={fault.id}>
             <Unplug />
             <p>{fault.description}</p>
-            <CommandButton class="small" onCommand={() => healFaults(session, [fault.id])}>
-              Heal
-            </CommandButton>
+            {canChange && (
+              <CommandButton class="small" onCommand={() => healFaults(session, [fault.id])}>
+                Heal
+              </CommandButton>
+            )}
           </li>
         ))}
       </ul>
-      <div class="buttons">
-        {faults.length > 1 && <CommandButton onCommand={() => healFaults(session, [])}>Heal all</CommandButton>}
-        <CommandButton disabled={present < 2} onCommand={() => partition(session, splitNodesInHalf(model))}>
-          <Split />
-          Partition the network
-        </CommandButton>
-      </div>
+      {canChange && (
+        <div class="buttons">
+          {faults.length > 1 && <CommandButton onCommand={() => healFaults(session, [])}>Heal all</CommandButton>}
+          <CommandButton disabled={present < 2} onCommand={() => partition(session, splitNodesInHalf(model))}>
+            <Split />
+            Partition the network
+          </CommandButton>
+        </div>
+      )}
       <h3>Packet loss and delay</h3>
       <LinkQualityForm session={session} between={undefined} />
     </Card>
@@ -217,7 +247,7 @@ function NodesPanel({ session }: { readonly session: NetworkSession }) {
         )}
         <MoreButton length={length} total={found.length} step={NODE_PAGE_SIZE} />
       </div>
-      <AddNodesForm session={session} />
+      {model.canChange && <AddNodesForm session={session} />}
     </Card>
   );
 }
@@ -258,8 +288,8 @@ const MAX_NEW_NODES = 100;
 /** Form that adds nodes and links them to random neighbors. */
 function AddNodesForm({ session }: { readonly session: NetworkSession }) {
   const [count, choice] = [useSignal('1'), useSignal('2')];
-  const { isSelfOrganizing } = session.model;
-  const add = (): Promise<void> => addNodes(session, Number(count.value), isSelfOrganizing ? 0 : Number(choice.value));
+  const choosesLinks = !session.model.isSelfOrganizing && session.model.radioRange === undefined;
+  const add = (): Promise<void> => addNodes(session, Number(count.value), choosesLinks ? Number(choice.value) : 0);
   return (
     <CommandForm class="fields" label="Add" onCommand={add}>
       <NumberField
@@ -270,7 +300,7 @@ function AddNodesForm({ session }: { readonly session: NetworkSession }) {
         required
         onValue={(value) => (count.value = value)}
       />
-      {!isSelfOrganizing && (
+      {choosesLinks && (
         <label>
           Neighbors per node
           <select value={choice.value} onChange={({ currentTarget }) => (choice.value = currentTarget.value)}>
@@ -288,18 +318,18 @@ function AddNodesForm({ session }: { readonly session: NetworkSession }) {
 /** Number of events listed initially and added by each click on "Show more". */
 const EVENT_PAGE_SIZE = 30;
 
-/** Panel that lists the network's events, newest first. Clicking an event seeks to its time. */
+/** Panel that lists the network's events, newest first. Clicking an event seeks to its time. Later events are marked. */
 function EventPanel({ session: { model } }: { readonly session: NetworkSession }) {
   const length = useSignal(EVENT_PAGE_SIZE);
-  void model.version.value;
-  const found = take(listEvents(model), length.value + 1);
+  const { now, playback } = model;
+  const found = take(listEvents(model), length.value + 1, ({ at }) => at <= playback.limit);
   return (
     <Card title="Events" icon={History}>
       {found.length === 0 && <p class="quiet">No events yet.</p>}
       <ol class="events rows">
         {found.slice(0, length.value).map((entry) => (
-          <li key={keyOf(entry)}>
-            <button type="button" title="Jump to this event" onClick={() => model.playback.seek(entry.at)}>
+          <li key={keyOfEvent(entry)} class={entry.at > now && !model.isLive ? 'later' : undefined}>
+            <button type="button" title="Jump to this event" onClick={() => playback.seek(endTimeOf(entry))}>
               <time>{formatTime(entry.at)}</time>
               <span>{describeEvent(entry, model)}</span>
             </button>
@@ -311,13 +341,8 @@ function EventPanel({ session: { model } }: { readonly session: NetworkSession }
   );
 }
 
-function take<T>(items: Iterable<T>, limit: number): T[] {
+function take<T>(items: Iterable<T>, limit: number, isWanted: (item: T) => boolean): T[] {
   const taken: T[] = [];
-  for (const item of items) if (taken.push(item) === limit) break;
+  for (const item of items) if (isWanted(item) && taken.push(item) === limit) break;
   return taken;
-}
-
-function keyOf(entry: EventListEntry): string {
-  if (entry.kind === 'member') return `${entry.at} ${entry.report.reason} ${entry.report.members[0]}`;
-  return entry.kind === 'publication' ? entry.rumor.key : JSON.stringify(entry.changes[0]);
 }

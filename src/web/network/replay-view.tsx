@@ -7,11 +7,12 @@ import { useEffect } from 'preact/hooks';
 import { fromDuration } from '../../../clients/typescript/src/durations.js';
 import { type Replay, ReplaySchema } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { type Api } from '../api/api.js';
+import { linkToNetwork } from '../route.js';
 import { ErrorState, LoadingState, Page, Stat } from '../ui/components.js';
 import { CommandButton, CopyButton, useCommand } from '../ui/controls.js';
 import { asSentence, formatTime } from '../ui/text.js';
-import { decodeReplay, encodeReplay, type ReplayResult, runReplay } from './replay.js';
-import { type NetworkSession, openNetwork } from './session.js';
+import { decodeReplay, encodeReplay, runReplay } from './replay.js';
+import { areSidePanelsOpen, type NetworkSession } from './session.js';
 
 interface ReplayViewProps {
   readonly api: Api;
@@ -69,11 +70,12 @@ function ReplayProgress({ api, fragment, replay }: ReplayViewProps & { readonly 
   useEffect(() => {
     const stop = new AbortController();
     void command.run(async () => {
-      const result = await runReplay(api, replay, stop.signal, (done) => (progress.value = done));
-      const { missingRangeCount } = await api.networks.explain({ network: result.network });
-      const statusText = describeReplay(result, replay);
-      const view = { statusText, failure: result.failure, showsExplanation: missingRangeCount > 0n };
-      if (!stop.signal.aborted) openNetwork(result.network, view, fragment);
+      const network = await runReplay(api, replay, stop.signal, (done) => (progress.value = done));
+      if (stop.signal.aborted || location.hash !== fragment) return;
+      areSidePanelsOpen.value = true;
+      // Replace the entry, so that Back does not start the replay again.
+      location.replace(linkToNetwork(network));
+      history.replaceState({ replay: fragment }, '');
     });
     return () => stop.abort();
   }, [api, fragment, replay, command, progress]);
@@ -87,11 +89,13 @@ function ReplayProgress({ api, fragment, replay }: ReplayViewProps & { readonly 
   );
 }
 
-function describeReplay({ digestMatches }: ReplayResult, { endTime, digest }: Replay): string {
-  const what = `The shared run was replayed up to ${formatTime(fromDuration(endTime))} and is now paused.`;
-  if (digestMatches === undefined) return what;
-  if (digestMatches) return `${what} The replay matches the original run (digest ${digest.slice(0, 12)}…).`;
-  return `${what} The replay does not match the digest of the original run. The link may have been created by a different version of Peerster.`;
+/**
+ * Returns to the replay link from which the current page was opened, if any. The playground calls this after a reload,
+ * which has discarded its networks.
+ */
+export function reopenReplay(): void {
+  const { replay } = (history.state ?? {}) as { replay?: string };
+  if (replay !== undefined) history.replaceState(null, '', replay);
 }
 
 interface ReplayLink {

@@ -16,7 +16,7 @@ const POLL_INTERVAL_MS = 2_000;
 
 const OUTCOMES: Readonly<Record<Outcome, string>> = {
   [Outcome.UNSPECIFIED]: 'Unknown',
-  [Outcome.PASS]: 'Passed so far: no failed assertions or protocol violations',
+  [Outcome.PASS]: 'No assertion has failed, and no node has violated the protocol',
   [Outcome.FAIL]: 'Failed',
   [Outcome.INVALID]: 'Invalid: the machine was overloaded, or the run lacks the evidence to pass',
 };
@@ -45,7 +45,7 @@ export function ReportPanel({ session }: { readonly session: NetworkSession }) {
   );
 }
 
-function Report({ session: { api, name: network } }: { readonly session: NetworkSession }) {
+function Report({ session: { api, name: network, model } }: { readonly session: NetworkSession }) {
   const { response, error } = usePoll(
     (signal) => api.networks.getReport({ network }, { signal }),
     POLL_INTERVAL_MS,
@@ -57,15 +57,21 @@ function Report({ session: { api, name: network } }: { readonly session: Network
     <>
       <CommandError of={{ error }} />
       {response.value === undefined && error.value === '' && <LoadingState>Loading the report…</LoadingState>}
+      {!model.isLive && (
+        <p class="quiet">The report covers the whole run, including what happens after the displayed time.</p>
+      )}
       {result !== undefined && (
         <Callout tone={OUTCOME_TONES[result.outcome]}>
-          {OUTCOMES[result.outcome]}.
+          {OUTCOMES[result.outcome]}
+          {result.outcome === Outcome.PASS && !model.hasEnded && ' so far'}.
           {result.reasons.map((reason) => (
             <p key={reason}>{reason}</p>
           ))}
         </Callout>
       )}
-      {report !== undefined && rows.length === 0 && <p class="quiet">Send a message to see delivery metrics.</p>}
+      {report !== undefined && rows.length === 0 && !model.hasEnded && (
+        <p class="quiet">Send a message to see delivery metrics.</p>
+      )}
       {rows.length > 0 && (
         <Table columns={['All messages', 'Current', 'Lower bound']}>
           {rows.map(({ name, value, bound }) => (

@@ -9,21 +9,26 @@ import { formatNumber } from '../../text/format.js';
 import { linkTo } from '../route.js';
 import { Badge, Card } from '../ui/components.js';
 import { CommandButton, CommandForm, ConfirmButton, IconButton, NumberField } from '../ui/controls.js';
+import { ReadOnlyNote } from './caption.js';
 import {
   cutLink,
-  findCuts,
   healFaults,
   linkNodes,
+  moveNode,
   NODE_COMMANDS,
   readLinkQuality,
   runNodeCommand,
   setLinkQuality,
   unlinkNodes,
 } from './commands.js';
+import { findCuts } from './connectivity.js';
 import { describeQuality, type LinkScope } from './link-quality.js';
-import type { NodeLifecycleState } from './model/changes.js';
+import type { NodeLifecycleState, TopologyChange } from './model/changes.js';
 import { linkKey, neighborsOf, parseLinkKey } from './model/changes.js';
 import { type NetworkSession } from './session.js';
+
+/** The limit of MoveNode. */
+const MAX_COORDINATE = 1e12;
 
 /** Displays the selected node or link with its available actions. */
 export function SelectionPanel({ session }: { readonly session: NetworkSession }) {
@@ -77,12 +82,19 @@ function SelectedNode({ session, node }: SelectedNodeProps) {
   const { model, selection, name: network } = session;
   const name = model.nodes.nameOf(node);
   const state = model.displayedTopology.states[node] ?? 'removed';
-  const neighbors = neighborsOf(model.displayedTopology, node);
+  const neighbors = model.nodes.sortByName(neighborsOf(model.displayedTopology, node));
+  const hasJoined =
+    state !== 'removed' || model.changes.changes.every((each) => !isLaterAddition(each, node, model.now));
   return (
-    <SelectionCard session={session} title={name} icon={CircleDot} badge={<NodeStateBadge state={state} />}>
+    <SelectionCard
+      session={session}
+      title={name}
+      icon={CircleDot}
+      badge={hasJoined ? <NodeStateBadge state={state} /> : <Badge>Not added yet</Badge>}
+    >
       <p>
         {describeArrival(session, node)}{' '}
-        {state === 'up' && <a href={linkTo(network, name)}>View messages, peers and files</a>}
+        {state === 'up' && model.isLive && <a href={linkTo(network, name)}>View messages, peers and files</a>}
       </p>
       {neighbors.length > 0 && (
         <p class="buttons">
@@ -100,20 +112,63 @@ function SelectedNode({ session, node }: SelectedNodeProps) {
           ))}
         </p>
       )}
-      <NodeButtons session={session} node={node} />
-      {state !== 'removed' && !model.isSelfOrganizing && (
+      {state !== 'removed' && model.radioRange !== undefined && <PositionForm session={session} node={node} />}
+      {model.canChange ? <NodeButtons session={session} node={node} /> : <ReadOnlyNote session={session} />}
+      {model.canChange && state !== 'removed' && !model.isSelfOrganizing && (
         <AddLinkForm session={session} node={node} revision={model.changes.graphRevision} />
       )}
     </SelectionCard>
   );
 }
 
+function isLaterAddition(change: TopologyChange, node: number, now: number): boolean {
+  return change.kind === 'node' && change.node === node && change.change === 'added' && change.at > now;
+}
+
 /** Describes when and from which neighbor a node received the displayed rumor. */
-function describeArrival({ model, displayedRumor: rumor }: NetworkSession, node: number): string {
-  if (rumor?.isStoredAt(node, model.now) !== true) return '';
-  if (node === rumor.source) return `Published ${rumor.label}.`;
-  const from = rumor.senders[node] ?? -1;
-  return `Received ${rumor.label} ${from < 0 ? '' : `from ${model.nodes.nameOf(from)} `}after ${formatNumber(rumor.arrivalAt(node, model.now) - rumor.publishedAt)} ms.`;
+function describeArrival({ model: { nodes, now }, displayedRumor: rumor }: NetworkSession, node: number): string {
+  if (rumor?.isStoredAt(node, now) !== true) return '';
+  const describe = (at: number): string => {
+    const from = rumor.senderAt(node, at);
+    const delay = formatNumber(rumor.arrivalAt(node, at) - rumor.publishedAt);
+    return `${from < 0 ? '' : `from ${nodes.nameOf(from)} `}after ${delay} ms`;
+  };
+  const first =
+    node === rumor.source
+      ? `Published ${rumor.label}.`
+      : `Received ${rumor.label} ${describe(Number.NEGATIVE_INFINITY)}.`;
+  const isRecovered = rumor.arrivalAt(node, now) > rumor.firstArrival(node);
+  return isRecovered ? `${first} Lost it in a restart, and recovered it ${describe(now)}.` : first;
+}
+
+/** Displays the position of a node, and moves the node for users who cannot drag it. */
+function PositionForm({ session, node }: SelectedNodeProps) {
+  const typed = useSignal<{ readonly x?: string; readonly y?: string }>({});
+  const position = session.model.positionOf(node);
+  const format = (value: number | undefined): string => (value === undefined ? '' : `${Number(value.toFixed(2))}`);
+  const { x = format(position?.x), y = format(position?.y) } = typed.value;
+  if (!session.model.canChange)
+    return position === undefined ? null : <p>{`Position: ${format(position.x)}, ${format(position.y)}`}</p>;
+  const move = async (): Promise<void> => {
+    await moveNode(session, node, { x: Number(x), y: Number(y) });
+    typed.value = {};
+  };
+  return (
+    <CommandForm class="fields" label={position === undefined ? 'Place' : 'Move'} onCommand={move}>
+      {Object.entries({ x, y }).map(([axis, value]) => (
+        <NumberField
+          key={axis}
+          label={`Position ${axis}`}
+          value={value}
+          min={-MAX_COORDINATE}
+          max={MAX_COORDINATE}
+          step="any"
+          required
+          onValue={(text) => (typed.value = { ...typed.value, [axis]: text })}
+        />
+      ))}
+    </CommandForm>
+  );
 }
 
 interface AddLinkFormProps extends SelectedNodeProps {
@@ -155,13 +210,22 @@ interface SelectedLinkProps {
 /** Displays the selected link with controls to cut, remove or degrade it. */
 function SelectedLink({ session, ends }: SelectedLinkProps) {
   const { model } = session;
-  const [a, b] = model.nodes.namesOf(ends) as [string, string];
+  const [a, b] = model.nodes.namesOf(model.nodes.sortByName(ends)) as [string, string];
   const isLinked = model.displayedTopology.links.has(linkKey(...ends));
-  const cuts = findCuts(model, linkKey(...ends));
+  const cuts = findCuts(model.nodes, model.displayedTopology, linkKey(...ends));
   const badge = cuts.length > 0 ? <Badge tone="bad">Cut</Badge> : <Badge tone="good">Up</Badge>;
   return (
     <SelectionCard session={session} title={`Link between ${a} and ${b}`} icon={Cable} badge={isLinked && badge}>
-      {isLinked ? (
+      {!model.canChange ? (
+        <>
+          {isLinked ? (
+            <LinkQualityForm session={session} between={[a, b]} />
+          ) : (
+            <p>These nodes are not neighbors at this time.</p>
+          )}
+          <ReadOnlyNote session={session} />
+        </>
+      ) : isLinked ? (
         <LinkCommands session={session} between={[a, b]} cuts={cuts} />
       ) : model.isSelfOrganizing ? (
         <p>These nodes are not neighbors at this time. The members of a cluster choose their own links.</p>
@@ -236,8 +300,7 @@ function LinkCommands({
 
 /** Buttons for the lifecycle commands that are available in the node's current state. */
 function NodeButtons({ session, node }: SelectedNodeProps) {
-  void session.model.version.value;
-  const { states } = session.model.changes;
+  const { states } = session.model.displayedTopology;
   const possible = NODE_COMMANDS.filter(({ allowedStates }) => allowedStates.includes(states[node] ?? 'removed'));
   const { group, isPressed } = useFocusRestore(possible.map(({ name }) => name).join());
   return (
@@ -292,7 +355,7 @@ interface QualityFormProps {
 export function LinkQualityForm({ session, between }: QualityFormProps) {
   const typed = useSignal<{ readonly loss?: string; readonly delay?: string }>({});
   const { model } = session;
-  const now = readLinkQuality(model, between);
+  const now = readLinkQuality(model.displayedTopology, between);
   const { loss = String(Number((now.loss * 100).toPrecision(12))), delay = String(now.delay) } = typed.value;
   const set = async (): Promise<void> => {
     await setLinkQuality(session, between, { loss: Number(loss) / 100, delay: Number(delay) });
@@ -304,26 +367,28 @@ export function LinkQualityForm({ session, between }: QualityFormProps) {
       {model.baseline.length > 0 && (
         <p class="quiet">These totals combine the network's link settings with all faults.</p>
       )}
-      <CommandForm class="fields" label="Apply" onCommand={set}>
-        <NumberField
-          label="Extra loss (%)"
-          value={loss}
-          min={0}
-          max={100}
-          step="any"
-          required
-          onValue={(text) => (typed.value = { ...typed.value, loss: text })}
-        />
-        <NumberField
-          label="Extra delay (ms)"
-          value={delay}
-          min={0}
-          max={60_000}
-          step="any"
-          required
-          onValue={(text) => (typed.value = { ...typed.value, delay: text })}
-        />
-      </CommandForm>
+      {model.canChange && (
+        <CommandForm class="fields" label="Apply" onCommand={set}>
+          <NumberField
+            label="Extra loss (%)"
+            value={loss}
+            min={0}
+            max={100}
+            step="any"
+            required
+            onValue={(text) => (typed.value = { ...typed.value, loss: text })}
+          />
+          <NumberField
+            label="Extra delay (ms)"
+            value={delay}
+            min={0}
+            max={60_000}
+            step="any"
+            required
+            onValue={(text) => (typed.value = { ...typed.value, delay: text })}
+          />
+        </CommandForm>
+      )}
     </>
   );
 }

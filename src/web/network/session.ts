@@ -1,14 +1,15 @@
 // The state behind an open network view: the model, the watcher that updates the model, and the user's selection.
 
 import { computed, type Signal, signal } from '@preact/signals';
+import type { Network } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { type Api, describeError } from '../api/api.js';
-import { isPageVisible, linkTo } from '../route.js';
+import { isPageVisible, linkToNetwork } from '../route.js';
 import { storedSignal } from '../ui/browser.js';
 import { ClusterState } from './cluster/cluster-state.js';
+import { type Diagnosis, diagnoseRumor, type Highlights } from './missing-rumor.js';
 import { NetworkModel } from './model/network-model.js';
 import { NetworkWatcher } from './model/network-watcher.js';
 import type { TrackedRumor } from './model/rumors.js';
-import type { ReplayResult } from './replay.js';
 
 /** Whether the side panels and the timeline are displayed. Persisted in local storage. */
 export const areSidePanelsOpen = storedSignal('peerster.tools', (stored) => stored === true);
@@ -25,29 +26,32 @@ export class NetworkSession {
   readonly cluster = new ClusterState(this.model);
   readonly selection = new Selection();
   readonly watcher: NetworkWatcher;
-  /** Description of the last command's result. Initially contains any notes about the network's creation. */
+  /** The error or the notes that the server returned for the last request. It makes no claim about the network. */
   readonly statusText: Signal<string>;
-  readonly replayFailure: ReplayResult['failure'];
   /** The words of a lesson's current text. The graph always labels the nodes with these names. */
   readonly mentionedWords = signal<readonly string[]>([]);
-  /** Whether the explanation of missing rumors is open. */
-  readonly isExplanationOpen: Signal<boolean>;
   /** Identifies the nodes that have an altered copy of a rumor. Set only by the lesson about a lying node. */
   readonly textComparison = signal<RumorTextComparison | undefined>(undefined);
   /** Whether the initial data has loaded. Stays true after a disconnect so that the view keeps the last known state. */
   readonly isLoaded = signal(false);
   private readonly stop = new AbortController();
   private readonly rumor = computed(() => this.findRumor());
+  private readonly isExplaining = signal(false);
+  private readonly diagnosed = computed(() => {
+    const { model, displayedRumor: rumor } = this;
+    void model.version.value; // Subscribe to the model, because a rumor changes in place.
+    return this.isExplaining.value && rumor?.isComplete && model.isMissing(rumor)
+      ? diagnoseRumor(model, rumor)
+      : undefined;
+  });
 
   constructor(
     readonly api: Api,
     /** Name of the network. */
     readonly name: string,
   ) {
-    const { statusText = '', showsExplanation = false, startsClock = false, failure } = takeInitialView(name);
-    this.replayFailure = failure;
+    const { statusText = '', startsClock = false } = takeInitialView(name);
     this.statusText = signal(statusText);
-    this.isExplanationOpen = signal(showsExplanation);
     this.watcher = new NetworkWatcher(api, name, this.model, this.stop.signal, isPageVisible);
     let wasDisconnected = false;
     this.watcher.state.subscribe(({ kind }) => {
@@ -65,8 +69,25 @@ export class NetworkSession {
     return this.rumor.value;
   }
 
+  /** The reason why the displayed rumor is incomplete at the displayed time, if the user has asked for it. */
+  get diagnosis(): Diagnosis | undefined {
+    return this.diagnosed.value;
+  }
+
+  /** The nodes and links to highlight in the graph. */
+  get highlights(): Highlights {
+    return this.diagnosis ?? NO_HIGHLIGHTS;
+  }
+
+  /** Selects a rumor and explains why it is incomplete, until another rumor is selected. */
+  explain(key: string): void {
+    this.selectRumor(key);
+    this.isExplaining.value = true;
+  }
+
   /** Selects the rumor to display. Pass undefined to always display the newest rumor. */
   selectRumor(key: string | undefined): void {
+    this.isExplaining.value = false;
     this.selection.rumor.value = key;
     this.model.rumors.pinnedKey = key;
   }
@@ -84,17 +105,10 @@ export class NetworkSession {
   }
 
   private findRumor(): TrackedRumor | undefined {
-    const { rumors, playback, version } = this.model;
-    void version.value; // Subscribe to the model so that new rumors are picked up.
+    const { rumors, now } = this.model;
     const chosen = this.selection.rumor.value;
-    return (chosen === undefined ? undefined : rumors.find(chosen)) ?? rumors.newestAt(playback.displayedTime.value);
+    return (chosen === undefined ? undefined : rumors.find(chosen)) ?? rumors.newestAt(now);
   }
-}
-
-/** The node indexes and link keys to highlight in the graph. */
-export interface Highlights {
-  readonly nodes: ReadonlySet<number>;
-  readonly links: ReadonlySet<string>;
 }
 
 const NO_HIGHLIGHTS: Highlights = { nodes: new Set(), links: new Set() };
@@ -105,22 +119,15 @@ class Selection {
   readonly link = signal<string | undefined>(undefined);
   /** Key of the selected rumor, or undefined to display the newest rumor. */
   readonly rumor = signal<string | undefined>(undefined);
-  /** The nodes and links to highlight while the UI explains why rumors are missing. */
-  readonly highlights = signal(NO_HIGHLIGHTS);
 
   selectNode(node: number | undefined): void {
     this.node.value = node;
     this.link.value = undefined;
-    this.clearHighlights();
   }
 
   selectLink(link: string | undefined): void {
     this.selectNode(undefined);
     this.link.value = link;
-  }
-
-  clearHighlights(): void {
-    this.highlights.value = NO_HIGHLIGHTS;
   }
 }
 
@@ -128,9 +135,6 @@ class Selection {
 interface InitialView {
   /** Initial status text, for example notes about the network's creation. */
   readonly statusText?: string;
-  readonly failure?: ReplayResult['failure'];
-  /** Whether to open the explanation of missing rumors immediately. */
-  readonly showsExplanation?: boolean;
   /**
    * Whether to start virtual time after the view has loaded. A large network keeps the emulator busy, so starting the
    * clock earlier would delay each of the calls that load the view.
@@ -146,11 +150,11 @@ const initialViews = new Map<string, InitialView>();
  * @param origin URL fragment of the page that requested the network. If the user has left that page in the meantime,
  *   the current page stays open, and the initial state applies when the user opens the network.
  */
-export function openNetwork(name: string, initialView: InitialView, origin: string): void {
-  initialViews.set(name, initialView);
+export function openNetwork(network: Network, initialView: InitialView, origin: string): void {
+  initialViews.set(network.name, initialView);
   if (location.hash !== origin) return;
   areSidePanelsOpen.value = true;
-  location.hash = linkTo(name);
+  location.hash = linkToNetwork(network);
 }
 
 /** Returns and removes the initial view state that `openNetwork` stored for a network. */

@@ -88,10 +88,17 @@ export interface RumorCoverage {
   readonly bound: ArrivalCurve | undefined;
 }
 
-/** @param at The displayed time, which selects the arrival at a node that has lost its state. */
+/**
+ * A node that has lost the rumor in a restart counts as missing it. Once the node has recovered the rumor, the curve
+ * uses its first arrival, as reports do.
+ *
+ * @param at The displayed time.
+ */
 export function coverageOf(rumor: TrackedRumor, states: readonly NodeLifecycleState[], at?: number): RumorCoverage {
   const { earliest, publishedAt } = rumor;
-  const arrivals = rumor.arrivals.map((_, node) => rumor.arrivalAt(node, at));
+  const arrivals = rumor.arrivals.map((_, node) =>
+    rumor.isStoredAt(node, at) ? rumor.firstArrival(node) : rumor.arrivalAt(node, at),
+  );
   const up = states.flatMap((state, node) => (state === 'up' ? [node] : []));
   const curve = (times: Float64Array): ArrivalCurve => {
     const ages = up.map((node) => (times[node] ?? Number.NaN) - publishedAt).filter((age) => !Number.isNaN(age));

@@ -2,21 +2,22 @@
 // change the clock of the emulated network itself.
 
 import { useSignal } from '@preact/signals';
-import { Keyboard, Pause, Play, Radio, SkipBack, SkipForward } from 'lucide-preact';
-import { useContext, useEffect } from 'preact/hooks';
-import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
+import { Flag, Keyboard, Pause, Play, Radio, SkipBack, SkipForward } from 'lucide-preact';
+import { useContext, useEffect, useRef } from 'preact/hooks';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { AreCommandsLocked, CommandButton, CommandError, IconButton, Table, useCommand } from '../ui/controls.js';
 import { isKeyHandledByTarget, useSampled } from '../ui/hooks.js';
 import { formatTime } from '../ui/text.js';
-import { TimelineMarks } from './cluster/timeline-marks.js';
 import { adjacentEventTimes } from './event-list.js';
-import type { Playback } from './model/playback.js';
+import { type Playback, REPLAY_RATES } from './model/playback.js';
 import { type NetworkSession } from './session.js';
+import { TimelineMarks } from './timeline-marks.js';
 
 /** Timeline with a position slider, playback controls and keyboard shortcuts. */
 export function Timeline({ session }: { readonly session: NetworkSession }) {
-  const { playback, info } = session.model;
+  const { playback, info, hasEnded, canChange, now } = session.model;
+  const isPlaying = playback.isPlaying.value && now < playback.limit;
   useShortcuts(session);
   return (
     <div class="timeline">
@@ -27,8 +28,8 @@ export function Timeline({ session }: { readonly session: NetworkSession }) {
           onClick={() => seekToAdjacentEvent(session, 'before')}
         />
         <IconButton
-          label={playback.isPlaying.value ? 'Pause playback' : 'Play'}
-          icon={playback.isPlaying.value ? Pause : Play}
+          label={isPlaying ? 'Pause playback' : 'Play'}
+          icon={isPlaying ? Pause : Play}
           onClick={() => playback.toggle()}
         />
         <IconButton
@@ -40,14 +41,34 @@ export function Timeline({ session }: { readonly session: NetworkSession }) {
       <Track session={session} />
       <PlaybackTime playback={playback} />
       <button type="button" aria-pressed={playback.isLive.value} onClick={() => playback.goLive()}>
-        <Radio />
-        Live
+        {hasEnded ? <Flag /> : <Radio />}
+        {hasEnded ? 'End' : 'Live'}
       </button>
       <div class="timeline-options">
-        {info.value?.engine === NetworkEngine.EMULATED && <VirtualTimeControls session={session} />}
+        {!canChange && <PlaybackSpeed playback={playback} />}
+        {canChange && info.value?.engine === NetworkEngine.EMULATED && <VirtualTimeControls session={session} />}
         <ShortcutHelp />
       </div>
     </div>
+  );
+}
+
+/** Sets the speed at which the past is played. It has no effect on the network. */
+function PlaybackSpeed({ playback }: { readonly playback: Playback }) {
+  return (
+    <label>
+      Playback speed{' '}
+      <select
+        value={playback.rate.value}
+        onChange={({ currentTarget }) => playback.setRate(Number(currentTarget.value))}
+      >
+        {[...new Set([...REPLAY_RATES, playback.rate.value])]
+          .toSorted((a, b) => a - b)
+          .map((rate) => (
+            <option key={rate} value={rate}>{`${rate}×`}</option>
+          ))}
+      </select>
+    </label>
   );
 }
 
@@ -110,10 +131,15 @@ function Track({ session }: { readonly session: NetworkSession }) {
   const spoken = useSampled(playback.displayedTime, ANNOUNCE_INTERVAL_MS);
   void session.model.version.value;
   const span = frozenSpan.value ?? { begin: startTime, end: Math.max(playback.endTime, startTime + 1) };
+  const [track, width] = [useRef<HTMLDivElement>(null), useSignal(0)];
+  useEffect(() => {
+    const observer = new ResizeObserver(([entry]) => (width.value = entry?.contentRect.width ?? 0));
+    observer.observe(track.current as HTMLDivElement);
+    return () => observer.disconnect();
+  }, [track, width]);
   const release = (): void => void (frozenSpan.value = undefined);
   return (
-    <div class="track">
-      {session.cluster.isEnabled && <TimelineMarks model={session.model} {...span} />}
+    <div class="track" ref={track}>
       <input
         type="range"
         aria-label="Playback position"
@@ -129,6 +155,7 @@ function Track({ session }: { readonly session: NetworkSession }) {
           valueAsNumber >= span.end ? playback.goLive() : playback.seek(valueAsNumber)
         }
       />
+      {width.value > 0 && <TimelineMarks model={session.model} {...span} width={width.value} />}
     </div>
   );
 }
@@ -244,7 +271,6 @@ async function setSpeed({ api, name, model }: NetworkSession, speed: number): Pr
 async function advanceVirtualTime(session: NetworkSession, ms: number): Promise<void> {
   const { api, name, model } = session;
   if (model.info.value?.speed !== 0) await setSpeed(session, 0);
-  model.playback.goLive();
   const { time } = await api.networks.advance({ network: name, duration: toDuration(ms) });
-  model.playback.onTime(fromDuration(time), 0);
+  if (model.info.value !== undefined) model.setInfo({ ...model.info.value, time, speed: 0 });
 }

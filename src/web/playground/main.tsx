@@ -4,12 +4,14 @@ import { render } from 'preact';
 import type { Api } from '../api/api.js';
 import { App } from '../app.js';
 import { Header } from '../header.js';
+import { reopenReplay } from '../network/replay-view.js';
 import { route, STRATEGY_FRAGMENT, trackBrowserState } from '../route.js';
 import { StrategyEditor } from '../strategy-editor/strategy-editor.js';
 import { installTextEscaping } from '../ui/text.js';
 import { createEmulatorApi, EMULATOR_SOURCE } from './emulator-api.js';
 
 installTextEscaping();
+reopenReplay();
 trackBrowserState();
 const api = createEmulatorApi();
 // Expose the API client as `peerster` for use in the browser console.

@@ -73,7 +73,9 @@ function findContradictions(): void {
         spread !== legend &&
         !(isEverywhere && spread === up) &&
         'the summary of the selected message',
-      isEverywhere && document.querySelector('.missing button') !== null && 'the button that explains missing messages',
+      isEverywhere &&
+        document.querySelector('.rumors [aria-pressed=true] + .explain') !== null &&
+        'the button that explains missing messages',
       !isEverywhere && read('.caption p').startsWith('The rumor reached every node, even') && 'the lesson',
       document.querySelector('.legend .fault') !== null &&
         read('.panels').includes('No active faults') &&

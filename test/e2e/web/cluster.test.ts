@@ -28,11 +28,17 @@ test('the network view shows a cluster forming and detecting a crash, and replay
   await panel.getByRole('row', { name: /^n1 Failed Crashed or was cut off/ }).waitFor();
   expect(await page.locator('.member-marks [data-tone=bad]').count()).toBe(1);
   expect(await page.getByRole('button', { name: 'Add link' }).count()).toBe(0);
-  await page.getByRole('button', { name: /11 nodes marked n1 as failed/ }).waitFor();
+  await page
+    .locator('.events')
+    .getByRole('button', { name: /11 nodes marked n1 as failed/ })
+    .waitFor();
 
   // The event list moves when this notice disappears, which could make the click miss its button.
   await panel.getByText('This list may be incomplete').waitFor({ state: 'hidden' });
-  await page.getByRole('button', { name: /n1 crashed/ }).click();
+  await page
+    .locator('.events')
+    .getByRole('button', { name: /n1 crashed/ })
+    .click();
   await panel.getByRole('row', { name: /^n1 Alive Joined/ }).waitFor();
   await page.keyboard.press('Home');
   await panel.getByText('0 of 12 nodes have discovered every running member').waitFor();

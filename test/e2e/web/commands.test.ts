@@ -5,7 +5,7 @@ import { expect } from 'vitest';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
-/** Returns the caption that describes the effect of the most recent command. */
+/** Returns the caption that describes the state of the network. */
 function readCaption(page: Page): Promise<string | null> {
   return page.locator('.caption').textContent();
 }
@@ -30,7 +30,7 @@ test('the Nodes panel controls nodes and links, describes the effect of each com
   await page.getByRole('button', { name: 'Cut', exact: true }).click();
   await expect
     .poll(() => readCaption(page))
-    .toContain('n3 and n4 can no longer reach each other directly. Messages now travel via n2, n1, n6 and n5.');
+    .toContain('n3 and n4 cannot reach each other directly. Messages can travel via n2, n1, n6 and n5.');
 
   await nodes.getByRole('button', { name: 'n6', exact: true }).click();
   await page.getByRole('button', { name: 'Crash' }).click();
@@ -43,7 +43,8 @@ test('the Nodes panel controls nodes and links, describes the effect of each com
     .toEqual([expect.stringContaining('Node'), expect.stringContaining('n6')]);
 
   await page.getByRole('button', { name: 'Restart without state' }).click();
-  await expect.poll(() => readCaption(page)).toContain('Restarted n6 without state');
+  await page.getByRole('region', { name: 'Events' }).getByText('n6 restarted without state').waitFor();
+  await expect.poll(() => readCaption(page)).not.toContain('n6 crashed');
   const faults = page.getByRole('region', { name: 'Faults' });
   await faults.getByRole('button', { name: 'Heal' }).click();
   await faults.getByText('No active faults.').waitFor();
@@ -51,7 +52,7 @@ test('the Nodes panel controls nodes and links, describes the effect of each com
 
   // The second click of a double click is ignored, even if a different button has appeared under the pointer.
   await nodes.getByRole('button', { name: 'Add', exact: true }).dblclick();
-  await expect.poll(() => readCaption(page)).toContain('Added n7');
+  await expect.poll(() => readCaption(page)).toContain('7/7 up');
   await nodes.getByRole('searchbox').fill('');
   await nodes.getByRole('button', { name: 'n3', exact: true }).click();
   await page.getByRole('button', { name: 'Crash', exact: true }).dblclick();
@@ -99,7 +100,7 @@ test('a replay link reproduces the run, and a truncated link shows an error', { 
   await page.getByRole('textbox', { name: /^Message from/ }).fill('hello');
   await page.getByRole('button', { name: 'Send' }).click();
   await page.getByRole('button', { name: 'Partition the network' }).click();
-  await expect.poll(() => readCaption(page)).toContain('can no longer reach');
+  await expect.poll(() => readCaption(page)).toContain('cannot reach');
   await page.getByText('Report', { exact: true }).click();
   await page.getByRole('button', { name: 'Create link' }).click();
   const address = await page.getByRole('textbox', { name: 'Link to this run' }).inputValue();
@@ -108,7 +109,7 @@ test('a replay link reproduces the run, and a truncated link shows an error', { 
   await page.getByRole('alert').getByText('copy the entire URL').waitFor();
   await page.goto(address);
   await page.getByRole('button', { name: 'Start replay' }).click();
-  await expect.poll(() => readCaption(page)).toContain('The replay matches the original run');
+  await page.getByText('The replay matches the original run').waitFor();
   await page.getByRole('button', { name: /^n1:1 hello/ }).waitFor();
-  await page.getByRole('region', { name: 'Faults' }).getByRole('button', { name: 'Heal' }).waitFor();
+  await page.getByRole('region', { name: 'Faults' }).getByRole('listitem').waitFor();
 });

@@ -31,10 +31,7 @@ test('the graph shows the spread of an old message while the tools are closed', 
   await expect.poll(() => page.getByText('has the rumor').count()).toBe(2);
 });
 
-test('the panels describe a past arrival but offer the commands for the present state', async ({
-  server: { url },
-  page,
-}) => {
+test('the panels describe a past arrival and offer commands only in the present', async ({ server: { url }, page }) => {
   await createNetwork(url);
   await page.goto(`${url}#/${network}`);
   await page.locator('.node-list').getByRole('button', { name: 'n2' }).click();
@@ -49,8 +46,10 @@ test('the panels describe a past arrival but offer the commands for the present 
     slider.dispatchEvent(new Event('input'));
   });
   await page.getByText('2/2 up').waitFor();
-  expect(await page.locator('.selection').innerText()).toMatch(/from n1 after [\d.]+ ms.*Resume/s);
-  expect(await page.locator('.send').innerText()).toContain('Message from a node');
+  expect(await page.locator('.selection').innerText()).toMatch(/from n1 after [\d.]+ ms.*This is the past/s);
+  expect(await page.getByRole('button', { name: /^(Crash|Pause|Resume|Send)$/ }).count()).toBe(0);
+  await page.locator('.selection').getByRole('button', { name: 'Return to the present' }).click();
+  await page.getByRole('button', { name: 'Resume', exact: true }).waitFor();
 });
 
 test('a conversation that has fallen behind offers the newest messages even at the end of the list', {

@@ -38,8 +38,8 @@ test('streams, uploads and downloads work after a login, without a cookie or a t
   const requested: string[] = [];
   page.on('request', (request) => void requested.push(`${request.url()} ${request.headers()['referer']}`));
   await page.getByRole('button', { name: 'Start replay' }).click();
-  await page.getByText('The shared run was replayed').waitFor();
-  expect(page.url()).toBe(`${url}#/pair`);
+  await page.getByText('This recording ends at').waitFor();
+  expect(page.url().replace(/@\w+$/, '')).toBe(`${url}#/pair`);
   expect(await page.locator('body').textContent()).not.toMatch(/secret|--scope/);
 
   await page.goto('about:blank');

@@ -44,7 +44,7 @@ test('the network view hides private messages, lets the user step through time w
   await page.keyboard.press('End');
   await page.getByRole('button', { name: 'Live', pressed: true }).waitFor();
 
-  await page.getByRole('button', { name: 'Explain missing messages' }).click();
+  await page.getByRole('button', { name: 'Explain A:7' }).click();
   const answer = page.getByRole('status').filter({ hasText: /C.* missing.* rumors 1 to 7 from A/ });
   await expect.poll(() => answer.textContent()).toContain('the link from A to C is down');
 

@@ -110,6 +110,7 @@ test('the web UI reports a lost connection, catches up after reconnecting and di
   await page.getByText('network "net1" does not exist').waitFor();
   await create();
   await publish('to the second server');
+  await page.getByRole('link', { name: 'Open the new network' }).click();
   await page.getByRole('listitem').filter({ hasText: 'to the second server' }).getByText('5 of 5').waitFor();
   expect(await page.getByText('while you were away').count()).toBe(0);
 });

@@ -126,6 +126,8 @@ test('the replay link of a failed run reproduces the run exactly in the browser 
     /^FAIL: .*never reached C.*\(expected: no messages lost\)/,
   );
   await page.getByText('The replay matches the original run').waitFor();
+  await page.reload();
+  await page.getByRole('alert').getByText('The replay matches the original run').waitFor();
   // No link is printed with --set, because the replay would use only the settings in the file.
   expect(run('--set', 'hopLimit=9').stderr).toMatch(/^(?!.*replay the failure in a browser: ).* --set hopLimit=9/s);
 });

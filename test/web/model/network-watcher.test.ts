@@ -7,7 +7,6 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import {
-  ListFaultsResponseSchema,
   ListNetworksResponseSchema,
   type NetworkEventSchema,
   type NetworkLinkSchema,
@@ -107,7 +106,6 @@ export class FakeServer {
         networks: [{ name: 'net', speed: 1, time: toDuration((await this.find()).events.length) }],
       }),
       listRumors: async () => (await this.find(), {}),
-      listFaults: async () => (await this.find(), {}),
       watchNetwork: ({ resumeToken }) => this.watch(resumeToken),
     };
   }
@@ -348,23 +346,20 @@ describe('NetworkWatcher', () => {
     });
   });
 
-  test('NetworkWatcher describes a fault that has ended, and a fault that reuses its ID despite a failed call', async () => {
+  test('NetworkWatcher describes a fault that has ended, and a fault that reuses its ID', async () => {
     const server = new FakeServer();
     const addFault = (active: boolean, description: string): void => {
-      server.network?.add('', { case: 'fault', value: { id: 'cut', active, description } });
+      server.network?.add('', { case: 'fault', value: { active, fault: { id: 'cut', description } } });
       server.notify();
     };
     await withWatcher(server, async (page) => {
       addFault(true, 'first');
       addFault(false, 'first');
       await page.settle();
-      expect(page.model.faultsIn(page.model.changes.at(0))).toMatchObject([{ description: 'first' }]);
-      vi.spyOn(server.api.networks, 'listFaults')
-        .mockRejectedValueOnce(new ConnectError('refused', Code.Unavailable))
-        .mockResolvedValue(create(ListFaultsResponseSchema, { faults: [{ id: 'cut', description: 'second' }] }));
       addFault(true, 'second');
       await page.settle();
-      expect(page.model.faultsById.get('cut')?.description).toBe('second');
+      const faultsAt = (time: number) => page.model.faultsIn(page.model.changes.at(time));
+      expect([0, 1, 2].map(faultsAt)).toMatchObject([[{ description: 'first' }], [], [{ description: 'second' }]]);
     });
   });
 

@@ -1,6 +1,8 @@
 // Tests the playback clock and the event list of the network view.
 
+import { create } from '@bufbuild/protobuf';
 import { describe, expect, test } from 'vitest';
+import { FaultSchema } from '../../../src/gen/web/peerster/v1alpha/network_pb.js';
 import { adjacentEventTimes, describeEvent, listEvents } from '../../../src/web/network/event-list.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
 import { Playback } from '../../../src/web/network/model/playback.js';
@@ -103,6 +105,24 @@ describe('Playback in replay mode', () => {
     expect([playback.isLive.value, playback.displayedTime.value]).toEqual([true, 10_000]);
   });
 
+  test('a slow replay does not change the speed that the user chose', () => {
+    const playback = started();
+    playback.setRate(2);
+    playback.playFrom(9_999, 0.01);
+    runFrames(playback, 200);
+    expect([playback.isLive.value, playback.rate.value]).toEqual([true, 2]);
+  });
+
+  test('playback stops at the end of a run although the clock runs on, and then plays from the start', () => {
+    const playback = new Playback();
+    playback.limit = 1_000;
+    playback.onTime(0, 1);
+    expect(runFrames(playback, 1_900).at(-1)).toBe(1_000);
+    playback.setRate(0.1);
+    playback.toggle();
+    expect(runFrames(playback, 160).at(-1)).toBeCloseTo(16);
+  });
+
   test('seek clamps the time to the range from zero to the present', () => {
     const playback = started();
     playback.seek(-5);
@@ -142,6 +162,7 @@ test('renderedTopology returns the node states at the playback position', () => 
   model.playback.seek(300);
   expect(model.renderedTopology.states).toEqual(['up']);
   model.playback.goLive();
+  model.tick(100);
   expect(model.renderedTopology.states).toEqual(['down']);
 });
 
@@ -167,7 +188,12 @@ describe('event list', () => {
     const model = new NetworkModel();
     const [a, b] = [model.nodes.intern('A'), model.nodes.intern('B')];
     model.changes.add({ kind: 'link', at: 1, a, b, isUp: false });
-    model.changes.add({ kind: 'fault', at: 2, id: 'f', isActive: true, description: 'link failure on all links' });
+    model.changes.add({
+      kind: 'fault',
+      at: 2,
+      isActive: true,
+      fault: create(FaultSchema, { description: 'link failure on all links' }),
+    });
     expect([...listEvents(model)].map((entry) => describeEvent(entry, model))).toEqual([
       'the link failure on all links started',
       'A and B were unlinked',

@@ -1,7 +1,9 @@
 // Tests `TopologyTrace` against a simple reference model, and tests the `PacketTrace` ring buffer.
 
+import { create } from '@bufbuild/protobuf';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { type Fault, FaultSchema } from '../../../src/gen/web/peerster/v1alpha/network_pb.js';
 import {
   linkKey,
   type NodeChange,
@@ -31,7 +33,7 @@ class ReferenceModel {
   private shape = {
     states: Array<NodeLifecycleState>(NODES).fill('removed'),
     links: new Set<string>(),
-    faults: new Set<string>(),
+    faults: new Map<string, Fault>(),
   };
 
   copy(): TopologySnapshot {
@@ -48,8 +50,12 @@ class ReferenceModel {
         ? { kind: 'link', at, a: node, b: other, isUp }
         : { kind: 'link', at, a: other, b: node, isUp };
     }
-    if (choice % 3 === 1)
-      return { kind: 'fault', at, id: `f${node}`, description: '', isActive: toggle(faults, `f${node}`) };
+    if (choice % 3 === 1) {
+      const fault = faults.get(`f${node}`) ?? create(FaultSchema, { id: `f${node}`, description: `since ${at}` });
+      const isActive = !faults.delete(fault.id);
+      if (isActive) faults.set(fault.id, fault);
+      return { kind: 'fault', at, fault, isActive };
+    }
     const possible = Object.entries(NEXT[states[node] as NodeLifecycleState]) as [NodeChange, NodeLifecycleState][];
     const [change, after] = possible[choice % possible.length] as [NodeChange, NodeLifecycleState];
     states[node] = after;
@@ -91,7 +97,11 @@ function expectSnapshots(
   for (const [index, { states, links, faults }] of snapshots.entries()) {
     if (except(index)) continue;
     const shown = trace.at(index * 10 - 5);
-    expect({ ...shown, states: Array.from({ length: NODES }, (_, node) => shown.states[node] ?? 'removed') }).toEqual({
+    expect({
+      links: shown.links,
+      faults: shown.faults,
+      states: Array.from({ length: NODES }, (_, node) => shown.states[node] ?? 'removed'),
+    }).toEqual({
       states,
       links,
       faults,
@@ -142,7 +152,7 @@ describe('TopologyTrace.at', () => {
 
 test('TopologyTrace does not apply changes that are older than the current snapshot', () => {
   const trace = new TopologyTrace();
-  trace.setSnapshot(100, { states: ['up'], links: new Set(['0 1']), faults: new Set() });
+  trace.setSnapshot(100, { states: ['up'], links: new Set(['0 1']), faults: new Map() });
   trace.add({ kind: 'node', at: 10, node: 0, change: 'crashed' });
   trace.add({ kind: 'link', at: 20, a: 0, b: 1, isUp: false });
   expect([trace.states, trace.links]).toEqual([['up'], new Set(['0 1'])]);

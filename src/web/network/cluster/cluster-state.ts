@@ -15,8 +15,8 @@ export interface ListedMember extends Listing {
 export class ClusterState {
   /** The replayed time, or undefined in live mode, so that the passage of time alone causes no work. */
   private readonly replayedTime = computed(() => {
-    const { displayedTopology, changes, now } = this.model;
-    return displayedTopology === changes ? undefined : now;
+    const { isLive, isPastLimit, now } = this.model;
+    return isLive && !isPastLimit ? undefined : now;
   });
   /** A new object for each version of the model, because the current views change in place. */
   private readonly displayed = computed(() => {

@@ -56,7 +56,7 @@ export class Gestures {
   }
 
   private onZoom(event: ZoomEvent): void {
-    const { camera, layout } = this.renderer;
+    const { camera } = this.renderer;
     // `syncWithCamera` also causes a zoom event. Ignore it, because the camera already has that transform.
     if (event.transform === camera.transform) return;
     const [pixel, press] = [this.findSinglePointer(event), this.press];
@@ -66,8 +66,8 @@ export class Gestures {
     }
     press.isDrag ||= Math.hypot(pixel.x - press.start.x, pixel.y - press.start.y) > DRAG_THRESHOLD_PX;
     if (!press.isDrag) return;
-    if (press.node === undefined) camera.moveTo(event.transform);
-    else layout.pin(press.node, camera.toLayoutPosition(pixel));
+    if (press.node === undefined || !this.renderer.canDrag) camera.moveTo(event.transform);
+    else this.renderer.drag(press.node, camera.toLayoutPosition(pixel));
   }
 
   /** Returns the position of the mouse or of the only finger. Returns undefined for any other kind of input. */

@@ -5,7 +5,7 @@ import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
 import { useAnimationFrame, useSampled } from '../../ui/hooks.js';
 import { shortenName } from '../../ui/text.js';
-import { findCutLinks } from '../command-results.js';
+import { findCutLinks } from '../connectivity.js';
 import { parseLinkKey } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
 import type { Point } from './camera.js';
@@ -49,7 +49,7 @@ export function GraphOverlay(props: GraphOverlayProps) {
     nodes.length === 0 || model.displayedTopology.links.size > MAX_FOCUSABLE_LINKS
       ? []
       : [...model.displayedTopology.links];
-  const cut = links.length === 0 ? undefined : findCutLinks(model, model.displayedTopology);
+  const cut = links.length === 0 ? undefined : findCutLinks(model.nodes, model.displayedTopology);
   const { seedNodes } = session.cluster;
   const { rumor: compared, isOriginal } = session.textComparison.value ?? {};
   const isAltered = (node: number): boolean =>
@@ -72,13 +72,15 @@ export function GraphOverlay(props: GraphOverlayProps) {
       {nodes.map((node) => (
         <OverlayButton key={node} {...props} at={`${node}`} isFirst={node === nodes[0]}>
           <span class={sides.get(node) ?? 'visually-hidden'}>{labelOf(node)}</span>
-          {session.displayedRumor?.isStoredAt(node) === true && <span class="visually-hidden">has the rumor</span>}
+          {session.displayedRumor?.isStoredAt(node, model.now) === true && (
+            <span class="visually-hidden">has the rumor</span>
+          )}
         </OverlayButton>
       ))}
       {links.map((link) => (
         <OverlayButton key={link} {...props} at={link}>
           <span class="visually-hidden">
-            Link between {model.nodes.namesOf(parseLinkKey(link)).join(' and ')}
+            Link between {model.nodes.namesOf(model.nodes.sortByName(parseLinkKey(link))).join(' and ')}
             {cut?.has(link) === true && ' (cut)'}
           </span>
         </OverlayButton>
@@ -124,14 +126,17 @@ function onKeyDown(event: KeyboardEvent): void {
 }
 
 /** Returns the nodes that should be labeled in the graph. */
-function findLabeledNodes(renderer: GraphRenderer, { model, selection }: NetworkSession): readonly number[] {
-  const { highlights, node: selected } = selection;
+function findLabeledNodes(
+  renderer: GraphRenderer,
+  { model, selection, highlights }: NetworkSession,
+): readonly number[] {
+  const { node: selected } = selection;
   const isSmall = model.nodes.size <= MAX_ALWAYS_LABELED_NODES;
   const hasSpace = renderer.layoutVersion > 0 && (isSmall || renderer.camera.spacingPixels >= MIN_LABEL_SPACING_PX);
   return model.displayedTopology.states.flatMap((state, node) =>
     state !== 'removed' &&
     (node === selected.value ||
-      highlights.value.nodes.has(node) ||
+      (highlights.nodes.size <= MAX_ALWAYS_LABELED_NODES && highlights.nodes.has(node)) ||
       (hasSpace && renderer.camera.isInViewport(renderer.layout.positionOf(node))))
       ? [node]
       : [],

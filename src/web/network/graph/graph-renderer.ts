@@ -2,13 +2,14 @@
 // changed, animates the layout and draws the scene. It also performs hit testing.
 
 import { signal } from '@preact/signals';
-import { findCutLinks } from '../command-results.js';
+import { findCutLinks } from '../connectivity.js';
 import { faultyLinks, linkKey, parseLinkKey, type TopologySnapshot } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
 import { Camera, type Point } from './camera.js';
 import { MAX_CIRCLE_NODES, placeClusterNodes } from './cluster-layout.js';
 import { toLayoutGraph } from './force-layout.js';
 import { AnimatedLayout } from './layout.js';
+import { RadioLayout } from './radio-layout.js';
 import { type LinkStyle, readTheme, Scene, type Theme } from './scene.js';
 
 /** Hit-test radius around nodes and links for a mouse, in pixels. */
@@ -29,6 +30,9 @@ export class GraphRenderer {
   /** Whether the first frame has been drawn. */
   readonly hasDrawn = signal(false);
   private readonly scene: Scene;
+  private readonly radio: RadioLayout | undefined;
+  /** The positions that `radio` returned last. */
+  private placed = new Float32Array(0);
   private theme: Theme;
   private topology: TopologySnapshot;
   private readonly hitRadius = matchMedia('(pointer: coarse)').matches ? TOUCH_HIT_RADIUS_PX : MOUSE_HIT_RADIUS_PX;
@@ -44,6 +48,21 @@ export class GraphRenderer {
     this.scene = Scene.create(canvas, session.model);
     this.theme = readTheme(canvas);
     this.topology = session.model.changes;
+    const { radioRange } = session.model;
+    this.radio = radioRange === undefined ? undefined : new RadioLayout(session, radioRange);
+  }
+
+  /** Whether nodes can be dragged. A position is part of the network, so the user cannot change it in the past. */
+  get canDrag(): boolean {
+    return this.radio === undefined || this.session.model.canChange;
+  }
+
+  /** Drags a node to a layout position. */
+  drag(node: number, position: Point): void {
+    if (this.radio === undefined) return this.layout.pin(node, position);
+    this.camera.moveTo(this.camera.transform); // Zooming to fit would move the node away from the pointer.
+    this.session.selection.selectNode(node);
+    this.radio.drag(node, position);
   }
 
   /** Reloads the theme colors. Call this when the color scheme changes. */
@@ -121,7 +140,14 @@ export class GraphRenderer {
   }
 
   private updateLayout(): void {
-    const { changes, isSelfOrganizing } = this.session.model;
+    const { changes, isSelfOrganizing, positions, playback, hasEnded } = this.session.model;
+    // A replay has the links of a network with a radio range, but not its positions.
+    if (this.radio !== undefined && !(hasEnded && positions.isEmpty)) {
+      const placed = this.radio.place(playback.displayedTime.value);
+      if (placed.length !== this.placed.length || placed.some((value, at) => value !== this.placed[at]))
+        this.layout.place((this.placed = placed));
+      return;
+    }
     if (!this.layoutInputs.hasChanged(isSelfOrganizing ? changes.states.length : changes.graphRevision)) return;
     if (isSelfOrganizing) this.layout.place(placeClusterNodes(changes.states.length));
     else this.layout.set(toLayoutGraph(changes));
@@ -133,18 +159,18 @@ export class GraphRenderer {
     const { playback, changes, revision } = model;
     this.topology = model.renderedTopology;
     this.updateLayout();
-    const { highlights, node, link } = selection;
-    const { displayedRumor: rumor, textComparison } = this.session;
+    const { node, link } = selection;
+    const { displayedRumor: rumor, textComparison, highlights } = this.session;
     const used = this.findUsedLinks();
-    if (this.linkInputs.hasChanged(this.topology, changes.revision, highlights.value, link.value, rumor, used.size))
+    if (this.linkInputs.hasChanged(this.topology, changes.revision, highlights, link.value, rumor, [...used].join()))
       this.updateLinks(used);
-    if (this.nodeInputs.hasChanged(this.topology, revision, rumor, textComparison.value, highlights.value, node.value))
+    if (this.nodeInputs.hasChanged(this.topology, revision, rumor, textComparison.value, highlights, node.value))
       this.scene.setNodes({
         states: this.topology.states,
         rumor,
         textComparison: textComparison.value,
         time: playback.displayedTime.value,
-        marked: withMember(highlights.value.nodes, node.value),
+        marked: withMember(highlights.nodes, node.value),
       });
   }
 
@@ -156,17 +182,18 @@ export class GraphRenderer {
     const { displayedRumor: rumor, model } = this.session;
     if (rumor === undefined || this.topology.links.size > MAX_TRACED_LINKS) return NO_LINKS;
     const time = model.playback.displayedTime.value;
-    const used = [...rumor.senders].flatMap((from, node) =>
-      from >= 0 && rumor.isStoredAt(node, time) ? linkKey(from, node) : [],
-    );
+    const used = this.topology.states.flatMap((_, node) => {
+      const from = rumor.senderAt(node, time);
+      return from >= 0 && rumor.isStoredAt(node, time) ? linkKey(from, node) : [];
+    });
     return new Set(used);
   }
 
   private updateLinks(used: ReadonlySet<string>): void {
     const { model, selection } = this.session;
-    const highlights = withMember(selection.highlights.value.links, selection.link.value);
-    const faulty = faultyLinks(model, this.topology);
-    const cut = findCutLinks(model, this.topology);
+    const highlights = withMember(this.session.highlights.links, selection.link.value);
+    const faulty = faultyLinks(model.nodes, this.topology.links, [...this.topology.faults.values()]);
+    const cut = findCutLinks(model.nodes, this.topology);
     const style = (key: string): LinkStyle =>
       highlights.has(key) ? 'marked' : cut.has(key) ? 'failed' : used.has(key) ? 'used' : 'plain';
     this.scene.setLinks(

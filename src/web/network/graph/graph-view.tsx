@@ -16,6 +16,7 @@ import { Gestures } from './gestures.js';
 import { type GraphClickHandlers, GraphOverlay } from './graph-overlay.js';
 import { GraphRenderer } from './graph-renderer.js';
 import { MemberMarks } from './member-marks.js';
+import { RangeCircle } from './range-circle.js';
 import { nodeSize } from './scene.js';
 
 /** Pan distance in pixels and zoom factor for one press of a key or button. */
@@ -67,6 +68,7 @@ export function GraphView({ session, handlers }: GraphViewProps) {
       />
       {renderer.value !== undefined && (
         <>
+          {session.model.radioRange !== undefined && <RangeCircle renderer={renderer.value} session={session} />}
           <GraphOverlay renderer={renderer.value} session={session} handlers={handlers} />
           {session.cluster.isEnabled && <MemberMarks renderer={renderer.value} session={session} />}
           <Tooltip renderer={renderer.value} session={session} handlers={handlers} pixel={hovered} />
@@ -104,7 +106,7 @@ function GraphPlaceholder({ session, problem, hasDrawn }: GraphPlaceholderProps)
   if (session.model.displayedTopology.states.every((state) => state === 'removed'))
     return (
       <EmptyState icon={Waypoints} title="This network is empty">
-        Add nodes in the Nodes panel under Tools.
+        {session.model.canChange ? 'Add nodes in the Nodes panel under Tools.' : 'It has no nodes at this time.'}
       </EmptyState>
     );
   return hasDrawn ? null : <LoadingState>Drawing the network…</LoadingState>;

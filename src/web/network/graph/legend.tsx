@@ -1,5 +1,5 @@
 import { X } from 'lucide-preact';
-import { dropsAllPackets } from '../command-results.js';
+import { dropsAllPackets } from '../connectivity.js';
 import { PACKET_COLORS } from '../model/packet-trace.js';
 import type { NetworkSession } from '../session.js';
 import { MAX_TRACED_LINKS } from './graph-renderer.js';
@@ -23,8 +23,7 @@ export function Legend({ session }: { readonly session: NetworkSession }) {
   const delivered = displayedRumor?.countReplicas(states, time) ?? 0;
   const up = states.filter((state) => state === 'up').length;
   const hasStoppedNodes = states.some((state) => state === 'down' || state === 'paused');
-  const drawnFaults = [...faults].map((id) => model.faultsById.get(id)).filter((fault) => fault?.kind.case);
-  const isCut = drawnFaults.map(dropsAllPackets);
+  const isCut = [...faults.values()].map(dropsAllPackets);
   const hasRumorEntries = displayedRumor !== undefined || !session.cluster.isEnabled;
   return (
     <ul class="legend" aria-label="Legend">

@@ -26,17 +26,17 @@ const TRANSITIONS = {
 
 export type NodeChange = keyof typeof TRANSITIONS;
 
-/** A change to a node, link or fault. Times are in milliseconds of network time, and nodes are indexes. */
-export type TopologyChange =
-  | { readonly kind: 'node'; readonly at: number; readonly node: number; readonly change: NodeChange }
-  | { readonly kind: 'link'; readonly at: number; readonly a: number; readonly b: number; readonly isUp: boolean }
-  | {
-      readonly kind: 'fault';
-      readonly at: number;
-      readonly id: string;
-      readonly isActive: boolean;
-      readonly description: string;
-    };
+/** A change to a node, link or fault. Nodes are indexes. */
+export type TopologyChange = {
+  /** Network time, in milliseconds. */
+  readonly at: number;
+  /** Position in the network's event log, which orders events that have the same time. */
+  readonly offset?: number;
+} & (
+  | { readonly kind: 'node'; readonly node: number; readonly change: NodeChange }
+  | { readonly kind: 'link'; readonly a: number; readonly b: number; readonly isUp: boolean }
+  | { readonly kind: 'fault'; readonly fault: Fault; readonly isActive: boolean }
+);
 
 /** Maximum number of changes to retain. The oldest tenth is discarded when the limit is exceeded. */
 const MAX_RETAINED_CHANGES = 20_000;
@@ -47,8 +47,8 @@ export interface TopologySnapshot {
   readonly states: readonly NodeLifecycleState[];
   /** Keys of the existing links, as returned by `linkKey`. */
   readonly links: ReadonlySet<string>;
-  /** IDs of the active faults. */
-  readonly faults: ReadonlySet<string>;
+  /** The active faults by ID, oldest first. */
+  readonly faults: ReadonlyMap<string, Fault>;
 }
 
 /** The last known topology before a gap in the event stream. */
@@ -80,7 +80,7 @@ type NodeStep = Extract<TopologyChange, { readonly kind: 'node' }>;
 export class TopologyTrace implements TopologySnapshot {
   states: NodeLifecycleState[] = [];
   links = new Set<string>();
-  faults = new Set<string>();
+  faults = new Map<string, Fault>();
   /** The retained changes, oldest first. */
   readonly changes: TopologyChange[] = [];
   /** Incremented whenever the trace changes. */
@@ -123,12 +123,14 @@ export class TopologyTrace implements TopologySnapshot {
 
   /**
    * Returns the topology at the given time, or the oldest retained topology if the time is too far in the past.
-   * Consecutive calls return the same object if nothing changed between the two times.
+   * Consecutive calls return the same object if nothing changed between the two times. After the last change, that
+   * object is the trace itself, which changes in place.
    */
   at(time: number): TopologySnapshot {
     const { revision, cached } = this;
     const nextIndex = lowerBound(0, this.changes.length, (index) => (this.changes[index] as TopologyChange).at <= time);
     const gap = this.gaps.find(({ at }) => at >= time);
+    if (nextIndex === this.changes.length && gap === undefined) return this;
     if (cached?.nextIndex !== nextIndex || cached.gap !== gap || cached.revision !== revision)
       this.cached = { nextIndex, gap, revision, snapshot: this.undo(nextIndex, gap) };
     return (this.cached as CachedSnapshot).snapshot;
@@ -146,16 +148,22 @@ export class TopologyTrace implements TopologySnapshot {
       if (change.kind === 'node') snapshot.states[change.node] = this.statesBefore.get(change) as NodeLifecycleState;
       else applyChange(snapshot, change, false);
     }
-    return snapshot;
+    // Undoing a heal appends the fault, so restore the order in which the faults started.
+    const starts = new Map(
+      this.changes
+        .slice(0, nextIndex)
+        .flatMap((each, index) => (each.kind === 'fault' ? [[each.fault.id, index]] : [])),
+    );
+    const byStart = [...snapshot.faults].sort(([a], [b]) => (starts.get(a) ?? -1) - (starts.get(b) ?? -1));
+    return { ...snapshot, faults: new Map(byStart) };
   }
 
   private addNodeStep(step: NodeStep, isInSnapshot: boolean): void {
-    const { node, change } = step;
+    const { at, node, change } = step;
     while (this.states.length <= node) this.states.push('removed');
-    this.statesBefore.set(
-      step,
-      stateBefore(change, this.lastStates[node] ?? (isInSnapshot ? undefined : this.states[node])),
-    );
+    // A snapshot may or may not include a change that has the same time.
+    const last = this.lastStates[node] ?? (at > this.snapshotTime ? this.states[node] : undefined);
+    this.statesBefore.set(step, stateBefore(change, last));
     this.lastStates[node] = TRANSITIONS[change].after;
     if (!isInSnapshot) this.states[node] = TRANSITIONS[change].after;
   }
@@ -186,11 +194,11 @@ function stateBefore(change: NodeChange, last: NodeLifecycleState | undefined): 
 interface MutableSnapshot {
   readonly states: NodeLifecycleState[];
   readonly links: Set<string>;
-  readonly faults: Set<string>;
+  readonly faults: Map<string, Fault>;
 }
 
 function copy({ states, links, faults }: TopologySnapshot): MutableSnapshot {
-  return { states: [...states], links: new Set(links), faults: new Set(faults) };
+  return { states: [...states], links: new Set(links), faults: new Map(faults) };
 }
 
 /** Applies a link or fault change to a snapshot, or undoes the change if `isForward` is false. */
@@ -199,14 +207,17 @@ function applyChange(
   change: Exclude<TopologyChange, NodeStep>,
   isForward: boolean,
 ): void {
-  const [members, key, isIn] =
-    change.kind === 'link' ? [links, linkKey(change.a, change.b), change.isUp] : [faults, change.id, change.isActive];
-  if (isIn === isForward) members.add(key);
-  else members.delete(key);
+  if (change.kind === 'link') links[change.isUp === isForward ? 'add' : 'delete'](linkKey(change.a, change.b));
+  else {
+    faults.delete(change.fault.id);
+    if (change.isActive === isForward) faults.set(change.fault.id, change.fault);
+  }
 }
 
 /** Lifecycle state of a node. `removed` also stands for a node that has not been added yet. */
 export type NodeLifecycleState = 'up' | 'paused' | 'down' | 'removed';
+
+const NAME_ORDER = new Intl.Collator('en', { numeric: true });
 
 /** Maps between node names and indexes. An index is never reassigned. */
 export class NodeTable {
@@ -237,6 +248,15 @@ export class NodeTable {
   namesOf(nodes: readonly number[]): string[] {
     return nodes.map((node) => this.nameOf(node));
   }
+
+  compareNames(a: number, b: number): number {
+    return NAME_ORDER.compare(this.nameOf(a), this.nameOf(b));
+  }
+
+  /** Sorts nodes by name. Unlike the order of their indexes, this order does not depend on when the page opened. */
+  sortByName(nodes: readonly number[]): number[] {
+    return nodes.toSorted((a, b) => this.compareNames(a, b));
+  }
 }
 
 /** Returns the indexes of a node's neighbors in ascending order. */
@@ -266,14 +286,8 @@ export function neighborLists({ links }: Pick<TopologySnapshot, 'links'>): Reado
   return neighbors;
 }
 
-interface FaultSources {
-  readonly nodes: NodeTable;
-  readonly faultsById: ReadonlyMap<string, Fault>;
-}
-
-/** Returns the keys of the links that an active fault affects in at least one direction. */
-export function faultyLinks({ nodes, faultsById }: FaultSources, { links, faults }: TopologySnapshot): Set<string> {
-  const active = [...faults].flatMap((id) => faultsById.get(id) ?? []);
+/** Returns the keys of the links that one of the faults affects in at least one direction. */
+export function faultyLinks(nodes: NodeTable, links: Iterable<string>, active: readonly Fault[]): Set<string> {
   if (active.length === 0) return new Set();
   const isFaulty = (key: string): boolean => {
     const [a, b] = nodes.namesOf(parseLinkKey(key)) as [string, string];

@@ -4,19 +4,18 @@
 // which changes at most every 100 ms. Updates are queued by `enqueueUpdate` and applied together with a version change,
 // so all components render the same state.
 
-import { create } from '@bufbuild/protobuf';
 import { batch, signal } from '@preact/signals';
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
 import {
   NodeChange as ApiChange,
   NodeState as ApiState,
   type Fault,
-  FaultSchema,
   type GetNetworkResponse,
   type MemberEvent,
   type Network,
   type NetworkEvent,
 } from '../../../gen/web/peerster/v1alpha/network_pb.js';
+import type { Point } from '../../../testbed/scenario/mobility/geometry.js';
 import { originOf } from '../../../text/origin.js';
 import {
   linkKey,
@@ -29,7 +28,8 @@ import {
 import { MemberTrace } from './member-views.js';
 import { type PacketColor, PacketTrace } from './packet-trace.js';
 import { Playback } from './playback.js';
-import { RumorTracker } from './rumors.js';
+import { PositionTrace } from './positions.js';
+import { RumorTracker, type TrackedRumor } from './rumors.js';
 
 const STATES: Readonly<Record<ApiState, NodeLifecycleState>> = {
   [ApiState.UNSPECIFIED]: 'up',
@@ -87,14 +87,10 @@ export class NetworkModel {
   readonly changes = new TopologyTrace();
   readonly rumors = new RumorTracker();
   readonly members = new MemberTrace();
+  readonly positions = new PositionTrace();
   readonly playback = new Playback();
   /** Network-wide properties such as the engine, time and speed. Undefined until first received. */
   readonly info = signal<Network | undefined>(undefined);
-  /**
-   * The latest fault with each ID, including healed faults. The server lists only active faults, so a fault that ended
-   * before it could be fetched has only a description and selects no links.
-   */
-  readonly faultsById = new Map<string, Fault>();
   /** The link properties that the network was created with. Active faults apply in addition to them. */
   baseline: readonly Fault[] = [];
   /** Incremented whenever nodes, links, faults or rumors change. */
@@ -108,13 +104,15 @@ export class NetworkModel {
   isWatched = true;
   /** Network time of the newest event in the model, in milliseconds. */
   lastEventAt = 0;
+  /** Network time before which the server had discarded events when the page opened, in milliseconds. */
+  knownSince = 0;
   /** Number of events that the server discarded before the UI could read them. */
   readonly missed = signal(0);
   /**
    * The throttled playback position that UI components read. It is updated together with `version`, so that all
    * components display the same point in time.
    */
-  private readonly position = signal({ time: 0, isLive: true });
+  private readonly position = signal(0);
   /** Whether `tick` has been called, which means that a render loop is running. */
   private isRendering = false;
   private readonly pendingUpdates: (() => void)[] = [];
@@ -132,17 +130,38 @@ export class NetworkModel {
     return (this.info.value?.join.length ?? 0) > 0;
   }
 
-  /** The topology at the exact playback position, for the WebGL graph. */
+  get radioRange(): number | undefined {
+    return this.info.value?.radioRange;
+  }
+
+  /** Whether the page shows the latest time, as opposed to a time that the user has chosen. */
+  get isLive(): boolean {
+    return this.playback.isLive.value;
+  }
+
+  /** Whether the run has reached its end, after which the page is a recording. */
+  get hasEnded(): boolean {
+    return fromDuration(this.info.value?.time) >= this.playback.limit;
+  }
+
+  /** Whether the network's clock has run on after the end, so that the server's present cannot be displayed. */
+  get isPastLimit(): boolean {
+    return fromDuration(this.info.value?.time) > this.playback.limit;
+  }
+
+  /** Whether a command would change the network that the page shows. */
+  get canChange(): boolean {
+    return this.isLive && !this.hasEnded;
+  }
+
+  /** The topology for the WebGL graph. During a seek or a replay, the graph follows the exact playback position. */
   get renderedTopology(): TopologySnapshot {
-    const { isLive, displayedTime } = this.playback;
-    return isLive.value ? this.changes : this.changes.at(displayedTime.value);
+    return this.isLive ? this.displayedTopology : this.changes.at(this.playback.displayedTime.value);
   }
 
   /** The topology at the throttled playback position. Reading this subscribes a component to `version`. */
   get displayedTopology(): TopologySnapshot {
-    void this.version.value;
-    const { time, isLive } = this.position.value;
-    return isLive ? this.changes : this.changes.at(time);
+    return this.changes.at(this.now);
   }
 
   /**
@@ -150,12 +169,24 @@ export class NetworkModel {
    */
   get now(): number {
     void this.version.value;
-    return this.position.value.time;
+    return this.position.value;
   }
 
   /** Returns the baseline followed by the faults that are active in a topology. */
   faultsIn({ faults }: TopologySnapshot): readonly Fault[] {
-    return [...this.baseline, ...[...faults].flatMap((id) => this.faultsById.get(id) ?? [])];
+    return [...this.baseline, ...faults.values()];
+  }
+
+  /** Returns the position of a node at the displayed time, or undefined if it has no position or has been removed. */
+  positionOf(node: number): Point | undefined {
+    return this.displayedTopology.states[node] === 'removed' ? undefined : this.positions.at(node, this.now);
+  }
+
+  /** Reports whether a rumor has been published by the displayed time, and a running node does not have it. */
+  isMissing(rumor: TrackedRumor): boolean {
+    const { now, displayedTopology } = this;
+    const up = displayedTopology.states.filter((state) => state === 'up').length;
+    return !(rumor.publishedAt > now) && rumor.countReplicas(displayedTopology.states, now) < up;
   }
 
   /** Stores a snapshot from the server. Events older than the snapshot may still be added afterward. */
@@ -163,24 +194,23 @@ export class NetworkModel {
     this.baseline = baseline;
     if (network !== undefined) this.setInfo(network);
     const states: NodeLifecycleState[] = [];
-    for (const { name, state } of nodes) states[this.nodes.intern(name)] = STATES[state];
+    for (const { name, state, position } of nodes) {
+      const node = this.nodes.intern(name);
+      states[node] = STATES[state];
+      if (position !== undefined) this.positions.setReported(node, position);
+    }
     this.changes.setSnapshot(fromDuration(network?.time), {
       states: Array.from(states, (state) => state ?? 'removed'),
       links: new Set(links.map(({ a, b }) => linkKey(this.nodes.intern(a), this.nodes.intern(b)))),
-      faults: new Set(faults.map(({ id }) => id)),
+      faults: new Map(faults.map((fault) => [fault.id, fault])),
     });
-    this.setFaults(faults);
+    this.position.value = this.playback.displayedTime.value;
   }
 
   setInfo(network: Network): void {
+    if (network.endTime !== undefined) this.playback.limit = fromDuration(network.endTime);
     this.info.value = network;
     this.playback.onTime(fromDuration(network.time), network.speed);
-  }
-
-  setFaults(faults: readonly Fault[]): void {
-    for (const fault of faults) this.faultsById.set(fault.id, fault);
-    this.changes.revision++; // The set of faulty links depends on the fault descriptions, so it must be recomputed.
-    this.revision++;
   }
 
   /** Records that `count` events were missed. A count of 0 means that the number is unknown. */
@@ -189,11 +219,14 @@ export class NetworkModel {
     this.changes.addGap(this.lastEventAt);
     this.members.addGap(this.lastEventAt);
     this.rumors.onMissed();
+    this.positions.onMissed();
   }
 
-  /** Applies an event. For a fault event, call `setFaults` with the fault's description first. */
-  add({ time, node: name, payload }: NetworkEvent): void {
-    const at = fromDuration(time);
+  /** Applies an event. Packets after the end of the run are ignored, because they would replace those of the run. */
+  add(event: NetworkEvent): void {
+    const { node: name, payload } = event;
+    const [at, offset] = [fromDuration(event.time), Number(event.offset)];
+    if (at > this.playback.limit && payload.case === 'packet') return;
     this.lastEventAt = Math.max(this.lastEventAt, at);
     const node = name === '' ? -1 : this.nodes.intern(name);
     this.playback.onEvent(at);
@@ -218,16 +251,30 @@ export class NetworkModel {
         node,
         at,
         sender === '' ? -1 : this.nodes.intern(sender),
+        offset,
       );
-    } else if (payload.case === 'change') this.addNodeChange(at, node, CHANGES[payload.value]);
+    } else if (payload.case === 'change') this.addNodeChange(at, offset, node, CHANGES[payload.value]);
     else if (payload.case === 'link')
-      this.changes.add({ kind: 'link', at, a: node, b: this.nodes.intern(payload.value.peer), isUp: payload.value.up });
+      this.changes.add({
+        kind: 'link',
+        at,
+        offset,
+        a: node,
+        b: this.nodes.intern(payload.value.peer),
+        isUp: payload.value.up,
+      });
     else if (payload.case === 'member') this.addMemberChange(at, node, payload.value);
-    else if (payload.case === 'fault') {
-      const { id, active, description } = payload.value;
-      if (!this.faultsById.has(id))
-        this.faultsById.set(id, create(FaultSchema, { id, description, selection: { senders: {} } }));
-      this.changes.add({ kind: 'fault', at, id, isActive: active, description });
+    else if (payload.case === 'fault')
+      this.changes.add({
+        kind: 'fault',
+        at,
+        offset,
+        fault: payload.value.fault as Fault,
+        isActive: payload.value.active,
+      });
+    else if (payload.case === 'move') {
+      const { start, end, duration } = payload.value;
+      this.positions.add(node, { at, start, end: end as Point, duration: fromDuration(duration) });
     }
   }
 
@@ -264,9 +311,7 @@ export class NetworkModel {
     batch(() => {
       this.flushUpdates();
       this.version.value = this.revision;
-      const { displayedTime, isLive } = this.playback;
-      if (this.position.value.time !== displayedTime.value || this.position.value.isLive !== isLive.value)
-        this.position.value = { time: displayedTime.value, isLive: isLive.value };
+      this.position.value = this.playback.displayedTime.value;
     });
   }
 
@@ -275,9 +320,9 @@ export class NetworkModel {
     if (member !== undefined) this.members.add(observer, { member, reason, at });
   }
 
-  private addNodeChange(at: number, node: number, change: NodeChange | undefined): void {
+  private addNodeChange(at: number, offset: number, node: number, change: NodeChange | undefined): void {
     if (change === undefined) return;
-    this.changes.add({ kind: 'node', at, node, change });
+    this.changes.add({ kind: 'node', at, offset, node, change });
     if (change === 'restarted-without-state') {
       this.rumors.recordStateLoss(node, at);
       this.members.clear(node, at);

@@ -8,13 +8,12 @@
 import { Code, ConnectError } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
-import { readAll } from '../../../../clients/typescript/src/values.js';
 import { nodeNameOf } from '../../../core/protocol/epoch.js';
-import type {
-  Fault,
-  GetNetworkResponse,
-  NetworkEvent,
-  WatchNetworkResponse,
+import {
+  type GetNetworkResponse,
+  type NetworkEvent,
+  NetworkEventKind,
+  type WatchNetworkResponse,
 } from '../../../gen/web/peerster/v1alpha/network_pb.js';
 import { originOf, splitOrigin } from '../../../text/origin.js';
 import { formatPayload } from '../../../text/payload.js';
@@ -30,6 +29,9 @@ import { wait } from '../../ui/browser.js';
 import { MemberLoader } from './member-loader.js';
 import type { NetworkModel } from './network-model.js';
 import { MAX_RETAINED_RUMORS, rumorKey, type TrackedRumor } from './rumors.js';
+
+const { PACKET, ACCEPTED, NODE, LINK, FAULT, MEMBER, MOVE } = NetworkEventKind;
+const FILTER = { kinds: [PACKET, ACCEPTED, NODE, LINK, FAULT, MEMBER, MOVE] };
 
 /** Interval between polls of the network's clock and between reconnection attempts, in milliseconds. */
 const POLL_INTERVAL_MS = 500;
@@ -73,6 +75,7 @@ export class NetworkWatcher {
   private completeUntil = -1;
   // oxlint-disable-next-line no-unused-private-class-members -- The `??=` operator reads the field.
   private backlogCheck: Promise<unknown> | undefined;
+  private hasEvents = false;
   /** Aborts the current watch. */
   private connection = new AbortController();
   private readonly rumors: RumorLoader;
@@ -119,7 +122,7 @@ export class NetworkWatcher {
   /** Opens a second watch at the current position. An empty backlog proves that no event up to `polledAt` is pending. */
   private async checkBacklog(polledAt: number): Promise<void> {
     const call = new AbortController();
-    const request = { network: this.network, resumeToken: this.resumeToken, fromBeginning: true };
+    const request = { network: this.network, resumeToken: this.resumeToken, fromBeginning: true, filter: FILTER };
     const signal = AbortSignal.any([this.stop, this.connection.signal, call.signal]);
     for await (const { event } of this.api.networks.watchNetwork(request, { signal })) {
       if (event.case === 'batch' && event.value.events.length === 0)
@@ -151,7 +154,7 @@ export class NetworkWatcher {
   private async watch(signal: AbortSignal): Promise<void> {
     let yieldAt = performance.now() + TIME_SLICE_MS;
     for await (const response of this.api.networks.watchNetwork(
-      { network: this.network, resumeToken: this.resumeToken, fromBeginning: true },
+      { network: this.network, resumeToken: this.resumeToken, fromBeginning: true, filter: FILTER },
       { signal },
     )) {
       await this.handleResponse(response);
@@ -180,12 +183,9 @@ export class NetworkWatcher {
   private async handleEvents(events: readonly NetworkEvent[]): Promise<void> {
     const { model } = this;
     if (events.length > 0) this.receivedAt = fromDuration(events.at(-1)?.time);
-    // Fetch the faults even if their IDs are known. A new fault can reuse the ID of a healed fault, and the UI would
-    // keep showing the old description.
-    if (events.some(({ payload }) => payload.case === 'fault' && payload.value.active)) {
-      const faults = await this.readFaults();
-      void model.enqueueUpdate(() => model.setFaults(faults));
-    }
+    const [first] = events;
+    if (first !== undefined && !this.hasEvents && first.offset > 1n) model.knownSince = fromDuration(first.time);
+    this.hasEvents ||= first !== undefined;
     const isPacket = ({ payload }: NetworkEvent): boolean => payload.case === 'packet';
     // Packets bypass the update queue so that they are drawn immediately.
     for (const event of events.filter(isPacket)) model.add(event);
@@ -202,11 +202,6 @@ export class NetworkWatcher {
       this.state.value = { kind: 'live' };
     });
     void this.members.readAll();
-  }
-
-  private readFaults(): Promise<Fault[]> {
-    const { api, network, stop } = this;
-    return readAll((page) => api.networks.listFaults({ network, ...page }, { signal: stop }), 'faults');
   }
 
   /** Fetches the current snapshot of the network and stores it in the model. */

@@ -2,7 +2,7 @@
 //
 // In live mode, the displayed time trails the network slightly and adjusts its speed to absorb jitter in the server's
 // reports. In replay mode, the displayed time is paused or advances at a chosen rate until it catches up with the
-// network and returns to live mode.
+// network and returns to live mode. If the run has an end, live mode stays at that end.
 
 import { signal } from '@preact/signals';
 
@@ -19,7 +19,7 @@ const DRIFT_CORRECTION_MS = 1_000;
 const STEP_ANIMATION_MS = 1_500;
 
 /** Available replay speeds, as ratios of network time to real time. */
-const REPLAY_RATES = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 100] as const;
+export const REPLAY_RATES = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 100] as const;
 /** Target duration of a slow-motion replay, in milliseconds of real time. */
 const REPLAY_DURATION_MS = 5_000;
 
@@ -37,6 +37,10 @@ export class Playback {
   readonly isPlaying = signal(true);
   /** Replay speed, as the ratio of network time to real time. Ignored in live mode. */
   readonly rate = signal(1);
+  /** Network time at which the run ends, in milliseconds. Later times are never displayed. */
+  limit = Number.POSITIVE_INFINITY;
+  /** The replay speed that the user chose. `rate` returns to it when a replay at another speed is over. */
+  private chosenRate = 1;
   private readonly clock = new NetworkClock();
   private oldest = Number.POSITIVE_INFINITY;
   private livePace = 1;
@@ -50,7 +54,7 @@ export class Playback {
 
   /** The latest network time that can be displayed, in milliseconds. */
   get endTime(): number {
-    return this.clock.now;
+    return Math.min(this.clock.now, this.limit);
   }
 
   /** Current playback speed, as the ratio of network time to real time. Pausing does not set this value to zero. */
@@ -96,8 +100,13 @@ export class Playback {
     this.show(time);
   }
 
-  /** Pauses playback, or resumes playback from the displayed time. */
+  setRate(rate: number): void {
+    this.rate.value = this.chosenRate = rate;
+  }
+
+  /** Pauses playback, or resumes playback from the displayed time. At the end of a run, plays the run again. */
   toggle(): void {
+    if (this.displayedTime.value >= this.limit) return this.playFrom(this.startTime, this.rate.value);
     this.isPlaying.value = !this.isPlaying.value;
     if (!this.isPlaying.value) this.isLive.value = false;
   }
@@ -105,8 +114,9 @@ export class Playback {
   goLive(): void {
     this.isPlaying.value = true;
     this.isLive.value = true;
+    this.rate.value = this.chosenRate;
     this.stepEnd = this.endTime;
-    this.displayedTime.value = Math.max(0, this.endTime - LIVE_LAG_MS * this.clock.speed);
+    this.displayedTime.value = Math.max(0, Math.min(this.limit, this.clock.now - LIVE_LAG_MS * this.clock.speed));
   }
 
   private show(time: number): void {
@@ -117,7 +127,7 @@ export class Playback {
 
   private follow(elapsed: number): void {
     const { endTime, clock, displayedTime } = this;
-    const target = endTime - LIVE_LAG_MS * clock.speed;
+    const target = Math.min(endTime, clock.now - LIVE_LAG_MS * clock.speed);
     if (clock.speed > 0 && target - displayedTime.value > MAX_LAG_MS * clock.speed) displayedTime.value = target;
     this.livePace = clock.speed > 0 ? paceToward(target - displayedTime.value, clock.speed) : this.paceOfStep();
     displayedTime.value = Math.max(

@@ -10,6 +10,7 @@ import type { NodeLifecycleState, NodeTable } from './changes.js';
 /** An interval during which a node had a rumor, ending when the node lost its state. */
 interface PastInterval {
   readonly arrival: number;
+  readonly sender: number;
   readonly until: number;
 }
 
@@ -22,13 +23,15 @@ export class TrackedRumor {
   /** Index of the node that published the rumor. */
   source: number | undefined;
   publishedAt = Number.NaN;
+  /** Position of the publication in the network's event log, or 0 if that event was not received. */
+  offset = 0;
   /** Whether all arrivals are known, including those from before the UI connected. */
   isComplete = false;
   /** Number of running nodes that have the rumor, as last reported by the server. */
   reportedReplicas = 0;
   arrivals = new Float64Array(0);
   /** For each node, the index of the neighbor that delivered the rumor, or -1 if there is none. */
-  senders = new Int32Array(0);
+  private senders = new Int32Array(0);
   /** Lower bound on the arrival time at each node. Undefined until fetched from the server. */
   earliest: Float64Array | undefined;
   /** Incremented whenever a node receives or loses the rumor. */
@@ -58,7 +61,8 @@ export class TrackedRumor {
     this.arrivals[node] = at;
     this.senders[node] = from;
     this.revision++;
-    if (from >= 0) return;
+    // A node that reloads a rumor from its disk reports no sender either.
+    if (from >= 0 || this.pastIntervals.has(node) || at > this.publishedAt) return;
     this.source = node;
     this.publishedAt = at;
     this.isComplete = true;
@@ -70,7 +74,8 @@ export class TrackedRumor {
     if (Number.isNaN(arrival)) return;
     this.arrivals[node] = Number.NaN;
     this.revision++;
-    this.pastIntervals.set(node, [...(this.pastIntervals.get(node) ?? []), { arrival, until: at }]);
+    const interval = { arrival, sender: this.senders[node] as number, until: at };
+    this.pastIntervals.set(node, [...(this.pastIntervals.get(node) ?? []), interval]);
   }
 
   /**
@@ -79,9 +84,21 @@ export class TrackedRumor {
    * defaults to the latest arrival.
    */
   arrivalAt(node: number, at = Number.POSITIVE_INFINITY): number {
-    const past =
-      this.pastIntervals.size === 0 ? undefined : this.pastIntervals.get(node)?.find(({ until }) => at < until);
-    return past?.arrival ?? this.arrivals[node] ?? Number.NaN;
+    return this.pastIntervalAt(node, at)?.arrival ?? this.arrivals[node] ?? Number.NaN;
+  }
+
+  /** Returns the neighbor that caused the arrival that `arrivalAt` selects, or -1 if there is none. */
+  senderAt(node: number, at: number): number {
+    return this.pastIntervalAt(node, at)?.sender ?? this.senders[node] ?? -1;
+  }
+
+  /** Returns the time at which a node first received the rumor, which is the delivery time in reports. */
+  firstArrival(node: number): number {
+    return this.arrivalAt(node, Number.NEGATIVE_INFINITY);
+  }
+
+  private pastIntervalAt(node: number, at: number): PastInterval | undefined {
+    return this.pastIntervals.size === 0 ? undefined : this.pastIntervals.get(node)?.find(({ until }) => at < until);
   }
 
   /** Reports whether a node had the rumor at the given time, which defaults to the present. */
@@ -128,9 +145,11 @@ export class RumorTracker {
 
   /** All retained rumors, sorted by publication time with the newest first. */
   get newest(): readonly TrackedRumor[] {
-    // Rumors that were published while the clock was stopped have the same time. The sort is stable, so reversing the
-    // insertion order first puts the newest of them in front.
-    this.sorted ??= [...this.byKey.values()].reverse().sort((a, b) => (b.publishedAt || 0) - (a.publishedAt || 0));
+    // Rumors that were published while the clock was stopped have the same time. If their events are unknown, reversing
+    // the insertion order puts the newest of them in front, because the sort is stable.
+    this.sorted ??= [...this.byKey.values()]
+      .reverse()
+      .sort((a, b) => (b.publishedAt || 0) - (a.publishedAt || 0) || b.offset - a.offset);
     return this.sorted;
   }
 
@@ -144,10 +163,13 @@ export class RumorTracker {
   }
 
   /** Records that a node accepted a rumor. `from` is the sender, or -1 if the node published the rumor. */
-  accept(rumor: Pick<TrackedRumor, 'origin' | 'id'>, node: number, at: number, from: number): void {
+  accept(rumor: Pick<TrackedRumor, 'origin' | 'id'>, node: number, at: number, from: number, offset = 0): void {
     const record = from < 0 ? this.intern(rumor.origin, rumor.id) : this.find(rumorKey(rumor.origin, rumor.id));
     record?.recordArrival(node, at, from);
-    if (from < 0) this.sorted = undefined;
+    if (from < 0 && record?.publishedAt === at) {
+      record.offset ||= offset;
+      this.sorted = undefined;
+    }
     // If the rumor is unknown or incomplete, it was evicted or its publication event was missed. Fetch its details
     // again.
     if (record?.isComplete !== true) this.needsFetch = true;
@@ -159,7 +181,8 @@ export class RumorTracker {
     nodes: NodeTable,
   ): TrackedRumor {
     const record = this.intern(originOf({ origin, epoch }), id);
-    record.text = formatPayload(data ?? text) || record.text;
+    // A later response may quote another node's copy, which a faulty link can have altered.
+    record.text ||= formatPayload(data ?? text);
     record.source = nodes.find(node);
     record.publishedAt = publishTime === undefined ? Number.NaN : fromDuration(publishTime);
     record.reportedReplicas = replicaCount;
@@ -171,11 +194,14 @@ export class RumorTracker {
   setArrivals({ rumor, arrivals }: GetRumorResponse, nodes: NodeTable): void {
     if (rumor === undefined) return;
     const record = this.setSummary(rumor, nodes);
+    const wasComplete = record.isComplete;
     record.earliest = new Float64Array(nodes.size + arrivals.length).fill(Number.NaN);
     for (const { node: name, sender, time, earliestTime } of arrivals) {
       const node = nodes.intern(name);
       record.earliest[node] = earliestTime === undefined ? Number.NaN : fromDuration(earliestTime);
-      if (time !== undefined) record.recordArrival(node, fromDuration(time), sender === '' ? -1 : nodes.intern(sender));
+      // The response has only first arrivals, and may predate a loss of state. The events describe both correctly.
+      if (time !== undefined && !wasComplete)
+        record.recordArrival(node, fromDuration(time), sender === '' ? -1 : nodes.intern(sender));
     }
     record.isComplete = true;
   }
