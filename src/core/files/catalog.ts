@@ -118,11 +118,10 @@ export class FileCatalog {
     return partial;
   }
 
-  /** Returns the files that have this metahash and this name. An undefined value matches every file. */
-  select(metahash: string | undefined, name: string | undefined): readonly LocalFile[] {
-    if (name !== undefined)
-      return this.filesNamed(name).filter((file) => file.metahash === (metahash ?? file.metahash));
-    return [...(metahash === undefined ? this.all() : (this.byMetahash.get(metahash) ?? []))];
+  /** Returns the files that have this metahash, and also this name if it is set. */
+  select(metahash: string, name: string | undefined): readonly LocalFile[] {
+    if (name !== undefined) return this.filesNamed(name).filter((file) => file.metahash === metahash);
+    return [...(this.byMetahash.get(metahash) ?? [])];
   }
 
   /** Adds the file of an unfinished download, and keeps other content under its name. Check `hasRoomFor` first. */

@@ -62,7 +62,8 @@ describe('combined resume tokens', () => {
   test('refer to a chain of checkpoints that does not grow with the number of messages', () => {
     const checkpoints = new Checkpoints();
     const text = advance(new ResumeTokens('', checkpoints), 200, 5_000).at(-1) ?? '';
-    const lengthOf = (each?: ReturnType<Checkpoints['get']>): number => (each ? each.text.length + lengthOf(each.parent) : 0);
+    const lengthOf = (each?: ReturnType<Checkpoints['get']>): number =>
+      each ? each.text.length + lengthOf(each.parent) : 0;
     expect(lengthOf(checkpoints.get(JSON.parse(text.slice(1))['*']))).toBeLessThan(4 * 200 * 30);
   });
 });
