@@ -85,7 +85,7 @@ function formatDownloaded({ name, sizeBytes }: NodeFile, output = '-'): string {
   return `downloaded ${escapeName(name)} (${formatBytes(Number(sizeBytes))})${output === '-' ? '' : ` and copied it to ${output}`}\n`;
 }
 
-export async function download(node: Node, metahash: string, { as, from }: DownloadFlags, io: Io): Promise<NodeFile> {
+async function download(node: Node, metahash: string, { as, from }: DownloadFlags, io: Io): Promise<NodeFile> {
   const progress = new ProgressLine(io);
   try {
     const download = node.download(metahash, as ?? metahash.toLowerCase(), { sources: from });

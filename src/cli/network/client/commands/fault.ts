@@ -52,10 +52,7 @@ interface FaultFlags extends CommonFaultFlags {
 }
 
 /** Injects a fault into the selected links. */
-export function fault(
-  context: HandlerContext<FaultFlags>,
-  [kind = '', value]: readonly string[],
-): Promise<HandlerOutput> {
+function fault(context: HandlerContext<FaultFlags>, [kind = '', value]: readonly string[]): Promise<HandlerOutput> {
   const kindMessage = toFaultKindMessage(parseFileSyntax(kind, () => parseFault(kind, value)));
   return addFault(context, { kind: kindMessage, selection: readSelection(context.flags) });
 }

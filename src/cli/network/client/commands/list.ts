@@ -18,7 +18,7 @@ export const networkListParser = clientSubcommand({
 });
 
 /** Prints all networks on the server. */
-export async function list({ networks, flags, io }: HandlerContext): Promise<void> {
+async function list({ networks, flags, io }: HandlerContext): Promise<void> {
   const all = await readAll((page) => networks.listNetworks(page), 'networks');
   if (flags.json) return io.out(all.map((each) => formatJsonMessage(api.Network, each)).join(''));
   const rows = all.map((each) => [
