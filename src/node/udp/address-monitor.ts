@@ -9,6 +9,10 @@
 //   (core/membership/address-checks.ts).
 //
 // Invariant: the neighbors replace an address from --advertise only if it is a loopback address.
+//
+// On 0.0.0.0, the machine's choice is the interface that leads to the first remote seed node or peer with a route, or
+// else the first external interface. A node in the course mode keeps its first choice. After a change, another node can
+// use the former address after about 20 seconds.
 
 import type { AddressReports } from '../../core/membership/address-checks.js';
 import type { Membership } from '../../core/membership/membership.js';
