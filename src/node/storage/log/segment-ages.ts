@@ -9,8 +9,16 @@
 // correction "+1 hour". If it restarts at 13:10, the entry is 10 minutes old instead of 70.
 //
 // `encodeCorrections` computes the corrections, and `correctTimestamp` applies them at the next start. The clock may
-// have been wrong when a correction was stored, so doubtful cases keep messages longer. docs/guides/persistence.md
-// lists the cases in which messages can still expire early.
+// have been wrong when a correction was stored, so doubtful cases keep messages longer. The remaining errors are:
+//
+// - The time for which the machine sleeps may not count.
+// - A step forward during the downtime counts as downtime, so messages expire early.
+// - If the clock is behind at the start, that part of the downtime does not count, even after the clock is set.
+// - After a restart, a message whose timestamp is in the past never counts as older than that timestamp. An unset clock
+//   therefore does not expire earlier messages, and a clock that was ahead can delay a deletion by its error.
+// - An unset clock can still expire messages whose timestamps are wrong by decades, for example because they were also
+//   written before the clock was set. If the node stops before the clock is set, its next start can count the step as
+//   downtime.
 
 import type { StoredSegment } from './index-file.js';
 
