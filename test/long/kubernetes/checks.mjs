@@ -1,4 +1,18 @@
 // The tests of the Kubernetes check. main.mjs runs this file in new namespaces.
+//
+// The cluster has one node, with the control plane and kubelet, containerd, CoreDNS and the CNI bridge plugin. It changes
+// no kernel parameter, firewall rule or mount of the host. The installed programs remain afterward.
+//
+// The tests deploy the example manifests with local volumes, and a rendered cluster without volumes. While a client
+// publishes up to 20 messages per second to each pod, they take these steps:
+//
+// 1. Scale the cluster up to seven pods and down to five.
+// 2. Replace all five pods in a rolling update.
+// 3. Start an update with a wrong key, which must stop at the first pod, and revert that update.
+//
+// After each step, every ready pod must have every acknowledged message exactly once. Another test runs a scenario on a
+// rendered network of ten attached nodes.
+
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
