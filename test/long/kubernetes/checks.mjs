@@ -1,7 +1,7 @@
 // The tests of the Kubernetes check. main.mjs runs this file in new namespaces.
 //
-// The cluster has one node, with the control plane and kubelet, containerd, CoreDNS and the CNI bridge plugin. It changes
-// no kernel parameter, firewall rule or mount of the host. The installed programs remain afterward.
+// The cluster has one node, with the control plane and kubelet, containerd, CoreDNS and the CNI bridge plugin. It
+// changes no kernel parameter, firewall rule or mount of the host. The installed programs remain afterward.
 //
 // The tests deploy the example manifests with local volumes, and a rendered cluster without volumes. While a client
 // publishes up to 20 messages per second to each pod, they take these steps:
