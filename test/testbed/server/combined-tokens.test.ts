@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../src/core/protocol/random.js';
-import { Checkpoints, ResumeTokens } from '../../../src/testbed/server/node-calls/combined-tokens.js';
+import { ResumeTokens, TokenCheckpoints } from '../../../src/testbed/server/node-calls/combined-tokens.js';
 import { seeds } from '../../support/seeds.js';
 
 const position = (count: number): string => String(count).padStart(17, '0');
@@ -16,7 +16,7 @@ function advance(tokens: ResumeTokens, nodes: number, steps: number, first = 0):
 
 describe('combined resume tokens', () => {
   test.each(seeds(1))('restore the positions at which they were made (seed %i)', (seed) => {
-    const [random, checkpoints] = [new Random(seed), new Checkpoints()];
+    const [random, checkpoints] = [new Random(seed), new TokenCheckpoints()];
     let tokens = new ResumeTokens('', checkpoints);
     const expected: Record<string, string> = {};
     const saved: [string, Record<string, string>][] = [];
@@ -34,13 +34,13 @@ describe('combined resume tokens', () => {
   });
 
   test('of a small network need nothing from the server', () => {
-    const tokens = new ResumeTokens('', new Checkpoints());
+    const tokens = new ResumeTokens('', new TokenCheckpoints());
     const text = advance(tokens, 70, 500).at(-1) ?? '';
-    expect(entriesOf(new ResumeTokens(text, new Checkpoints()))).toEqual(entriesOf(tokens));
+    expect(entriesOf(new ResumeTokens(text, new TokenCheckpoints()))).toEqual(entriesOf(tokens));
   });
 
   test('are reproducible, and are refused by a network whose watches were at other positions', () => {
-    const [first, same, other] = [new Checkpoints(), new Checkpoints(), new Checkpoints()];
+    const [first, same, other] = [new TokenCheckpoints(), new TokenCheckpoints(), new TokenCheckpoints()];
     const texts = advance(new ResumeTokens('', first), 200, 200);
     expect(advance(new ResumeTokens('', same), 200, 200)).toEqual(texts);
     advance(new ResumeTokens('', other), 200, 200, 1);
@@ -48,7 +48,7 @@ describe('combined resume tokens', () => {
   });
 
   test('expire oldest first, but a watch that was idle still returns valid tokens', () => {
-    const checkpoints = new Checkpoints(20_000);
+    const checkpoints = new TokenCheckpoints(20_000);
     const idle = new ResumeTokens('', checkpoints);
     advance(idle, 200, 200);
     const texts = advance(new ResumeTokens('', checkpoints), 200, 2_000, 1);
@@ -60,9 +60,9 @@ describe('combined resume tokens', () => {
   });
 
   test('refer to a chain of checkpoints that does not grow with the number of messages', () => {
-    const checkpoints = new Checkpoints();
+    const checkpoints = new TokenCheckpoints();
     const text = advance(new ResumeTokens('', checkpoints), 200, 5_000).at(-1) ?? '';
-    const lengthOf = (each?: ReturnType<Checkpoints['get']>): number =>
+    const lengthOf = (each?: ReturnType<TokenCheckpoints['get']>): number =>
       each ? each.text.length + lengthOf(each.parent) : 0;
     expect(lengthOf(checkpoints.get(JSON.parse(text.slice(1))['*']))).toBeLessThan(4 * 200 * 30);
   });

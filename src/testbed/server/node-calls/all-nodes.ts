@@ -24,7 +24,7 @@ import { Waiter } from '../../../node/control/change-notifier.js';
 import { SYSTEM_CLOCK } from '../../../system/system-clock.js';
 import type { Engine } from '../../engines/engine.js';
 import { createPacer } from '../../engines/time-slicing.js';
-import { Checkpoints, INITIAL_TOKEN, ResumeTokens, START_KEY } from './combined-tokens.js';
+import { INITIAL_TOKEN, ResumeTokens, START_KEY, TokenCheckpoints } from './combined-tokens.js';
 import { foreignTokenError } from './resume-token-guard.js';
 import type { StreamedPositions } from './streamed-positions.js';
 import { UnreadScanner } from './unread-scanner.js';
@@ -59,7 +59,7 @@ interface WatchedNetwork {
 interface AllNodes {
   readonly network: WatchedNetwork;
   readonly starts: WatchStarts;
-  readonly checkpoints: Checkpoints;
+  readonly checkpoints: TokenCheckpoints;
   /** The open watches that have a watch ID, by that ID. */
   readonly watches: Map<string, AllNodesWatch>;
 }
@@ -69,7 +69,7 @@ interface AllNodes {
  * messages are available and does not return them.
  */
 export function createAllNodesMethods(network: WatchedNetwork): RpcMethod[] {
-  const all: AllNodes = { network, starts: new WatchStarts(), checkpoints: new Checkpoints(), watches: new Map() };
+  const all: AllNodes = { network, starts: new WatchStarts(), checkpoints: new TokenCheckpoints(), watches: new Map() };
   const handlers: ServiceHandlers<typeof SERVICE> = {
     watchRumors: (request, call) => {
       if (request.reportCaughtUp)

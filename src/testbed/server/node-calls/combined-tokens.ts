@@ -33,14 +33,14 @@ interface Checkpoint {
   readonly id: string;
   /** The saved token. */
   readonly text: string;
-  /** The checkpoint that `text` names. It remains reachable here after `Checkpoints` has discarded it. */
+  /** The checkpoint that `text` names. It remains reachable here after `TokenCheckpoints` has discarded it. */
   readonly parent: Checkpoint | undefined;
   /** Number of entries in this checkpoint and its ancestors. */
   readonly entryCount: number;
 }
 
 /** The checkpoints of one network, from the least to the most recently used. */
-export class Checkpoints {
+export class TokenCheckpoints {
   private readonly byId = new Map<string, Checkpoint>();
   private length = 0;
   private newest: Checkpoint | undefined;
@@ -91,7 +91,7 @@ export class ResumeTokens {
    */
   constructor(
     text: string,
-    private readonly checkpoints: Checkpoints,
+    private readonly checkpoints: TokenCheckpoints,
   ) {
     const entries = parseEntries(text || INITIAL_TOKEN);
     const id = entries.get(CHECKPOINT_KEY);
