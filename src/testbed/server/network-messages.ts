@@ -23,8 +23,9 @@ import { faultDefinition, type LinkFault, validateFaultDuration } from '../scena
 import type { FieldDefinition, KindDefinition } from '../scenario/kinds.js';
 import { hasPercentages, type NodePatterns } from '../scenario/node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
-import type { HostedNetwork, TimedFault } from './hosted-network.js';
+import type { HostedNetwork } from './hosted-network.js';
 import { checkUnambiguous, readNodePatterns } from './select-nodes.js';
+import type { TimedFault } from './timed-faults.js';
 
 export function toNetworkMessage(hosted: HostedNetwork): api.Network {
   const { name, engine, network, createdAt, faults } = hosted;

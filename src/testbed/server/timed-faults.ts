@@ -1,0 +1,96 @@
+import { apiError } from '../../api/api-error.js';
+import type { Engine } from '../engines/engine.js';
+import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
+import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
+
+/** A fault and its duration in milliseconds. Without a duration, the fault is active until it is healed. */
+export interface TimedFault {
+  readonly fault: LinkFault;
+  readonly duration: number | undefined;
+}
+
+/** The faults that are added and healed while a network runs. Base faults from the link settings are excluded. */
+export class TimedFaults {
+  /** Expiration time, in milliseconds of network time, and cancel function for each fault that has a duration. */
+  private readonly expiries = new Map<string, { readonly at: number; readonly cancel: () => void }>();
+
+  constructor(
+    private readonly engine: Engine,
+    private readonly faults: ActiveFaults,
+    /** Callback that receives the ID of each fault that expires. */
+    private readonly onExpiry: (id: string) => void,
+  ) {
+    // Cancel the expiration timer whenever a fault starts or ends. A timeline may heal a fault early and then reuse its
+    // ID, and the old timer must not heal the new fault.
+    faults.onChange(({ id }) => this.cancelExpiry(id));
+  }
+
+  list(): readonly ActiveFault[] {
+    return this.faults.list().filter(({ isBase }) => !isBase);
+  }
+
+  /** Returns the faults that belong to the network's initial link configuration. */
+  listBaseline(): readonly ActiveFault[] {
+    return this.faults.list().filter(({ isBase }) => isBase);
+  }
+
+  /** Returns the time until a fault expires, in milliseconds, or undefined if the fault has no duration. */
+  remainingMs(id: string): number | undefined {
+    const expiry = this.expiries.get(id);
+    return expiry && Math.max(0, expiry.at - this.engine.time.now);
+  }
+
+  /** Adds either all faults or none, and returns their IDs. Throws the errors of `ActiveFaults.add`. */
+  add(faults: readonly TimedFault[]): string[] {
+    // Validate all faults first, so that a rejected request does not consume generated IDs.
+    for (const { fault } of faults) checkFault(fault);
+    const ids: string[] = [];
+    try {
+      for (const { fault } of faults) ids.push(this.faults.add(fault));
+    } catch (error) {
+      for (const id of ids) this.faults.remove(id);
+      throw error;
+    }
+    faults.forEach(({ duration }, at) => this.scheduleExpiry(ids[at] as string, duration));
+    return ids;
+  }
+
+  /**
+   * Heals the requested faults, or all faults if the list is empty, and returns the IDs of those that were still
+   * active. Throws UNKNOWN_FAULT, without healing anything, if an ID is neither active nor ended.
+   */
+  heal(requested: readonly string[]): string[] {
+    const [active, wanted] = [new Set(this.list().map(({ id }) => id)), new Set(requested)];
+    const unknown = requested.find((id) => !active.has(id) && !this.faults.hasEnded(id));
+    if (unknown !== undefined)
+      throw apiError(
+        'UNKNOWN_FAULT',
+        (term) => `unknown fault "${unknown}"; use ${term('ListFaults')} to list the active faults`,
+      );
+    const ids = [...active].filter((id) => wanted.size === 0 || wanted.has(id));
+    for (const id of ids) this.faults.remove(id);
+    return ids;
+  }
+
+  close(): void {
+    for (const expiry of this.expiries.values()) expiry.cancel();
+    this.expiries.clear();
+  }
+
+  private scheduleExpiry(id: string, duration: number | undefined): void {
+    if (duration === undefined) return;
+    const { time } = this.engine;
+    const at = time.now + duration;
+    this.expiries.set(id, { at, cancel: time.at(at, () => this.expire(id), 'as command') });
+  }
+
+  private expire(id: string): void {
+    this.faults.remove(id);
+    this.onExpiry(id);
+  }
+
+  private cancelExpiry(id: string): void {
+    this.expiries.get(id)?.cancel();
+    this.expiries.delete(id);
+  }
+}
