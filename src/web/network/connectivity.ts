@@ -2,9 +2,10 @@
 // that no fault cuts.
 
 import type { Fault } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { labelComponents } from '../../testbed/scenario/topology/components.js';
 import { faultyLinks, type NodeTable, parseLinkKey, type TopologySnapshot } from './model/changes.js';
 
-/** Maps each running node to its running neighbors, excluding links that are cut. */
+/** Maps each running node, in ascending order, to its running neighbors, excluding links that are cut. */
 export type Adjacency = ReadonlyMap<number, readonly number[]>;
 
 export function buildAdjacency(nodes: NodeTable, topology: TopologySnapshot): Adjacency {
@@ -23,15 +24,15 @@ export function buildAdjacency(nodes: NodeTable, topology: TopologySnapshot): Ad
 
 /** Returns the connected components of the graph. */
 export function findComponents(adjacency: Adjacency): readonly (readonly number[])[] {
-  const seen = new Set<number>();
-  const components: number[][] = [];
-  for (const node of adjacency.keys()) {
-    if (seen.has(node)) continue;
-    const component = [...measureHops(adjacency, [node]).keys()];
-    for (const member of component) seen.add(member);
-    components.push(component);
-  }
-  return components;
+  const nodes = [...adjacency.keys()];
+  const labels = labelComponents(
+    (nodes.at(-1) ?? -1) + 1,
+    (node, visit) => adjacency.get(node)?.forEach((neighbor) => visit(neighbor)),
+    (node) => adjacency.has(node),
+  );
+  const components = new Map<number | undefined, number[]>(nodes.map((node) => [labels[node], []]));
+  for (const node of nodes) components.get(labels[node])?.push(node);
+  return [...components.values()];
 }
 
 /** Maps each node that is reachable from one of the sources to its distance from the nearest source, in hops. */
