@@ -165,25 +165,6 @@ export class ProcessHandle {
   }
 }
 
-/** Limits the number of tasks that run concurrently. Waiting tasks start in FIFO order. */
-export class Semaphore {
-  private readonly waiting: (() => void)[] = [];
-
-  constructor(private permits: number) {}
-
-  async run<T>(task: () => Promise<T>): Promise<T> {
-    if (this.permits > 0) this.permits--;
-    else await new Promise<void>((resolve) => this.waiting.push(resolve));
-    try {
-      return await task();
-    } finally {
-      const next = this.waiting.shift();
-      if (next === undefined) this.permits++;
-      else next();
-    }
-  }
-}
-
 /**
  * Starts child processes that cannot outlive this process. A separate supervisor process spawns the children, and kills
  * them when this process exits, even by SIGKILL. If the supervisor dies first, this class kills the children.

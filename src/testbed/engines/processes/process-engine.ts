@@ -1,13 +1,14 @@
 // The `processes` engine, which runs each node in its own process: either `peerster node` or an external program. A
 // supervisor starts the processes and kills them when the testbed exits. Pausing and crashing use signals.
 
+import pLimit from 'p-limit';
 import { connect } from '../../../../clients/typescript/src/connect.js';
 import type { RouteCredentials } from '../../../api/node-route.js';
 import { HANDOVER_FAILED_STATUS } from '../../../node/control/drain-report.js';
 import { availableCpus } from '../../../system/cgroup.js';
 import { type ExternalProgram, programForNode } from '../../scenario/programs/external-program.js';
 import { findBuiltProgram, formatChangedSettings } from '../../supervisor/built-program.js';
-import { nodeExitedError, type ProcessHandle, Semaphore, SupervisorClient } from '../../supervisor/process-handle.js';
+import { nodeExitedError, type ProcessHandle, SupervisorClient } from '../../supervisor/process-handle.js';
 import type { OutputLine, ProcessExit } from '../../supervisor/protocol.js';
 import type { EngineOptions } from '../options.js';
 import { checkCapacity, readSystemLimits } from '../sockets/capacity.js';
@@ -52,7 +53,7 @@ export class ProcessEngine extends SocketEngine {
   /** Created when the first external node starts. */
   private launcher: ExternalNodeLauncher | undefined;
   private readonly nodeToken = this.options.hasPrivateNodes === true ? this.directories.createToken() : undefined;
-  private readonly startSemaphore = new Semaphore(CONCURRENT_STARTS_PER_CORE * availableCpus());
+  private readonly limitStarts = pLimit(CONCURRENT_STARTS_PER_CORE * availableCpus());
 
   private constructor(
     options: EngineOptions,
@@ -84,7 +85,7 @@ export class ProcessEngine extends SocketEngine {
     const program = programForNode(init, this.options.programs);
     if (program !== undefined) {
       const launcher = (this.launcher ??= this.createLauncher(this.supervisor));
-      return this.startSemaphore.run(() => launcher.launch(init, program));
+      return this.limitStarts(() => launcher.launch(init, program));
     }
     const argv = (address: string, uiPort: number) => [
       process.execPath,
@@ -92,7 +93,7 @@ export class ProcessEngine extends SocketEngine {
       'node',
       ...buildNodeFlags(init, this.nodeToken?.file, address, uiPort),
     ];
-    return this.startSemaphore.run(async () => {
+    return this.limitStarts(async () => {
       const { process: started, line } = await startOnGossipPort(init, (address) =>
         startOnUiPort(init.previousUiAddress, (port) => this.supervisor.start(argv(address, port), READY_PATTERN)),
       );
