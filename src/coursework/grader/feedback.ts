@@ -6,9 +6,9 @@ import { type EvidenceItem, listEvidence } from '../../testbed/checker/result.js
 import { findFailedAssertions } from '../../testbed/report/results.js';
 import { getFailureKey, splitFailureMessage, summarizeFailure } from '../../testbed/supervisor/process-handle.js';
 import { UNCHECKED_REQUIREMENTS } from '../conformance/checks/all.js';
+import type { CheckEvidence, EvidenceEntry } from '../conformance/evidence.js';
 import { getRetestSelection, selectRelevantEntries, sortByGuideOrder } from '../conformance/report.js';
 import { type Requirement } from '../conformance/requirement.js';
-import type { CheckEvidence, EvidenceEntry } from '../conformance/evidence.js';
 import { type GradingConfig } from './grading-file.js';
 import { formatPoints, scoreRun, sumScores } from './network-scores.js';
 import { conformCommand, networkCommand, startCommand } from './reproduce-commands.js';
