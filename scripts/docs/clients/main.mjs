@@ -1,4 +1,4 @@
-// Generates the API reference of a client for the site. docs/reference/LANGUAGE-client.md includes the result.
+// Generates the API reference of a client for the site. docs/reference/*-client.md includes the result.
 //
 //   node scripts/docs/clients/main.mjs typescript|python|go
 import { mkdirSync, writeFileSync } from 'node:fs';
