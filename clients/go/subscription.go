@@ -7,7 +7,7 @@
 //
 // In virtual time, the read drives both the clock and the receiver, so that real time does not decide what the watch
 // sees. Whenever the buffer is empty, the read acts on the receiver's status and then waits for the receiver's next
-// update. All clients share these steps. See "How a read works" in clients/README.md.
+// update. All clients share these steps. See the overview of clients/typescript/src/subscription.ts.
 
 package peerster
 

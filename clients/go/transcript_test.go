@@ -28,7 +28,7 @@ func content() []byte {
 	return bytes
 }
 
-// transcript runs the session that every client must pass. The step numbers match clients/README.md.
+// transcript runs the session that every client must pass. The step numbers match test/clients/README.md.
 type transcript struct {
 	*testing.T
 	ctx     context.Context

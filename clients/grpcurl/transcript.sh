@@ -1,5 +1,6 @@
 #!/bin/sh
-# Runs the transcript in clients/README.md with grpcurl. The script uses server reflection, so it needs no .proto files.
+# Runs the transcript in test/clients/README.md with grpcurl. The script uses server reflection, so it needs no
+# .proto files.
 #
 #   peerster network serve                                        # in one terminal
 #   ADDRESS=127.0.0.1:10100 ENGINE=processes sh transcript.sh     # in another terminal

@@ -1,4 +1,4 @@
-// Runs the reference transcript in clients/README.md. The function names refer to the numbered steps of that
+// Runs the reference transcript in test/clients/README.md. The function names refer to the numbered steps of that
 // transcript.
 import { expect, test } from 'vitest';
 import {

@@ -1,4 +1,4 @@
-"""Runs the transcript in clients/README.md. The functions are numbered after its steps."""
+"""Runs the transcript in test/clients/README.md. The functions are numbered after its steps."""
 
 from __future__ import annotations
 

@@ -1,5 +1,6 @@
 // Explains a lost connection with the exit of the process that the client has started. See "Processes that exit" in
-// clients/README.md.
+// clients/README.md. If a call or a stream loses its connection, or a standalone node ends it with CLOSED, every client
+// waits briefly for the process to exit. The error then gets a new message, but keeps its code and its reason.
 
 import { Status } from 'nice-grpc-common';
 import { PeersterError } from './errors.js';

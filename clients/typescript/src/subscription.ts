@@ -3,7 +3,40 @@
 //
 // In virtual time, the read drives both the clock and the receiver, so that real time does not decide what the watch
 // sees. Whenever the buffer is empty, the read acts on the receiver's status and then waits for the receiver's next
-// event. All clients share these steps. See "How a read works" in clients/README.md.
+// event. The Python and Go clients follow the same rules.
+//
+// How a read works
+//
+// The receiver owns the stream and fills a buffer in the background. A read returns the next buffered item. If there is
+// none, the read takes the first of these steps that applies, waits until the receiver gets a response or its stream
+// fails, and starts over. A poll is a ListMessages or ListMembers call with `wait_timeout`.
+//
+// 1. If the read does not advance virtual time, or the server is unreachable, let the receiver subscribe after its
+//    backoff, if it has no stream. The read's timeout limits the wait in real time.
+// 2. If the receiver has no stream, let it subscribe at once, unless the server has reported the node as unavailable
+//    since this read asked for a stream. The attempt has its own time limit.
+// 3. If the receiver has a stream, or the node is unavailable, poll, which runs the network. If the node was
+//    unavailable, then let the receiver subscribe at once. The wait has no limit, or 250 ms if the poll has failed.
+//
+// Only the receiver decides that the server is unreachable. It does so when two streams or attempts in a row fail
+// without a report that the node is unavailable, and the second was never healthy. A stream is healthy once it has
+// lasted a second or has delivered an item after its first response. A healthy stream also resets the backoff.
+//
+// Further rules, in addition to "Watches" and "Watches and virtual time" in clients/README.md
+//
+// - A negative or NaN timeout is refused when the watch is created. With a timeout of zero, a foreground wait returns
+//   whatever the node has already streamed, and does not advance the clock.
+// - After a timeout on real sockets, the client waits up to 1 s more for a network server to explain which private
+//   messages are missing.
+// - A watch resumes with backoff, however short its timeout is. A `restart` by the same client ends the backoff, but
+//   may return a moment before the watch has subscribed again.
+// - If the node is down, paused or removed, a watch first yields what the node had already accepted, without advancing
+//   virtual time. A foreground wait then keeps advancing virtual time until the node is back or the timeout expires, or
+//   fails with UNKNOWN_NODE if the node was removed. After a restart, the timeout starts over.
+// - A watch of a whole network keeps its stream when a node stops, restarts or is removed, so its timeout does not
+//   start over.
+// - A background reader fails because of a stalled clock only if a message is on its way and no fault blocks that
+//   message. An idle reader never fails, and member watches have no such check.
 
 import { Status } from 'nice-grpc-common';
 import type { Connection } from './connect.js';
