@@ -1,6 +1,6 @@
 // The marks on the timeline. Changes to nodes, faults and members are above the slider, and publications are below it.
 
-import { Heart, type LucideIcon, MessageSquare, Minus, Pause, Play, Plus, RotateCcw, X, Zap } from 'lucide-preact';
+import { Heart, type LucideIcon, Minus, Pause, Play, Plus, RotateCcw, Send, X, Zap } from 'lucide-preact';
 import { useMemo } from 'preact/hooks';
 import { MEMBER_STATES } from '../ui/member-states.js';
 import { formatTime } from '../ui/text.js';
@@ -31,7 +31,7 @@ const NODE_STYLES: Readonly<Record<NodeChange, MarkStyle>> = {
 
 /** Returns the style of an event's mark, or undefined for link changes, which are too frequent in a moving network. */
 function styleOf(entry: EventListEntry): MarkStyle | undefined {
-  if (entry.kind === 'publication') return { tone: 'info', icon: MessageSquare };
+  if (entry.kind === 'publication') return { tone: 'info', icon: Send };
   if (entry.kind === 'member') return MEMBER_STATES[STATE_AFTER[entry.report.reason]];
   const [change] = entry.changes;
   if (change.kind === 'link') return undefined;

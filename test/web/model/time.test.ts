@@ -72,6 +72,16 @@ describe('Playback in live mode', () => {
     }
   });
 
+  test('the pace stays positive if the clock stops at a time that playback has already reached', () => {
+    const playback = new Playback();
+    playback.limit = 1_000;
+    playback.onTime(0, 1);
+    runFrames(playback, 1_900);
+    playback.onTime(1_000, 0);
+    runFrames(playback, 100);
+    expect(playback.pace).toBeGreaterThan(0);
+  });
+
   test("live playback starts at the network's current time", () => {
     const playback = new Playback();
     playback.onTime(100_000, 0);

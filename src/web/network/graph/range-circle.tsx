@@ -11,7 +11,7 @@ interface RangeCircleProps {
   readonly session: NetworkSession;
 }
 
-/** Draws the range of the node that is selected, or was dragged last, if that node has a position. */
+/** Draws the range of the selected node, if that node has a position. */
 export function RangeCircle({ renderer, session: { model, selection } }: RangeCircleProps) {
   const circle = useRef<SVGCircleElement>(null);
   const node = selection.node.value;

@@ -143,7 +143,9 @@ export class Playback {
   private paceOfStep(): number {
     const { endTime, stepEnd, livePace } = this;
     this.stepEnd = endTime;
-    return endTime > stepEnd ? (endTime - this.displayedTime.value) / STEP_ANIMATION_MS : livePace;
+    // The graph divides by the pace, so it must stay positive even if playback has already reached the end.
+    const remaining = endTime - this.displayedTime.value;
+    return endTime > stepEnd && remaining > 0 ? remaining / STEP_ANIMATION_MS : livePace;
   }
 }
 
