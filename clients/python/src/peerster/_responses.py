@@ -65,7 +65,11 @@ def active_fault(fault: npb.Fault) -> models.ActiveFault:
 
 def network_event(event: npb.NetworkEvent) -> models.NetworkEvent:
     payload = event.WhichOneof("payload") or "unspecified"
-    return convert(models.NetworkEvent, event, kind=NetworkEventKind("node" if payload == "change" else payload))
+    kind = NetworkEventKind("node" if payload == "change" else payload)
+    fault = (
+        convert(models.FaultEvent, event.fault, fault=active_fault(event.fault.fault)) if payload == "fault" else None
+    )
+    return convert(models.NetworkEvent, event, kind=kind, fault=fault)
 
 
 def trace_events(response: pb.WatchEventsResponse) -> list[models.TraceEvent]:

@@ -618,6 +618,19 @@ class ActiveFault:
 
 
 @dataclass(frozen=True)
+class Recording:
+    """The end of a recorded run.
+
+    Attributes:
+        end_time: Network time at which the recording ends, in seconds.
+        digest: Digest of the original run. May be empty.
+    """
+
+    end_time: float
+    digest: str
+
+
+@dataclass(frozen=True)
 class NetworkInfo:
     """A snapshot of a network.
 
@@ -645,6 +658,9 @@ class NetworkInfo:
         faults: Active faults.
         settings: Protocol settings by name (docs/reference/settings.md). A duration is a ``timedelta``.
         radio_range: Distance up to which placed nodes are linked. None if the nodes cannot move.
+        topology: Generator of the initial links, for example "ring". Empty if the links were not generated.
+        end_time: Network time at which the run ends, in seconds. None unless the web UI gave the run an end.
+        recording: The run that the network repeats. None unless the network was opened from a replay link.
     """
 
     name: str
@@ -670,6 +686,9 @@ class NetworkInfo:
     faults: list[ActiveFault]
     settings: dict[str, float | timedelta]
     radio_range: float | None = None
+    topology: str = ""
+    end_time: float | None = None
+    recording: Recording | None = None
 
 
 @dataclass(frozen=True)
@@ -729,11 +748,13 @@ class FaultEvent:
         id: Identifier of the fault.
         active: True if the fault was injected.
         description: Human-readable description of the fault.
+        fault: The fault itself, without its duration.
     """
 
     id: str
     active: bool
     description: str
+    fault: ActiveFault | None = None
 
 
 @dataclass(frozen=True)
