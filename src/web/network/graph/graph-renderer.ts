@@ -36,6 +36,8 @@ export class GraphRenderer {
   private theme: Theme;
   private topology: TopologySnapshot;
   private readonly hitRadius = matchMedia('(pointer: coarse)').matches ? TOUCH_HIT_RADIUS_PX : MOUSE_HIT_RADIUS_PX;
+  /** The topology that is laid out. It is the latest one, so that a seek moves no node, unless it lacks a drawn node. */
+  private laidOut: TopologySnapshot;
   private readonly layoutInputs = new ChangeDetector();
   private readonly linkInputs = new ChangeDetector();
   private readonly nodeInputs = new ChangeDetector();
@@ -47,7 +49,7 @@ export class GraphRenderer {
   ) {
     this.scene = Scene.create(canvas, session.model);
     this.theme = readTheme(canvas);
-    this.topology = session.model.changes;
+    this.topology = this.laidOut = session.model.changes;
     const { radioRange } = session.model;
     this.radio = radioRange === undefined ? undefined : new RadioLayout(session, radioRange);
   }
@@ -135,12 +137,18 @@ export class GraphRenderer {
   }
 
   private fit(): void {
-    const { states } = this.session.model.changes;
+    const { states } = this.laidOut;
     this.camera.fit(states.flatMap((state, node) => (state === 'removed' ? [] : this.layout.positionOf(node))));
   }
 
   private updateLayout(): void {
     const { changes, isSelfOrganizing, positions, playback, hasEnded } = this.session.model;
+    const hasRemovedNode =
+      !playback.isLive.value &&
+      this.topology.states.some((state, node) => state !== 'removed' && changes.states[node] === 'removed');
+    const previous = this.laidOut;
+    this.laidOut = hasRemovedNode ? this.topology : changes;
+    if (this.laidOut !== previous) this.fit();
     // A replay has the links of a network with a radio range, but not its positions.
     if (this.radio !== undefined && !(hasEnded && positions.isEmpty)) {
       const placed = this.radio.place(playback.displayedTime.value);
@@ -148,9 +156,9 @@ export class GraphRenderer {
         this.layout.place((this.placed = placed));
       return;
     }
-    if (!this.layoutInputs.hasChanged(isSelfOrganizing ? changes.states.length : changes.graphRevision)) return;
+    if (!this.layoutInputs.hasChanged(this.laidOut, isSelfOrganizing ? changes.states.length : changes.graphRevision)) return;
     if (isSelfOrganizing) this.layout.place(placeClusterNodes(changes.states.length));
-    else this.layout.set(toLayoutGraph(changes));
+    else this.layout.set(toLayoutGraph(this.laidOut));
   }
 
   /** Passes any changes since the previous frame to the layout and the scene. */
