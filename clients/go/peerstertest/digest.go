@@ -1,5 +1,8 @@
 // This file records the digests of a test's networks, which reveal whether a replay has repeated the original run. A
 // digest is taken when its network is closed, whether the test passes or fails.
+//
+// The digests of several networks are separated by commas, in the order of creation. Networks on real sockets are not
+// checked.
 
 package peerstertest
 

@@ -23,6 +23,15 @@
 // The command that replays a failed test also sets --peerster.digest (or PEERSTER_TEST_DIGEST). If the replay differs from
 // the original run, the package prints a notice, which never fails the test.
 //
+// Go shows the warnings and notices of a passing package only with -v. In PowerShell, write the flags with two dashes,
+// because PowerShell splits a flag with a single dash at the dot. A shared network fails the test that started it, and
+// a network that TestMain starts with [peerster.StartNetwork] ignores the engine and seed options.
+//
+// Go's test cache does not notice changes to files outside the module, to files of an external program that are outside
+// its Directory, behind a symbolic link, or in node_modules or a virtual environment, to files that only a server flag,
+// an RPC or a network file names, to the files of a network that TestMain starts before m.Run, or to variables that
+// only the server reads. Pass -count=1 to bypass the cache.
+//
 // The package also works with other test frameworks, such as rapid and Ginkgo. See [TB].
 package peerstertest
 

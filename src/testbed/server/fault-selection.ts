@@ -6,6 +6,9 @@
 //
 // A fault's ID never depends on the selection. `1.3` is the third fault of the network's first schedule, and `r2.14` is
 // the restart of the second node after its 14th reply.
+//
+// A selection is valid only while the test draws the same faults. Two networks that have the same seed but separate
+// servers share one entry.
 
 import { invalidRequest } from '../../core/protocol/errors.js';
 

@@ -9,7 +9,7 @@ import { newDirectory } from '../../support/test-directory.js';
 /** A node_modules directory with Peerster and another version of Vitest, from `make verify CHECK=version-ranges`. */
 const INSTALLED = process.env['INSTALLED_MODULES'];
 const MODULES = INSTALLED ?? join(ROOT, 'node_modules');
-/** docs/guides/test-suites.md describes the limits of Vitest 3. */
+/** clients/typescript/src/testing/vitest.ts describes the limits of Vitest 3. */
 const IS_VITEST_3 = readFileSync(join(MODULES, 'vitest/package.json'), 'utf8').includes('"version": "3.');
 
 function createProject() {

@@ -77,6 +77,26 @@ def asyncio_application(
     ``random``, ``secrets``, ``os.urandom`` and ``uuid.uuid4``. The values differ between nodes and between restarts.
     ``datetime.now`` stays real. The test's own code and other threads are not affected.
 
+    The details are as follows:
+
+    - ``time.sleep`` blocks the application for network time, and an endless loop around ``asyncio.sleep(0)`` is a
+      livelock. Network time takes precedence over freezegun and time-machine.
+    - Imported names, class attributes and default arguments are redirected too. CPU clocks, log timestamps, native code
+      such as OpenSSL, and generators that were created outside the application stay real. Keys from a test are not
+      secret.
+    - Pass tasks to ``asyncio.as_completed``, which starts bare coroutines in an arbitrary order.
+    - An address is ``(node name, port)``, and in virtual time all nodes can bind the same port. A datagram can carry
+      8,180 bytes, and a larger one can fail the test. A datagram to an unknown host or a closed port is lost, and UDP
+      broadcasts are not supported. A socket in ``sock=`` supplies only its port and its peer, and ``getaddrinfo``
+      returns the host unchanged.
+    - Other tasks run while an executor job is in ``time.sleep``, but a job that waits for a lock, a queue or the loop
+      blocks the test. Direct use of ``socket``, ``threading`` or ``subprocess`` is not detected.
+    - A call to the node that waits suspends all tasks of the application. When a node stops, its tasks are canceled,
+      and their ``finally`` blocks cannot reach the network.
+    - A failed task that the program keeps fails the test unless it has been awaited, also by a pending ``gather`` or
+      ``wait``, when the node stops or the loop closes. A task's ``TimeoutError`` at a stop and the exception of a plain
+      ``Future`` are only logged.
+
     Args:
         main: A coroutine function that takes an ``Application``. It runs whenever the node starts. Its tasks and
             endpoints remain until the node stops or the ``EventLoop`` closes, even if ``main`` returns earlier.

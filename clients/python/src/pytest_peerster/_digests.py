@@ -1,6 +1,8 @@
 """Digests of a test's networks, which reveal whether a replay has repeated the original run.
 
 A digest is taken when the test closes its network, or else when the test function ends, whether it passes or fails.
+The digests of several networks are separated by commas, in the order of creation. Networks on real sockets and the
+networks of Hypothesis examples are not checked.
 """
 
 from __future__ import annotations
