@@ -7,6 +7,20 @@
 //
 // The detector stores one hash per message. It compares deliveries only after their origin has restarted, and stores
 // data per node only for a delivery that differs. External nodes are ignored, because their state is only inferred.
+//
+// The testbed reports a conflict on every engine:
+//
+// - If running or paused nodes have different messages under one ID, AwaitConverged fails with INVALID_STATE. So do
+//   RunUntil and AwaitRumors if they wait for that ID or for a later ID of the same origin.
+// - If a node has a route rumor in place of a message, these calls wait until the message replaces it or the timeout
+//   expires.
+// - The assertions `delivered`, `coverage`, `converged`, `noneLost` and `residue` count the ID as undelivered at each
+//   node that is missing one of its messages. The metrics of a report count only IDs.
+// - Explain, the failure report, and the timeouts of watches and event loops name the ID and the nodes.
+//
+// The detector compares only messages that Peerster nodes publish and store, and does not distinguish equal payloads. A
+// call that goes directly to a node's UIPort bypasses it. A payload that a link has corrupted is no conflict. On real
+// sockets with storage, the detector does not notice that a restarted node has a route rumor in place of a message.
 
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { type Content, contentKey } from '../../core/protocol/content.js';
