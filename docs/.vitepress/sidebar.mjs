@@ -18,7 +18,7 @@ const SECTIONS = {
   ),
   'Test networks': inDirectory(
     'guides',
-    'control-networks move-nodes network-files example-networks test-suites debug-runs sweeps attached-nodes custom-strategies',
+    'control-networks move-nodes network-files test-suites debug-runs sweeps attached-nodes custom-strategies',
   ),
   'Write a node': inDirectory(
     'guides/write-a-node',

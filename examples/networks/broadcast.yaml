@@ -1,4 +1,11 @@
 # Broadcast: every message reaches every node, although each node knows only its neighbors.
+#
+# Mongering is slower than the report's lower bound because a node forwards each rumor to one neighbor at a time. Try
+# these options:
+#
+# - `--compare tree,mongering` shows how a broadcast tree reduces both latency and traffic.
+# - `--set fanOut=4` forwards to all neighbors at once, which trades extra packets for lower latency.
+# - `--set topology=ring` shows the effect of longer paths.
 name: broadcast
 description: Random nodes publish 30 messages in a network with four neighbors per node. Measures delivery latency and packet cost.
 

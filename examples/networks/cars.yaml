@@ -1,5 +1,13 @@
 # Passing cars: the network is never fully connected, but a warning still reaches every car because cars relay it when
 # they meet.
+#
+# The eastbound cars can never reach each other. Westbound cars pick up the warning from the first car and relay it to
+# the others. Each encounter lasts about 1.4 seconds. The cars exchange version vectors as soon as a link appears, and
+# anti-entropy repeats the exchange if a packet is lost.
+#
+# Use `--set loss=50% --runs 20` to see some encounters end before the cars exchange messages, and add `--set
+# antiEntropy=2s` to see most runs fail. Replace `paths` with `randomWaypoint: { width: 600, height: 600, speed: 10-20
+# }` to simulate random movement.
 name: cars
 description: Eastbound cars are too far apart to reach each other. Oncoming cars carry the warning to the cars behind.
 

@@ -1,4 +1,12 @@
 # Churn: nodes crash and restart without their state. Messages survive on the other nodes.
+#
+# A restarted node sends its empty version vector to its neighbors, which respond with the missing messages. The
+# publishers are excluded from churn, because without storage a message is lost if its publisher crashes before sending
+# it to a peer. Try these changes:
+#
+# - `--compare tree,mongering` shows the stable median, which leaves out the downtime of the receivers.
+# - `memory: kept` restarts nodes with their state.
+# - `joins: { every: 500 ms, uptime: 4 s }` under `churn` simulates nodes that join and later leave for good.
 name: churn
 description: Random nodes crash and restart with empty state, then catch up from their neighbors.
 

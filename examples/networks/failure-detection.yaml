@@ -1,4 +1,6 @@
 # Failure detection: a self-organizing cluster under packet loss, in which nodes crash, pause and leave.
+#
+# Use `--set loss=50%` to see how packet loss affects the failure detector.
 name: failure-detection
 description: Twenty nodes join through one seed. Every member must notice each failure, and suspect no healthy node.
 

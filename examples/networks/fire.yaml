@@ -1,5 +1,8 @@
 # Fire detection: a grid of sensors in a forest. Sensors report until the fire destroys them, and the warnings must
 # reach the ranger at the edge.
+#
+# Use `--set loss=40% --runs 30` to see the warnings miss their deadline in most runs. Crash `s2` and `s7` at time 0 to
+# disconnect the ranger's sensor.
 name: fire
 description: A 6 x 6 sensor grid with lossy radio links. The fire destroys four sensors in turn while the surrounding sensors report smoke.
 

@@ -1,4 +1,7 @@
 # A grading scenario for a course: ten nodes, 20% packet loss, and a partition that heals.
+#
+# The nodes run as real processes, so the testbed also checks their traffic for protocol violations. To test an external
+# node, add `--directory ./submission`.
 name: grade
 description: Checks that every message reaches every node in order, despite 20% packet loss and a temporary partition.
 engine: processes

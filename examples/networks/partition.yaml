@@ -1,4 +1,8 @@
 # Partition and heal: both sides keep running independently, then merge.
+#
+# Nodes are not notified when a partition heals. They discover the missing messages during the next anti-entropy
+# exchange across a restored link, and then transfer them in batches. Use `--set antiEntropy=5s` to see how the interval
+# affects the recovery. Replace `partition` with `oneWayPartition` to block traffic in only one direction.
 name: partition
 description: The network is split in half for five seconds. Both halves keep publishing, and then the partition heals.
 

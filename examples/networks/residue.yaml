@@ -1,5 +1,9 @@
 # Rumor mongering without anti-entropy: a rumor dies out before it reaches every node. Demers et al. (1987) measured the
 # fraction of nodes that miss it.
+#
+# With a fair coin, about 20% of the nodes never receive the rumor, which matches the paper. docs/studies/theory.md
+# covers other probabilities. Use `--set coin=0.8` to make nodes forward the rumor for longer, or `--set antiEntropy=1s`
+# to see anti-entropy reach the remaining nodes.
 name: residue
 description: A complete graph with a fair coin, no anti-entropy and no packet loss. Demers et al. report a residue of 20% (table 2, k = 2).
 

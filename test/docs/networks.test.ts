@@ -19,7 +19,7 @@ test.each(CALLS)('the %s example in docs/guides/control-networks.md has a valid 
 
 test('docs/guides/network-files.md mentions every network file in examples/networks', () => {
   const directory = new URL('../../', import.meta.url);
-  const pages = readFileSync(new URL('docs/guides/example-networks.md', directory), 'utf8');
+  const pages = readFileSync(new URL('docs/guides/network-files.md', directory), 'utf8');
   const files = readdirSync(new URL('examples/networks', directory)).filter((name) => name.endsWith('.yaml'));
   expect(files.filter((name) => !pages.includes(`examples/networks/${name}`))).toEqual([]);
 });
