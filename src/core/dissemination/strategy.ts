@@ -6,7 +6,10 @@ import type { Peer, PeerList } from '../protocol/context.js';
 import type { Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 
-/** A rumor as a custom strategy sees it. A route rumor has empty `text` and no `data`. Do not modify `data`. */
+/**
+ * A rumor as a custom strategy sees it. A binary message has empty `text` and its bytes in `data`, which the strategy
+ * must not modify. A route rumor has empty `text` and no `data`.
+ */
 export interface StrategyRumor extends PublicContent {
   /** Opaque identifier of the publishing node and its epoch. Compare it with `node.origin`, not with a node name. */
   readonly origin: string;
@@ -28,7 +31,14 @@ export interface StrategyRumor extends PublicContent {
  * ```
  */
 export interface Strategy {
-  /** Called for each new rumor. `from` is the peer that sent the rumor, or undefined if this node published it. */
+  /**
+   * Called for each new rumor. `from` is the peer that sent the rumor, or undefined if this node published it.
+   *
+   * Each origin's rumors come in ID order, unless the module exports `order = 'any'`. The callbacks and the report's
+   * delivery metrics then count a rumor when it arrives, but the node's log, its API, its version vector and the
+   * `inOrder` assertion still follow ID order. The node buffers up to 8 MiB of rumors that have arrived early, and
+   * rejects further ones. A strategy that is passed to `EmbeddedNode.open` as a function cannot set `order`.
+   */
   onRumor?(rumor: StrategyRumor, from: Peer | undefined): void;
   /** Called when a peer sends a rumor that this node already has. */
   onDuplicate?(rumor: StrategyRumor, from: Peer): void;
@@ -63,7 +73,10 @@ export interface StrategyContext<Parameters = StrategyParameters> {
    * Random number generator that is determined by the run's seed. Use `fork(name)` to create independent generators.
    */
   readonly random: Random;
-  /** The node's current neighbors. In the default mode, discovered peers that have departed are left out. */
+  /**
+   * The node's current neighbors, as an iterable with `length` and `at(index)`. In the default mode, discovered peers
+   * that have departed are left out.
+   */
   readonly peers: PeerList;
   /** Returns a random neighbor other than `except`, or undefined if there is none. */
   randomPeer(except?: Peer): Peer | undefined;
@@ -72,6 +85,10 @@ export interface StrategyContext<Parameters = StrategyParameters> {
   /**
    * Adds the node at an address as a neighbor and returns the peer. Returns undefined if the address is invalid or
    * belongs to this node, so it is safe to pass addresses from untrusted messages.
+   *
+   * Connecting sends no packet, so the other node learns of the connection from the first message. A real node sends at
+   * most 100 bytes to the new address until it receives a response, so that attackers cannot use a membership protocol
+   * to flood a third party.
    */
   connect(address: string): Peer | undefined;
   /** Removes a neighbor. The peer becomes a neighbor again if it sends another packet. */
@@ -97,6 +114,9 @@ export interface StrategyContext<Parameters = StrategyParameters> {
   /**
    * Records the current value of a custom metric, for example `view_size`. Call this method whenever the value changes.
    * Network reports aggregate the metric over all nodes.
+   *
+   * A strategy can record up to 32 metrics. A name starts with a letter and contains only letters, digits and
+   * underscores, and a value is a finite number. Time series have 40 to 200 evenly spaced samples per run.
    */
   record(name: string, value: number): void;
   /**

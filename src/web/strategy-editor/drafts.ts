@@ -1,5 +1,8 @@
 // The user's saved strategies. Each draft has a number and its own key in local storage, so tabs that edit different
 // drafts never write to the same key.
+//
+// An edit of a shared strategy, or of code that another tab has since changed, starts a new draft. A menu above the
+// editor switches between drafts.
 
 import { listStoredKeys, readStored, removeStored, writeStored } from '../ui/browser.js';
 
