@@ -1,3 +1,8 @@
+# To compare iroh-gossip with Peerster's `tree` strategy, run this file with `--runs 10`, and then a copy that has
+# `topology: regular:5` and no `programs`. Add `--set workload.from=n1` to both runs to use a single publisher.
+#
+# Plumtree shares one broadcast tree among all publishers, whereas Peerster builds a tree for each origin. The
+# difference matters most when many nodes publish.
 name: HyParView and Plumtree
 description: Runs the protocol core of iroh-gossip. Nodes select their neighbors with HyParView and broadcast messages with Plumtree.
 nodes: 50

@@ -4,6 +4,9 @@
 // and each one normally waits for the previous one to exit. However, a slow client delays the next one by only
 // `HEAD_START_MS`, because slow clients that run one at a time would outlast the run. If a client fails while another one
 // is running, it is retried alone. If that helps, all later clients run alone too.
+//
+// Up to ten slow clients can run at once. A client that prints `address already in use` counts as failed, and its retry
+// comes after the clients that are already waiting.
 
 import type { ProcessExit } from './protocol.js';
 

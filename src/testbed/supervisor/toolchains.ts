@@ -4,6 +4,9 @@
 // ~/bin/make, it is the home directory.
 //
 // Invariant: no mounted path is a home directory, an ancestor of a home directory or a `.local` directory.
+//
+// Of the tools that are installed directly in such a directory, only Node.js and Python are available. Of any other
+// prefix, the sandbox shows the standard subdirectories, such as `bin`, `lib`, `share` and `conf`.
 
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, realpathSync } from 'node:fs';

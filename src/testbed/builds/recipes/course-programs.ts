@@ -3,6 +3,11 @@
 //
 // A node defines the flag `-gossipAddr` (or its equivalent since 2021), and a client defines `-msg`. Optional flags are
 // passed only if the source code defines them.
+//
+// Both programs can be in any subdirectory. Comments and help texts that mention a flag do not count, and neither do
+// hidden files and directories such as `.history`. If several programs qualify, the one whose directory contains the
+// others is used, or a Go client in a directory named `client`. If the node defines `-rtimer` or `-antiEntropy`, these
+// flags get the intervals of the network file.
 
 import { COURSE_2018 } from '../../scenario/programs/courses/peerster.js';
 import { COURSE_SINCE_2021 } from '../../scenario/programs/courses/since-2021.js';
