@@ -3,6 +3,14 @@
 // Such a program exchanges JSON messages on standard input and output, which are connected to named pipes.
 // `MaelstromInstance` takes the place of Maelstrom. It forwards messages between nodes as UDP datagrams, and acts as
 // the client that broadcasts numbers and reads them back. `BroadcastSet` tracks the numbers that a node has stored.
+//
+// As in Maelstrom, the clients are `c0`, `c1` and so on, and the broadcast values are the integers from 0, which
+// reports map back to the original messages. Replies that match no request are ignored. A node can write logs to
+// standard error.
+//
+// A `read` response confirms that a node has a value. The delivery time is that of the first message that carried the
+// value to the node, so the polling interval does not affect latencies. If an earlier message contains the same number
+// for another purpose, such as a hop count, the time can be up to one polling interval too early.
 import { constants, openSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
