@@ -2,6 +2,11 @@
 // produces, regardless of which scripted check is running.
 //
 // The absence of a violation is not evidence. An inspection therefore also lists the requirements that it verified.
+//
+// Each check starts a new node, and only the checks of a requirement can fail it. For example, a diagnostic that the
+// node prints for a malformed datagram cannot fail an output requirement. The exceptions are the encoding of datagrams
+// and trailing whitespace, which count in every check that sends only valid input. For these requirements, the `retest`
+// command also selects the check that revealed the violation.
 
 import { LIMITS } from '../../core/protocol/limits.js';
 import { isRumor, isStatusPacket, statusOf } from '../../core/protocol/packet.js';

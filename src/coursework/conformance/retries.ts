@@ -2,6 +2,16 @@
 // new node and seed, and a requirement fails only if it is violated repeatedly and never passes. Attempts whose timing
 // was distorted by an overloaded machine are discarded. The exception is a crash of the node or its client, which is
 // reported without retries.
+//
+// A check that ends without a result is repeated once. The checks also avoid false alarms in these ways:
+//
+// - A node has five seconds to send its first response, which allows for runtimes that start slowly.
+// - Checks of random behavior (G3, G7, G12, P1 and P6) take enough samples that a correct node fails at most one
+//   attempt in 3,000, and three attempts with a probability below 10^-10. The check of the coin (G12) observes 100 to
+//   300 flips. It detects a coin that shows heads a quarter or three quarters of the time, but can miss a smaller bias.
+// - A node may include the sender when it picks a random peer or divides a search budget, and may flip the coin only if
+//   it is in sync with the peer.
+// - Messages contain up to 900 bytes of text, because some course nodes cannot read datagrams larger than 1,024 bytes.
 
 import { setTimeout } from 'node:timers/promises';
 import { type CheckAttempt, markOverloaded } from './attempt.js';
