@@ -2,6 +2,9 @@
 //
 // Each runtime has a `CrashFormat`, which recognizes its crash report and lists the stack frames, innermost first. The
 // location of a crash is the first frame that belongs to neither the runtime nor a third-party library.
+//
+// The formats cover Go, Python, Rust, Node.js, the JVM and fatal signals. For any other exit, the program's last
+// message is quoted.
 // cspell:ignore gaierror kotlinx fasterxml
 
 import { ellipsize } from '../../text/format.js';
