@@ -1,6 +1,9 @@
 // Range-based set reconciliation of large version vectors (Meyer 2022, "Range-based set reconciliation"). See X18 to
 // X20 in docs/reference/protocol.md. `Reconciliation` implements the exchange, and `VectorFingerprinter` computes its
 // fingerprints.
+//
+// An attacker could choose origin names that make two different vectors collide, so each exchange has a new random
+// salt. The price is that a node hashes its whole vector for each exchange instead of updating the fingerprint.
 
 import type { NodeComponents } from '../delivery/components.js';
 import type { DeclinedOrigins } from '../delivery/declined-origins.js';

@@ -9,6 +9,8 @@
 // There are two exceptions, each with a rate limit that all unvalidated peers share. A file block may be sent in reply
 // to a request, because a peer that only downloads never acknowledges a rumor. A small greeting may be sent to an
 // address that a custom strategy connects to.
+//
+// A new kind of packet needs a case in the amplification tests in test/simulation/hostile.
 
 import type { Context, Peer } from '../protocol/context.js';
 import { FRAGMENT_DATA_BYTES, IP_UDP_HEADER_BYTES, LIMITS, SAFE_PACKET_BYTES } from '../protocol/limits.js';
