@@ -79,7 +79,10 @@ export class DatagramCheck extends BaseTrafficCheck {
   }
 }
 
-/** Maximum number of distinct received packets tracked per node. The oldest packet is evicted first. */
+/**
+ * Maximum number of distinct received packets tracked per node. The oldest packet is evicted first, and does not count
+ * as checked if the node forwards it later.
+ */
 const MAX_TRACKED_PACKETS = 4_096;
 /** Maximum number of other hop limits tracked per packet. Relays cap the hop limit at this value. */
 const MAX_TRACKED_HOP_LIMITS = 255;
