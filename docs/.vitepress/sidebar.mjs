@@ -30,7 +30,7 @@ const SECTIONS = {
   ),
   Concepts: inDirectory(
     'concepts',
-    'gossip delivery-guarantees clusters course-mode membership simulation outcomes threat-model limits comparison',
+    'gossip delivery-guarantees clusters course-mode simulation outcomes threat-model limits comparison',
   ),
   Reference: inDirectory(
     'reference',
