@@ -286,11 +286,16 @@ function findComponents(engine: Engine, faults: ActiveFaults): Components {
   const hasFailures = faults.list().some(({ fault }) => lossRateOf(fault) >= 1);
   const isCut = (from: number, to: number): boolean =>
     hasFailures && faults.affecting(from, to).some(({ fault }) => lossRateOf(fault) >= 1);
-  return labelComponents(
-    engine.names.length,
-    (node, visit) => {
-      for (const other of engine.neighbors(node)) if (!isCut(node, other) && !isCut(other, node)) visit(other);
-    },
-    (node) => engine.state(node) === 'up',
-  );
+  const isUp = (node: number): boolean => engine.state(node) === 'up';
+  // The members of a self-organizing cluster can reach any node. Trying only the unvisited nodes keeps the search linear.
+  const unvisited = new Set([...engine.names.keys()].filter(isUp));
+  const forEachNeighbor = (node: number, visit: (neighbor: number) => void): void => {
+    unvisited.delete(node);
+    for (const other of isSelfOrganizing(engine) ? unvisited : engine.neighbors(node)) {
+      if (!unvisited.has(other) || isCut(node, other) || isCut(other, node)) continue;
+      unvisited.delete(other);
+      visit(other);
+    }
+  };
+  return labelComponents(engine.names.length, forEachNeighbor, isUp);
 }
