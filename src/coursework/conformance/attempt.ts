@@ -13,8 +13,8 @@ import { PASSIVELY_CHECKED_REQUIREMENTS } from './checks/all.js';
 import { type CheckEvidence, createEvidence } from './evidence.js';
 import { type Gap, NO_TRAFFIC } from './gap.js';
 import type { Check, Harness, TranscriptEntry } from './harness/harness.js';
-import { SocketHarnessFactory } from './harness/socket-harness.js';
-import { StdioHarnessFactory } from './harness/stdio-harness.js';
+import type { SocketHarnessFactory } from './harness/socket-harness.js';
+import type { StdioHarnessFactory } from './harness/stdio-harness.js';
 import {
   findLineFormat,
   findLineViolation,

@@ -1,7 +1,7 @@
 // Publishes the messages of workloads on the engine's clock, in virtual or real time.
 
 import { PeersterError } from '../../core/protocol/errors.js';
-import { Random } from '../../core/protocol/random.js';
+import type { Random } from '../../core/protocol/random.js';
 import type { Engine } from '../engines/engine.js';
 import { matchesPatterns } from '../scenario/node-patterns.js';
 import { createMessageText, publicationTimes, type Workload } from '../scenario/workload.js';

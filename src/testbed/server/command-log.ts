@@ -3,7 +3,7 @@
 import type { CallContext } from 'nice-grpc';
 import { apiError } from '../../api/api-error.js';
 import type { PublishListener } from '../../api/methods/send.js';
-import { createNodeService } from '../../api/node-service.js';
+import type { createNodeService } from '../../api/node-service.js';
 import { isPlainText } from '../../core/protocol/content.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { NodeMode } from '../../core/protocol/node-mode.js';

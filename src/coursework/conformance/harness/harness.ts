@@ -12,7 +12,6 @@ import {
   type Packet,
   type Rumor,
   type Status,
-  status,
   statusOf,
 } from '../../../core/protocol/packet.js';
 import { stripLoggerFormat } from '../../../node/logging/line-reader.js';

@@ -2,7 +2,7 @@
 
 import { isRumor, type Rumor, type Status, status, want } from '../../../core/protocol/packet.js';
 import { createFailedPrerequisiteError } from '../requirement.js';
-import { Harness, ScriptedPeer } from './harness.js';
+import type { Harness, ScriptedPeer } from './harness.js';
 
 /** Period without rumors after which no rumor is assumed to be in flight, in milliseconds. */
 const QUIET_PERIOD_MS = 150;

@@ -1,6 +1,6 @@
 // Keeps the links of an emulated network in step with the peer lists of its nodes, whichever of the two changes first.
 
-import { Node } from '../../../core/node.js';
+import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { checkLinksCanChange, isSelfOrganizing } from '../../scenario/membership.js';
@@ -8,7 +8,7 @@ import { ChosenLinks } from '../chosen-links.js';
 import { type Neighbors, selfLinkError } from '../engine.js';
 import { DeferredInputs, type LinkChange } from './node-table.js';
 import { Simulator } from './simulator.js';
-import { VirtualTime } from './virtual-time.js';
+import type { VirtualTime } from './virtual-time.js';
 
 /** A simulator with the link commands of `Engine`. */
 export abstract class LinkedSimulator extends Simulator {

@@ -1,9 +1,10 @@
 // What carries the datagrams between nodes on real sockets.
 
 import { setImmediate } from 'node:timers/promises';
-import { NetworkObservers } from '../network-observer.js';
-import { UdpProxy, type UdpProxyOptions } from './proxy/udp-proxy.js';
-import { RealTime } from './real-time.js';
+import type { NetworkObservers } from '../network-observer.js';
+import type { UdpProxy } from './proxy/udp-proxy.js';
+import { type UdpProxyOptions } from './proxy/udp-proxy.js';
+import type { RealTime } from './real-time.js';
 
 /**
  * Carries datagrams between nodes on real sockets and applies the faults. `AttachedLinks` omits the optional proxy

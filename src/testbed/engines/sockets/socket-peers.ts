@@ -8,12 +8,13 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import type { PeerChange } from '../../../node/control/node-control.js';
 import { resolveHosts } from '../../../node/udp/addresses/hosts.js';
 import { parseAddress } from '../../../system/address.js';
-import { checkLinksCanChange, isSelfOrganizing } from '../../scenario/membership.js';
+import { checkLinksCanChange } from '../../scenario/membership.js';
 import type { SocketAddress } from '../../scenario/programs/courses/course.js';
 import { ChosenLinks } from '../chosen-links.js';
 import { checkNewPeer, type Engine, type PeerLinks, selfLinkError, unknownAddressError } from '../engine.js';
-import { NetworkObservers } from '../network-observer.js';
-import { type NodeInstance, NodeSlot } from './node-instance.js';
+import type { NetworkObservers } from '../network-observer.js';
+import type { NodeSlot } from './node-instance.js';
+import { type NodeInstance } from './node-instance.js';
 import { pollSockets, type SocketLinks } from './socket-links.js';
 
 /** Delay before a failed request for a node's peers is repeated, in milliseconds. */
