@@ -34,7 +34,7 @@ const SECTIONS = {
   ),
   Reference: inDirectory(
     'reference',
-    `api cli settings network-file grading-file figures python-client go-client typescript-client
+    `api cli settings network-file grading-file figures report-formats python-client go-client typescript-client
     protocol stdio-protocol vectors units input-limits glossary`,
   ),
   Studies: inDirectory(

@@ -1,6 +1,7 @@
 """Recomputes every figure of docs/reference/figures.md from raw evidence, and compares it with what Peerster reports.
 
-The test shares no code with the recorder. Derive its expected values from the reference page, never from `src`.
+The test shares no code with the recorder. Derive its expected values from that page and from
+docs/reference/report-formats.md, never from `src`.
 
 | Module | Task |
 | --- | --- |

@@ -56,7 +56,7 @@ export function startupFailureToJson({ name }: Scenario, reason: string, provena
 const CSV_COLUMNS = 'seed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,latency_ms,hops,epoch,uptime_ms';
 
 /**
- * Yields CSV text with one row for each publication and each delivery. See docs/reference/figures.md for the columns.
+ * Yields CSV text with one row for each publication and each delivery. docs/reference/report-formats.md has the columns.
  *
  * @param isFirst Whether to start with a provenance comment and the header row.
  */

@@ -48,7 +48,7 @@ async def sweep(
 
     Returns:
         A pandas DataFrame with one row per run, and a column for each key of ``vary``. Durations are in milliseconds.
-        The columns of runs.csv, such as ``workload.every_ms``, are also present (docs/reference/figures.md).
+        The columns of runs.csv, such as ``workload.every_ms``, are also present (docs/reference/report-formats.md).
 
     Raises:
         ImportError: pandas is not installed.
