@@ -1,5 +1,5 @@
 // Draws a network path and a transfer from a seed, measures the transfer, and bounds its time and traffic.
-// docs/studies/congestion.md explains the formula of `limitsOf`.
+// docs/studies/congestion.md shows the results for some of these paths.
 
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
 import { CHUNK_BYTES } from '../../../src/core/hashing/blocks.js';
@@ -120,7 +120,23 @@ export function withConstantDelay(scenario: PathScenario): PathScenario | undefi
   return { ...scenario, path: { ...path, jitter: 0, step: undefined } };
 }
 
-/** Returns the longest time that a transfer may take, and the bytes that it may send if it takes `elapsedMs`. */
+/**
+ * Returns the longest time that a transfer may take, and the bytes that it may send if it takes `elapsedMs`.
+ *
+ *     time  ≤ (1.5 × N + repair) ÷ min(B, W ÷ R) + (6 × hops + tail + log₂(1 + N ÷ 12 kB)) × R + 2 s
+ *     bytes ≤ hops × (1.4 × N + overshoot + repair + repetition + 12 kB + 600 B/s × time)
+ *
+ * - N is 1.1 times the size of the payloads, plus `HEADER_BYTES` for each message or block. B is the bandwidth.
+ * - R is the longest round-trip time of a link, times three if the delay varies, plus the time to transmit one message
+ *   of at least 1,200 bytes.
+ * - W is the smallest of three windows: NewReno's at the loss rate, 32 times the queue, and the end-to-end window of
+ *   downloads or private messages divided by the hops. A private message counts as at least 1,024 bytes in the first
+ *   two windows and in the logarithm.
+ * - The overshoot of slow start is the capacity of the path and its queue, but at most N. It is zero if N fits in the
+ *   queue.
+ * - On a path with loss, the repair is 12 kB, and the tail is three round trips for a loss at the end of the transfer.
+ * - The repetition is one window of a download if the delay rises.
+ */
 export function limitsOf(scenario: PathScenario, elapsedMs = 0): { maxMs: number; maxBytes: number } {
   const { path, hops, kind, count, messageBytes } = scenario;
   const bytesPerMs = path.bytesPerSecond / 1_000;
