@@ -13,6 +13,7 @@ export interface DownloadSpec {
   readonly hash: Uint8Array;
 }
 
+/** A provider is a node that has all or some of a file's chunks. */
 export interface FileProvider {
   readonly node: string;
   /**

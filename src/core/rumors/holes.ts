@@ -1,4 +1,5 @@
 // The IDs within an origin's retained history whose rumors a node does not have. See "Damage" in docs/design/log.md.
+// A hole is a range of such IDs below the origin's next ID, for example because of a gap or a damaged record.
 
 import { lowerBound } from '../collections.js';
 import type { IdRange } from '../protocol/packet.js';
