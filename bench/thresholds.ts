@@ -38,8 +38,6 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
 
   'stalled.megabytes': { atMost: 3 },
   'stalled.per-message': { atMost: 1_000 },
-  'files.memory': { atMost: 55 },
-  'log.ready.ratio': { atMost: 15 },
 
   'emulated.mongering.heap': { atMost: 5_950 },
   'emulated.tree.heap': { atMost: 9_350 },

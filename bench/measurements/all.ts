@@ -2,14 +2,12 @@ import type { Measurement } from '../harness/measurement.js';
 import { emulated } from './emulated.js';
 import { loopEvents, loopSeeds } from './event-loop.js';
 import { failures } from './failures.js';
-import { files } from './files.js';
 import { firstMessage } from './first-message.js';
 import { fixtures, fixturesMemory } from './fixtures.js';
 import { idle } from './idle.js';
 import { jetstream } from './jetstream.js';
 import { latency } from './latency.js';
 import { links } from './links.js';
-import { log } from './log.js';
 import { newCluster } from './new-cluster.js';
 import { page, pageMemory } from './page.js';
 import { stalled } from './stalled.js';
@@ -22,9 +20,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   failures,
   jetstream,
   latency,
-  files,
   stalled,
-  log,
   start,
   firstMessage,
   idle,

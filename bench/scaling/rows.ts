@@ -175,7 +175,7 @@ export const ROWS: Readonly<Record<string, ScalingRow>> = {
   }),
 
   // Persistence.
-  restart: row('TypeScript', 30_000, 'message', STREAMING, async (trial) => {
+  restart: row('TypeScript', 30_000, 'message', CONSTANT, async (trial) => {
     const node = await startNodeWithLog(trial, { data: `${trial.directory}/data` });
     await node.kill();
     await trial.start();
