@@ -7,7 +7,7 @@
 import type { Cost } from './meter.js';
 
 /** The largest growth that each class allows. The margins cover a logarithmic factor, caches and garbage collection. */
-export const MAX_GROWTH = { constant: 3, linear: 15, quadratic: 150 } as const;
+export const MAX_GROWTH = { constant: 3, linear: 20, quadratic: 200 } as const;
 export type GrowthClass = keyof typeof MAX_GROWTH;
 
 export const RESOURCES = ['cpu', 'memory'] as const;

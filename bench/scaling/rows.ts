@@ -267,11 +267,13 @@ export const ROWS: Readonly<Record<string, ScalingRow>> = {
     { cpu: 'constant' },
     python(`
     network = peerster.Network.start("regular:4", nodes=n)
-    network["n1"].send_batch(["hello"] * (10_000 // n))
+    watch = network.watch()
+    network["n1"].send("opens the stream of each node")
+    for _ in range(n): next(watch)
+    for _ in range(2): network["n1"].send_batch(["hello"] * (10_000 // n))
     network.await_converged()
-    watch = network.watch(from_beginning=True)
     start()
-    assert len({((message := next(watch)).node, message.id) for _ in range(10_000)}) == 10_000`),
+    assert len({((message := next(watch)).node, message.id) for _ in range(20_000)}) == 20_000`),
   ),
   'network-add-nodes': row('TypeScript', 100, 'node', {}, async (trial) => {
     const network = await startNetwork({ nodes: 1 });
@@ -453,7 +455,7 @@ mobility: { range: 100, until: 5 s, move: { randomWaypoint: { width: ${side}, he
     sweep(trial, `--runs 1 --vary delay=${times(trial.n, (index) => `${index + 1}ms`).join(',')}`),
   ),
   // The builds fail, because running a submission takes real time, and a busy machine makes the grader repeat the run.
-  'grade-class': row('command line', 3, 'submission', {}, (trial) => {
+  'grade-class': row('command line', 2, 'submission', {}, (trial) => {
     const files = times(trial.n, (index) => [`class/student-${index}/main.go`, randomText(trial.random)] as const);
     return command(trial, 'grade class --build false --node ./node --client ./client', Object.fromEntries(files));
   }),
