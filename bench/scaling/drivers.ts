@@ -12,6 +12,9 @@ import type * as browser from '../../scripts/lib/browser.mjs';
 import type { Random } from '../../src/core/protocol/random.js';
 import { firstLine, PROGRAM_PATH } from '../harness/program.js';
 
+/** The interpreter that has the Python client and the node library installed. */
+export const PYTHON = resolve('.cache/python/bin/python');
+
 /** One run of a row. */
 export interface Trial {
   /** The size of this run, in the row's unit. */
@@ -81,7 +84,7 @@ def start():
     input()
 if True:${statements}
 start()`;
-  return (trial) => runProgram(trial, resolve('.cache/python/bin/python'), '-c', program);
+  return (trial) => runProgram(trial, PYTHON, '-c', program);
 }
 
 /**

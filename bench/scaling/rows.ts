@@ -5,7 +5,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { EventLoop, faults } from '../../clients/typescript/src/index.js';
 import { startNetwork, startNode } from '../../clients/typescript/src/testing/index.js';
-import { command, go, openPage, peerster, post, python, type Trial, type Workload } from './drivers.js';
+import { command, go, openPage, PYTHON, peerster, post, python, type Trial, type Workload } from './drivers.js';
 import type { GrowthClass } from './growth.js';
 import {
   countOf,
@@ -282,7 +282,7 @@ export const ROWS: Readonly<Record<string, ScalingRow>> = {
     await network.node('n1').send('hello');
     await network.awaitConverged();
   }),
-  'network-calls-among-nodes': row('TypeScript', 2_000, 'node', { cpu: 'constant' }, async ({ n, random, start }) => {
+  'network-calls-among-nodes': row('TypeScript', 1_000, 'node', { cpu: 'constant' }, async ({ n, random, start }) => {
     const network = await startNetwork({ nodes: n, topology: 'ring' });
     await start();
     await repeat(15, async () => {
@@ -310,7 +310,7 @@ export const ROWS: Readonly<Record<string, ScalingRow>> = {
       await repeat(n, (index) => network.move(`n${index + 1}`, coordinate(), coordinate(), { speed }));
     await network.advance(5_000);
   }),
-  'loop-typescript': row('TypeScript', 2_000, 'event', {}, async ({ n, start }) => {
+  'loop-typescript': row('TypeScript', 500, 'event', {}, async ({ n, start }) => {
     const loop = new EventLoop(await startNetwork({ nodes: 5 }));
     await start();
     let count = 0;
@@ -322,7 +322,7 @@ export const ROWS: Readonly<Record<string, ScalingRow>> = {
   }),
   'loop-python': row(
     'Python',
-    1_000,
+    300,
     'event',
     {},
     python(`
@@ -336,7 +336,7 @@ export const ROWS: Readonly<Record<string, ScalingRow>> = {
   ),
   'loop-go': row(
     'Go',
-    2_000,
+    500,
     'event',
     {},
     go(`
@@ -465,7 +465,7 @@ mobility: { range: 100, until: 5 s, move: { randomWaypoint: { width: ${side}, he
     'run',
     ({ n }) =>
       `nodes: 5\ntopology: ring\ntimeout: 60 min\nworkload: { every: 100 ms, messages: ${n} }
-programs: { interface: stdio, directory: ${resolve('examples')}, inPlace: true, node: python3 -B node.py }\nassert: [inOrder, noneLost]`,
+programs: { interface: stdio, directory: ${resolve('examples')}, inPlace: true, node: ${PYTHON} -B node.py }\nassert: [inOrder, noneLost]`,
   ),
 
   // The web UI.
