@@ -18,6 +18,7 @@ interface PrivateMessage {
   readonly destination: string;
 }
 
+/** The wait of the library, whose callers cannot set a timeout and therefore never get TIMED_OUT. */
 const UNLIMITED_WAIT: SendWait = { timeout: Number.POSITIVE_INFINITY, signal: undefined, hasDeadline: false };
 
 /**
@@ -68,7 +69,7 @@ async function findRoute(
 ): Promise<void> {
   const timeout = Number.isFinite(wait.timeout) || wait.hasDeadline ? wait.timeout : DEFAULT_ROUTE_TIMEOUT_MS;
   const isInTime = await awaitRoute(control, message, { ...wait, timeout, signal });
-  if (!isInTime && control.query(({ mode }) => mode.kind === 'course'))
+  if (!isInTime && wait !== UNLIMITED_WAIT && control.query(({ mode }) => mode.kind === 'course'))
     throw notPreparedError(`searching for a route to "${message.destination}"`);
 }
 

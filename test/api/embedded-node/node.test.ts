@@ -3,10 +3,11 @@ import { getEventListeners, once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { StrategyFactory } from '../../../src/core/dissemination/strategy.js';
 import { searchReply, searchResult } from '../../../src/core/protocol/packet.js';
 import { EmbeddedNode } from '../../../src/index.js';
+import { DEFAULT_ROUTE_TIMEOUT_MS } from '../../../src/node/control/await-route.js';
 import { encode } from '../../../src/wire/codec.js';
 import { toArray } from '../../support/messages.js';
 import { rejectionOf } from '../../support/rejection.js';
@@ -21,6 +22,19 @@ describe('EmbeddedNode', () => {
     expect(node.gossipAddress).toMatch(/^127\.0\.0\.1:[1-9]\d*$/);
     expect(node.uiAddress).toBe('');
     expect(node.peers()).toEqual([]);
+  });
+
+  test('send rejects with NO_ROUTE if a discovery in the course mode outlasts its wait', async () => {
+    const peer = await startNode('B', { course: true });
+    const settings = { ackTimeout: DEFAULT_ROUTE_TIMEOUT_MS };
+    const node = await startNode('A', { course: true, peers: [peer], settings });
+    await node.send('the node can assign IDs');
+    vi.useFakeTimers({ toFake: ['setTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const rejection = rejectionOf(node.send('hello', { destination: 'absent' }));
+    await vi.advanceTimersByTimeAsync(DEFAULT_ROUTE_TIMEOUT_MS);
+    vi.useRealTimers();
+    expect(await rejection).toMatchObject({ reason: 'NO_ROUTE' });
   });
 
   test('an embedded node uses the tree strategy by default and rejects settings that apply only to rumor mongering', async () => {
