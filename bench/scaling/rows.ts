@@ -460,7 +460,7 @@ mobility: { range: 100, until: 5 s, move: { randomWaypoint: { width: ${side}, he
     return command(trial, 'grade class --build false --node ./node --client ./client', Object.fromEntries(files));
   }),
   'check-student-node': networkRow(
-    100,
+    20,
     'message',
     'run',
     ({ n }) =>
