@@ -30,22 +30,22 @@ const INCOMPARABLE_ROWS = /^failures\.(freeze-local\.|freeze\.(pause|longest-pau
 /** Returns the text of the README's section "Speed". Throws if a figure is missing or comes from too few rounds. */
 export function formatReadmeResults(results: Results): string {
   const { name, repetitions } = wholeTest;
-  const median = (id: string, precision: number): string => {
+  const figure = (id: string, precision: number, field: 'median' | 'min' | 'max' = 'median'): string => {
     const row = findRow(results, `${name}.${id}`);
     if (row === undefined || (results[name]?.rounds ?? 0) < repetitions)
       throw new Error(
         `README.md needs ${repetitions} recorded rounds of ${id}; run \`make bench ARGS=--only=${name}\``,
       );
-    return formatNumber(Number(row.median.toPrecision(precision)));
+    return formatNumber(Number(row[field].toPrecision(precision)));
   };
-  const rows = Object.entries(README_SETUPS).map(([setup, label]) => [
-    label,
-    `${median(`total.${setup}.nats-ratio`, 2)}×`,
-    `${median(`memory.${setup}`, 2)} MB`,
-  ]);
-  return `With the default fixture, a Go test that starts five nodes, delivers 100 messages and restarts a node takes about ${median('total.warm-emulated', 1)} ms. The fixture emulates the nodes and the crash in one process ([all benchmarks](docs/studies/benchmarks.md)).
+  const rows = Object.entries(README_SETUPS).map(([setup, label]) => {
+    const ratio = `total.${setup}.nats-ratio`;
+    const range = `${figure(ratio, 2, 'min')} to ${figure(ratio, 2, 'max')}`;
+    return [label, `${figure(ratio, 2)}× (${range})`, `${figure(`memory.${setup}`, 2)} MB`];
+  });
+  return `With the default fixture, a Go test that starts five nodes, delivers 100 messages and restarts a node takes about ${figure('total.warm-emulated', 1)} ms. The fixture emulates the nodes and the crash in one process ([all benchmarks](docs/studies/benchmarks.md)).
 
-${formatMarkdownTable([`Median of ${repetitions} rounds`, 'Time ÷ five core NATS processes', 'Memory'], rows)}`;
+${formatMarkdownTable([`Median (range) of ${repetitions} rounds`, 'Time ÷ five core NATS processes', 'Memory'], rows)}`;
 }
 
 export function formatWholeTestTable(results: Results): string {
