@@ -15,6 +15,11 @@
 // A path can be interrupted again while it is being remeasured. Neither state depends on `Sender.isSilent`, which is
 // about the acknowledgment of rumors that were sent at once.
 //
+// The sender sends a checkpoint after a quarter of its window, or up to half of a small window. If it sends less, the
+// checkpoint follows after half a round trip, but no sooner than after 20 ms. It also sends a checkpoint if an
+// acknowledgment is overdue or if it needs a grant. On a path without recent losses, one checkpoint covers all data of
+// an event-loop iteration. If possible, the checkpoint shares a datagram with its rumors.
+//
 // Read `send`, `resolve` and `probeTimeoutAt` first.
 
 import type { SendSnapshot } from '../../peers/queue-limit.js';

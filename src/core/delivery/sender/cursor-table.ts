@@ -7,6 +7,10 @@
 //
 // If one epoch's rumor is lost, the neighbor defers the first rumor of each later epoch, and drops such rumors beyond
 // `LIMITS.heldEpochs`. That limit therefore also applies to the cursors of one node.
+//
+// Epochs get their cursors oldest first, and an epoch never waits for a predecessor that is not queued. After sending
+// an epoch, the sender also asks about the ended epochs that follow it, because Statuses reveal thousands of epochs
+// only slowly and in random order.
 
 import { nodeNameOf } from '../../protocol/epoch.js';
 import { LIMITS } from '../../protocol/limits.js';
