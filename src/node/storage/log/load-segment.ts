@@ -82,6 +82,9 @@ const UNIDENTIFIED_ROW = { kind: 'gap', origin: '', id: 0, topicKey: ANY_TOPIC_K
  * there are too few rows, the highest IDs get them, because a range of route rumors precedes the message that recorded
  * it. The other IDs have no record, which makes them holes (see origin.ts).
  *
+ * The order among the identified entries is preserved only within each origin. If several origins are affected, an
+ * entry can also get the ID of a route rumor, and its message is then not repaired.
+ *
  * @param firstIds Each origin's next ID before the segment.
  * @param endIds Each origin's next ID after the segment, as far as it is known.
  */

@@ -2,6 +2,14 @@
 //
 // As in Kafka, a segment is deleted only if all of it is beyond a limit: its newest entry exceeds the age limit, or the
 // later segments alone reach the size limit. On a full disk, it is enough that the whole log exceeds the size limit.
+//
+// If a segment has no summary and its last entry is damaged, the age of the segment counts from the start of the next
+// segment, or from the restart if there is none. An age limit can therefore delete the segment late, but not early
+// unless the clock has been set back.
+//
+// With an age limit, a segment grows to at most half the size of the saved segments before it, or to 128 KiB, so that
+// its pending writes fit into the space that retention frees. An old segment is finished even without traffic, unless
+// it is empty.
 
 import type { Catalog } from './catalog.js';
 import type { StoredSegment } from './index-file.js';
