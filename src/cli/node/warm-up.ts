@@ -3,6 +3,8 @@
 // V8 compiles a function on its first call, and a code cache contains only compiled functions. A node saves its cache
 // before it reports readiness, and it must not publish anything itself. Two temporary nodes therefore exchange messages
 // first. They pass their datagrams in memory, store nothing, and share no state with the real node.
+// They close their loopback ports before the real node opens its own. Only the first start is slower, because a node that
+// has a cache or cannot write one skips the warm-up.
 //
 // With the warm-up, two new nodes need 19 ms of CPU time for their first message instead of 30 ms (Node.js 20, medians of
 // 11 interleaved starts). The `new-cluster` benchmark includes this cost in its time to the first delivery.
