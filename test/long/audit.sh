@@ -1,5 +1,10 @@
 #!/bin/sh
 # Checks the npm, Python and Go dependencies for published advisories. An audit that cannot reach its database fails.
+#
+# For the npm tools in docs and bench, only advisories of high or critical severity count. The Python audit covers the
+# newest versions that the manifests allow, with all extras. The Go audit includes the standard library of the installed
+# Go release. To use a mirror of its database, set GOVULNDB to the URL.
+#
 # Requires the virtual environment that `make venv` creates.
 set -eu
 cd "$(dirname "$0")/../.."

@@ -3,6 +3,9 @@
 //
 // Each block starts with the comment "# On HOST". A host is a network namespace with its own home directory, and `scp`
 // copies between those directories.
+//
+// The check fails if a command fails, if a node reports an address that the other hosts cannot reach, or if a node logs
+// an undocumented warning.
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -4,6 +4,10 @@
 //   node test/long/simulation.mjs --seed=7         replays one seed and prints its timeline
 //   node test/long/simulation.mjs --only=swarm     runs only one of the simulations
 //   node test/long/simulation.mjs --jobs=1         limits the number of worker processes
+//
+// `--only` can be repeated, and only the swarm has a timeline. `unicast` and `faulty-downloads` run each seed in both
+// modes, and the totals count a seed once per simulation. A seed also fails if it throws an error, kills its worker or
+// takes more than two minutes. The exit status is 0 only if all seeds have run and passed.
 import { availableParallelism } from 'node:os';
 import { FIRST_SEED, parseOptions, requireKnownNames, requirePositiveInteger } from '../../scripts/lib/arguments.mjs';
 import { listUnappliedChecks, sumChecks } from '../simulation/runner/check-counts.mjs';

@@ -6,6 +6,8 @@
 // 3. After the network has healed, a download completes promptly if its node has the file, or if one of its sources is
 //    reachable and has the file. Its sources are the nodes that a request has named and, if a request has named none,
 //    the nodes that searches have found. Outdated search results and other stalled downloads are no excuse.
+//
+// "Promptly" means within 30 seconds. Some sources are mistyped, and the first sharer of a file may stop for good.
 
 import type { Download } from '../../src/core/files/download.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';

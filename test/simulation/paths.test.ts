@@ -1,4 +1,5 @@
 // Simulates one transfer per seed on a random path, and checks that it is neither slow nor wasteful.
+// The swarm notices only whether messages arrive.
 
 import { describe, expect, test } from 'vitest';
 import { replayHint, seeds } from '../support/seeds.js';

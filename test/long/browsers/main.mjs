@@ -4,6 +4,10 @@
 //   node test/long/browsers/main.mjs [NAME_SUBSTRING]...
 //
 // A check runs if its name contains every argument. Screenshots of each failure are saved in .cache/browsers.
+//
+// Lessons run on a server and in the playground. On the server, the sizes are a phone in both orientations, a zoomed
+// projector and a laptop, and the question and the answers must also be visible without scrolling. Each failing
+// strategy, such as a syntax error, an endless chain of timers or a closed worker, must end with an error message.
 import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -2,6 +2,18 @@
 // testing of the graders" in docs/development/long-running-checks.md.
 //
 //   node test/long/grader-mutants/main.mjs [--jobs=N] [--resume] [NAME_SUBSTRING]...
+//
+// The mutants derive from examples/node.py and from the guide's files.py and search.py. The default grade of homework 3
+// kills a mutant if it deducts points, and `conform` if it exits with a nonzero status. The check fails in these cases:
+// - A kill rate is below its minimum in summary.mjs.
+// - `conform` exits with status 0 for a mutant that survivors.yaml does not list.
+// - A grader rejects a control, which is a correct variant of an example, or a mutant that is listed as correct.
+//
+// A mutant runs only the checks that concern its file, and the controls also run both commands on sockets. The report
+// also lists the mutants that survive only the grade, with the violated requirements that have no points.
+//
+// The arguments select the programs whose names contain one of them. `--resume` reuses the results in
+// .cache/grader-mutants and runs the rest.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';

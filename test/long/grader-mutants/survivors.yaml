@@ -1,5 +1,7 @@
 # The mutants that `peerster conform` accepts, grouped by reason. A mutant's name consists of its file, its function and
 # the changed line. Requirement IDs refer to docs/reference/protocol.md.
+#
+# The classification is model-labelled: a language model assigned the groups and wrote the reasons.
 
 # Mutants that behave like the original. The check fails if a grader rejects one of them.
 equivalent:

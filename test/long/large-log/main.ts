@@ -3,6 +3,12 @@
 //
 // The same restarts with small logs are the baseline for the restart time. The clients are paced, so that both clusters
 // have the same load. The payloads that these clients receive do not count toward the amount read for a joiner.
+//
+// Each log has 2 GB from 200 origins by default. The check fails if a message is lost, if a running member is reported
+// as failed, or if a measurement exceeds its target:
+// - `MAX_MEMORY_MIB` for the peak resident memory of a member.
+// - `MAX_RESTART_RATIO` times the baseline for the median time until a restarted member serves calls, and is ready.
+// - `MAX_READ_RATIO` times the size of the log for the bytes that all members read while one member is replaced.
 
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -10,6 +10,18 @@
 //
 // The limits and the expiry of origins scale with the duration, so that every run reaches a steady state in its first half.
 // The cache of decoded log entries has a fixed size, so a short run cannot fill it and does not check memory growth.
+//
+// In every fourth fault, a node stays down for longer than its age limit. Two wiped nodes then fetch the history. The
+// test watches every log, and lists a node's messages before each kill and at the end. It fails in these cases:
+// - The archive does not list an acknowledged message, unless a wiped disk may have had the only copy.
+// - A node passes a message without a gap, repeats a message, or skips a message that a neighbor offers.
+// - A listing differs from the watch, or omits a message that the node's age limit requires it to keep.
+// - At the end, a log exceeds its age limit by half or its size limit by more than a segment, or retention by size has
+//   left less than the limit.
+// - Memory use or disk use grows by more than `MAX_GROWTH` from the third quarter of the run to the fourth.
+//
+// A cache that is still filling would look like a leak, so the test lists the witness's log before each sample. If the
+// first half of the run has not filled the cache, the run ends with `PARTIAL PASS` and exits with status 0.
 
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

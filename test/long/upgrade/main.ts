@@ -3,6 +3,13 @@
 // Three nodes start with the other program. The check replaces the program of one node at a time with this build, and
 // then with the other program again. Every node publishes and is watched throughout. After each replacement, the check
 // exercises every pair of nodes in both directions.
+//
+// It does so with plain nodes and with an encrypted cluster, publishes with `min_replicas`, and fails in these cases:
+// - With any mix of the two programs, a wait for three replicas, a private message or a search fails.
+// - After a restart, a resume token is invalid, a retry does not return the original ID, or a listing differs from the
+//   watch.
+// - After the upgrade or after the downgrade, a watcher has missed, repeated or reordered a message.
+// - A node logs damage or data loss, or exits with an error.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';

@@ -3,6 +3,8 @@
 // The other program writes data directories and backups. This build must then report the same messages, files, peers,
 // version vector, resume tokens and responses to retries. A node is upgraded while its peers are stopped, because they
 // would otherwise supply what it fails to read.
+//
+// The data includes a directory in each mode, a log that retention has shortened and a repaired log.
 
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';

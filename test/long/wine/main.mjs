@@ -1,5 +1,13 @@
 // Follows the documentation as a Windows user would, under Wine and without Make. The check installs Peerster from a
 // checkout of the working tree, and runs the tests and commands that it extracts from the README and the tutorial.
+//
+// The checkout has the default settings of Git for Windows, and is installed with pip and with npm. The check then
+// runs:
+// - The README's first Python test, in the emulator and on real sockets.
+// - The README's Go test, which is cross-compiled on Linux.
+// - A restart of a node with a data directory. Wine 8 changes a file's creation time on each write, so the restarted
+//   node warns that its log is a copy.
+// - The `peerster` commands in chapters 1 and 5 of the node tutorial, except for stdio nodes.
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

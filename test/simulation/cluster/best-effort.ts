@@ -1,5 +1,6 @@
 // Sends the best-effort messages of the swarm simulation. They may be lost, but no node may repeat or misdeliver them,
 // their sender must let them wait for a route, and they must not circulate in a routing loop.
+// A message may arrive twice only if the network has duplicated its unencrypted datagram.
 
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
