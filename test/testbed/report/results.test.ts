@@ -102,7 +102,7 @@ test('passRateOf computes the Wilson score interval and excludes invalid runs', 
     ...Array.from({ length: failed }, () => 'FAIL' as const),
     ...Array.from({ length: invalid }, () => 'INVALID' as const),
   ];
-  // The expected values were computed by hand with the formula in Brown, Cai and DasGupta (2001).
+  // The expected values follow from the formula in Brown, Cai and DasGupta (2001).
   expect(passRateOf(runs(45, 5))).toMatchObject({ passed: 45, failed: 5, fraction: 0.9 });
   expect(passRateOf(runs(45, 5)).low).toBeCloseTo(0.7864, 3);
   expect(passRateOf(runs(45, 5)).high).toBeCloseTo(0.9565, 3);
