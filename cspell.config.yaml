@@ -1,4 +1,4 @@
-# Spell check for `npm run lint` and `make test-all`. docs/development/writing.md explains the writing style.
+# Spell check for `npm run lint` and `make test-all`. CONTRIBUTING.md explains the writing style.
 version: "0.2"
 language: en-US
 useGitignore: true

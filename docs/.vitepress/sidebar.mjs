@@ -41,9 +41,8 @@ const SECTIONS = {
     'studies',
     'benchmarks scaling congestion seed-search serf engine-agreement theory dissemination protocols',
   ),
-  Development: inDirectory('development', 'extend long-running-checks writing release'),
-  // The decision records follow the order of their index page.
-  Design: ['design/README.md', ...linksIn('design/README.md').map((name) => `design/${name}`)],
+  Development: inDirectory('development', 'extend long-running-checks release'),
+  Design: inDirectory('design', 'core sender private-messages log storage start-up simulation event-loop'),
 };
 
 /** @param {string} page */

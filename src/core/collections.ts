@@ -18,7 +18,7 @@ export function lowerBound(low: number, high: number, isBelow: (index: number) =
  * Appends an item and returns the list to use from now on: `list = append(list, item)`.
  *
  * The first `push` on an empty array makes V8 reserve 17 slots. Most lists of a node in a large simulation never get a
- * second item, so this function starts with an array of one (see docs/design/large-networks.md).
+ * second item, so this function starts with an array of one (see docs/design/simulation.md).
  */
 export function append<T>(list: T[], item: T): T[] {
   if (list.length === 0) return [item];

@@ -1,5 +1,5 @@
 // Compares the handwritten UDP codec with @grpc/proto-loader, which parses gossip.proto at run time and uses
-// protobuf.js. That library shares no code with the codec or with ts-proto. See docs/design/wire-format.md.
+// protobuf.js. That library shares no code with the codec or with ts-proto. See docs/design/core.md.
 
 import { join } from 'node:path';
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
