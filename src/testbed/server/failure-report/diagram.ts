@@ -13,6 +13,7 @@ import { formatPreview, shorten } from './preview.js';
 import type { Note, TracedDelivery, TraceEvent } from './trace.js';
 import { describeEvent, formatMessageNumber, type TraceView } from './trace-text.js';
 
+/** Maximum number of nodes in a diagram. Of a larger network, the diagram shows the nodes with the most events. */
 const MAX_COLUMNS = 12;
 const MAX_LABEL_LENGTH = 44;
 /** Maximum number of visible rows of the test's error, and of its characters on hover. */
