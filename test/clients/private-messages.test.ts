@@ -18,6 +18,17 @@ async function countCopies(node: Node): Promise<number> {
   return messages.filter(({ text }) => text === 'private').length;
 }
 
+test('retry_only repeats the wait of a known request, and never sends a message', async () => {
+  const { n1, n3 } = await openConverged({ topology: 'ring' });
+  const retry = { ...CONFIRMED, text: 'private', retryOnly: true };
+  await expect(n1.rpc.sendMessage({ ...retry, requestId: '' })).rejects.toThrow('retry_only requires request_id');
+  await expect(n1.rpc.sendMessage(retry)).rejects.toThrow('no record of the request_id');
+  expect(await countCopies(n1)).toBe(0);
+  await n1.send('private', { destination: 'n3', requestId: 'r' });
+  await n1.rpc.sendMessage(retry);
+  expect(await countCopies(n3)).toBe(1);
+});
+
 test.each([{ topology: 'ring' }, { join: ['n1'] }])(
   'a confirmed send times out during a partition, and its retry confirms the only copy (%o)',
   { tags: ['slow'] },

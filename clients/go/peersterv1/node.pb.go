@@ -222,11 +222,13 @@ const (
 	PeerReachability_PEER_REACHABILITY_UNSPECIFIED PeerReachability = 0
 	// The peer has sent a packet, and its silence since then is not unusual.
 	PeerReachability_PEER_REACHABILITY_REACHABLE PeerReachability = 1
-	// The peer has not responded to a rumor or to repeated progress queries, or has been silent for much longer than
-	// usual. In the default mode, a discovered peer is also unreachable once it has finished a graceful stop or has
-	// ignored the node's polls.
+	// The peer has sent nothing for 10 seconds (or three times `ackTimeout`, if longer) after a rumor or the fifth attempt
+	// of a progress query, or has been silent for at least 30 seconds and 20 times its usual interval between Statuses.
+	// In the default mode, a discovered peer is also unreachable once it has finished a graceful stop or has ignored the
+	// node's polls. Any packet makes the peer reachable again.
 	PeerReachability_PEER_REACHABILITY_UNREACHABLE PeerReachability = 2
-	// There is not enough traffic to decide. For example, no rumor has been sent to the peer and no packet has arrived.
+	// There is not enough traffic to decide. The peer has never sent a packet, or it has been silent for at least a minute
+	// and has sent too few Statuses to measure their interval.
 	PeerReachability_PEER_REACHABILITY_UNKNOWN PeerReachability = 3
 )
 
@@ -742,6 +744,9 @@ type SendMessageRequest struct {
 	// destination returns the original response and does not publish the message again. The node keeps the last 4,096
 	// request IDs, and persists them if it has a data directory. Except in the course mode, a retry at a node that has
 	// lost these IDs returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
+	// That does not apply to private messages. A wait for either copy succeeds once that copy has arrived. The hidden
+	// copy takes up a log offset, so clients see a jump in the offsets. With a `--retention-size` below 8 MiB, only one
+	// request ID per 2 KiB, and at least 64, survive a restart.
 	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
 	// node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
@@ -770,7 +775,11 @@ type SendMessageRequest struct {
 	//
 	// A message to the node's own name goes directly to its watchers. A course node treats the message as an ordinary
 	// private message, and so do the nodes behind it on the route.
-	BestEffort    bool `protobuf:"varint,8,opt,name=best_effort,json=bestEffort,proto3" json:"best_effort,omitempty"`
+	BestEffort bool `protobuf:"varint,8,opt,name=best_effort,json=bestEffort,proto3" json:"best_effort,omitempty"`
+	// Optional. If true, the call never publishes the message. It only repeats the response or the wait of an earlier call
+	// with the same `request_id`, which is required. If the node does not have that ID, for example because it has
+	// restarted without its data, the call fails with MESSAGE_DISCARDED. Use this to check for an acknowledgment.
+	RetryOnly     bool `protobuf:"varint,9,opt,name=retry_only,json=retryOnly,proto3" json:"retry_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -868,6 +877,13 @@ func (x *SendMessageRequest) GetTopic() string {
 func (x *SendMessageRequest) GetBestEffort() bool {
 	if x != nil {
 		return x.BestEffort
+	}
+	return false
+}
+
+func (x *SendMessageRequest) GetRetryOnly() bool {
+	if x != nil {
+		return x.RetryOnly
 	}
 	return false
 }
@@ -1261,6 +1277,10 @@ func (x *AddPeerResponse) GetPeer() *Peer {
 // continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
 // MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
 //
+// Each message of that stream has a resume token for the whole stream, which takes at most 2 KiB. In a network of more
+// than about 70 nodes, the token refers to positions that the server keeps. It then expires when the server stops, or
+// after the network's watches of all nodes have delivered roughly a million later messages.
+//
 // Errors:
 //
 //   - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
@@ -1282,7 +1302,8 @@ type WatchRumorsRequest struct {
 	// Optional. The criteria that messages must match. If unset, all messages are delivered.
 	Filter *MessageFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
 	// Optional. The interval between `progress` responses while the stream is idle. The default is 10 seconds, and the
-	// minimum is 100 ms.
+	// minimum is 100 ms. If all watched nodes of a network are down or paused, the interval is 20 seconds or twice this
+	// value, whichever is longer.
 	ProgressInterval *durationpb.Duration `protobuf:"bytes,4,opt,name=progress_interval,json=progressInterval,proto3" json:"progress_interval,omitempty"`
 	// Optional. If true, the stream includes one `caught_up` event. See CaughtUp. A watch of all nodes of a network
 	// (`*`) fails with INVALID_ARGUMENT if this field is set.
@@ -2675,6 +2696,8 @@ type Node struct {
 	// The offset of the newest message in the log, or 0 if the node has not accepted any message.
 	NewestOffset uint64 `protobuf:"varint,25,opt,name=newest_offset,json=newestOffset,proto3" json:"newest_offset,omitempty"`
 	// The size of the backlog: the number of the node's own stored messages that no reachable peer is known to have.
+	// Private messages do not count. Without a reachable peer, the backlog includes all of the node's own stored messages,
+	// but is never full.
 	BacklogCount uint32 `protobuf:"varint,26,opt,name=backlog_count,json=backlogCount,proto3" json:"backlog_count,omitempty"`
 	// True while SendMessage and BatchSendMessages wait because the backlog has reached its limit.
 	BacklogFull bool `protobuf:"varint,27,opt,name=backlog_full,json=backlogFull,proto3" json:"backlog_full,omitempty"`
@@ -3200,6 +3223,10 @@ func (x *NodeStorage) GetStalled() bool {
 }
 
 // Request message for NodeService.BatchSendMessages.
+//
+// A batch that starts while the backlog is not full is accepted completely, so the backlog can exceed its limit by one
+// batch. If a batch is larger than the whole log of a node without a data directory, peers still receive all of it, but
+// the node evicts the first messages at once, and its own watchers fail with OUT_OF_RANGE.
 //
 // A batch contains either text messages or binary messages. `texts` and `data` are not a `oneof`, because a `oneof`
 // cannot contain repeated fields. A request that sets both fails with INVALID_REQUEST.
@@ -4281,7 +4308,7 @@ type JoinRequest struct {
 	Addresses []string `protobuf:"bytes,1,rep,name=addresses,proto3" json:"addresses,omitempty"`
 	// Optional. The maximum time to wait for a response. The default is 10 seconds or three times the failure detection
 	// time, whichever is longer. On an emulated network, the timeout is in virtual time, which advances while the call
-	// waits.
+	// waits. The timeout includes the DNS lookups, and a slow lookup does not delay the other addresses.
 	Timeout       *durationpb.Duration `protobuf:"bytes,2,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5743,10 +5770,17 @@ type DownloadFileRequest struct {
 	Metahash string `protobuf:"bytes,1,opt,name=metahash,proto3" json:"metahash,omitempty"`
 	// Required. The name under which to save the file, up to 255 bytes. Directory components are removed.
 	//
-	// The download replaces a file with the same name only when it is complete. Until then, ListFiles returns both files.
+	// The download replaces a file with the same name only when it is complete. Until then, and after a failure, ListFiles
+	// returns the earlier file followed by the download, provided that the download's metafile has arrived. Of several
+	// files with one name, the file that completes last keeps the name.
+	//
+	// On Windows, the node percent-encodes reserved characters and device names, so it saves `why?.txt` as `why%3F.txt`.
+	// The encoded name must fit in 255 characters. The API keeps the original name.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// Optional. The names of the nodes to download from. If empty, the node uses the sources that its earlier searches
 	// found. If the download is already running, the nodes are added to its sources. The limit is 1,024 sources.
+	// Without named sources, searches during the download also add sources. After an outage of its sources, a download
+	// can take about ten seconds to resume.
 	Sources       []string `protobuf:"bytes,3,rep,name=sources,proto3" json:"sources,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7151,7 +7185,7 @@ var File_peerster_v1_node_proto protoreflect.FileDescriptor
 
 const file_peerster_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x16peerster/v1/node.proto\x12\vpeerster.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9b\x02\n" +
+	"\x16peerster/v1/node.proto\x12\vpeerster.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xba\x02\n" +
 	"\x12SendMessageRequest\x12\x14\n" +
 	"\x04text\x18\x01 \x01(\tH\x00R\x04text\x12\x14\n" +
 	"\x04data\x18\x06 \x01(\fH\x00R\x04data\x12 \n" +
@@ -7162,7 +7196,9 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x14\n" +
 	"\x05topic\x18\a \x01(\tR\x05topic\x12\x1f\n" +
 	"\vbest_effort\x18\b \x01(\bR\n" +
-	"bestEffortB\t\n" +
+	"bestEffort\x12\x1d\n" +
+	"\n" +
+	"retry_only\x18\t \x01(\bR\tretryOnlyB\t\n" +
 	"\apayload\"\x85\x01\n" +
 	"\x13SendMessageResponse\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +

@@ -96,6 +96,8 @@ type NodeServiceClient interface {
 	// Fails with UNAVAILABLE if the node shuts down. In that case, reconnect with the last resume token. A graceful stop
 	// first gives the stream up to 4 seconds to deliver the rest of the log. Fails with OUT_OF_RANGE if retention may have
 	// deleted a message that the stream has not delivered. See WatchRumorsRequest for details and other errors.
+	//
+	// If the node has a data directory, a stop ends a stream that is far behind sooner, because it can resume later.
 	WatchRumors(ctx context.Context, in *WatchRumorsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchRumorsResponse], error)
 	// Returns the node's identity, settings and packet counters.
 	GetNode(ctx context.Context, in *GetNodeRequest, opts ...grpc.CallOption) (*GetNodeResponse, error)
@@ -634,6 +636,8 @@ type NodeServiceServer interface {
 	// Fails with UNAVAILABLE if the node shuts down. In that case, reconnect with the last resume token. A graceful stop
 	// first gives the stream up to 4 seconds to deliver the rest of the log. Fails with OUT_OF_RANGE if retention may have
 	// deleted a message that the stream has not delivered. See WatchRumorsRequest for details and other errors.
+	//
+	// If the node has a data directory, a stop ends a stream that is far behind sooner, because it can resume later.
 	WatchRumors(*WatchRumorsRequest, grpc.ServerStreamingServer[WatchRumorsResponse]) error
 	// Returns the node's identity, settings and packet counters.
 	GetNode(context.Context, *GetNodeRequest) (*GetNodeResponse, error)

@@ -106,13 +106,24 @@ export class MessageSender {
   /**
    * Sends a message. Throws NO_ROUTE, INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, INVALID_REQUEST, INVALID_STATE,
    * REQUEST_ID_REUSED, BACKLOG_FULL, TIMED_OUT, DISK_FAILED, WRITE_FAILED or CLOSED. With `min_replicas`, it can also
-   * throw TOO_FEW_PEERS, REPLICAS_UNAVAILABLE or MESSAGE_DISCARDED.
+   * throw TOO_FEW_PEERS, REPLICAS_UNAVAILABLE or MESSAGE_DISCARDED, which `retry_only` can also cause.
    */
   async send(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
     const { destination, requestId, minReplicas, timeout } = request;
     const content = readContent(request, this.context.supportsTopics);
     const submission = { messages: [content], destination, requestId, minReplicas, timeout };
+    if (request.retryOnly) this.checkIsRetry(requestId);
     return request.bestEffort ? this.sendBestEffort(content, submission) : this.submit(submission, call);
+  }
+
+  /** Throws INVALID_REQUEST if the request ID is empty, and MESSAGE_DISCARDED if this node does not have it. */
+  private checkIsRetry(requestId: string): void {
+    if (requestId === '') throw invalidRequest('retry_only requires request_id');
+    if (!this.responses.has(fitRequestId(requestId)))
+      throw new PeersterError(
+        'MESSAGE_DISCARDED',
+        'this node has no record of the request_id, so it published nothing; check whether the earlier message has arrived',
+      );
   }
 
   /** Sends a best-effort message without waiting for anything. */

@@ -348,11 +348,11 @@ function withRouteAnnouncement(method: RpcMethod, networks: NetworkRegistry): Rp
   };
 }
 
-/** Returns the destination to which a SendMessage request awaits a route. Empty for a malformed or best-effort one. */
+/** Returns the destination to which a SendMessage request awaits a route. Empty if it awaits none or is malformed. */
 function destinationOf(request: Uint8Array): string {
   try {
-    const { destination, bestEffort } = SendMessageRequest.decode(request);
-    return bestEffort ? '' : destination;
+    const { destination, bestEffort, retryOnly } = SendMessageRequest.decode(request);
+    return bestEffort || retryOnly ? '' : destination;
   } catch {
     return '';
   }

@@ -97,7 +97,7 @@ export class Outbox {
     const current = messages.filter((message) => !isAccepted(message) || isSameLog(message, node));
     if (current.length !== this.list.value.length) this.set(current);
     this.reconcile();
-    void this.checkAcknowledgments(node);
+    void this.checkAcknowledgments();
   }
 
   /**
@@ -169,14 +169,14 @@ export class Outbox {
   }
 
   /** Asks the node about the unacknowledged messages, up to the first one in each conversation that is still on its way. */
-  private async checkAcknowledgments(node: Node): Promise<void> {
+  private async checkAcknowledgments(): Promise<void> {
     if (this.isCheckingAcknowledgments) return;
     this.isCheckingAcknowledgments = true;
     const stalled = new Set<string>();
     for (const message of this.list.value) {
       if (message.state !== 'awaiting' || stalled.has(message.destination)) continue;
       if (!this.readLog(message.destination).some((entry) => isEntryOf(message, entry))) continue;
-      const state = isRemembered(message, node) ? await this.readAcknowledgment(message) : 'unconfirmed';
+      const state = await this.readAcknowledgment(message);
       if (state === 'awaiting') stalled.add(message.destination);
       else this.change(message.requestId, 'awaiting', { state });
     }
@@ -188,7 +188,7 @@ export class Outbox {
    * does not wait, because a wait would hold one of the browser's few connections and advance an emulated network.
    */
   private async readAcknowledgment(message: OutgoingMessage): Promise<DeliveryState> {
-    const request = { ...toRequest(message), minReplicas: 2, timeout: {} };
+    const request = { ...toRequest(message), minReplicas: 2, retryOnly: true, timeout: {} };
     const contextValues = createContextValues().set(IS_QUERY, true);
     try {
       await this.client.sendMessage(request, { timeoutMs: SEND_TIMEOUT_MS, contextValues });

@@ -178,6 +178,27 @@ test('an unacknowledged message is not sent again after a restart with or withou
   expect(await pair.texts()).toEqual([]);
 });
 
+test('a check for an acknowledgment that reaches a restarted node does not send the message again', async ({
+  server,
+  page,
+  pages,
+}) => {
+  pages.expected.push(/status of (400|504)/);
+  const pair = await NodePair.create(server.url);
+  await pair.open(page);
+  await choose(page, 'n2');
+  await submit(page, 'once');
+  await expectRows(page, 'once: Sent, not acknowledged yet');
+  const check = await new Promise<Route>((resolve) => void page.route(SEND, resolve, { times: 1 }));
+  await pair.advance();
+  await pair.control('CrashNodes', { nodes: { names: ['n1'] } });
+  await pair.control('RestartNodes', { nodes: { names: ['n1'] }, memory: 'NODE_MEMORY_LOST' });
+  await pair.call('n1', 'SendMessage', { text: 'finds the route', destination: 'n2' });
+  await check.fulfill({ response: await check.fetch() });
+  await pair.advance();
+  expect(await pair.texts('n2')).toEqual(['once', 'finds the route']);
+});
+
 test('the user can type the name of any node, and a course node promises no acknowledgment', async ({
   server,
   page,

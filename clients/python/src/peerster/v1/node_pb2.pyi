@@ -147,12 +147,15 @@ class _PeerReachabilityEnumTypeWrapper(google.protobuf.internal.enum_type_wrappe
     PEER_REACHABILITY_REACHABLE: _PeerReachability.ValueType  # 1
     """The peer has sent a packet, and its silence since then is not unusual."""
     PEER_REACHABILITY_UNREACHABLE: _PeerReachability.ValueType  # 2
-    """The peer has not responded to a rumor or to repeated progress queries, or has been silent for much longer than
-    usual. In the default mode, a discovered peer is also unreachable once it has finished a graceful stop or has
-    ignored the node's polls.
+    """The peer has sent nothing for 10 seconds (or three times `ackTimeout`, if longer) after a rumor or the fifth attempt
+    of a progress query, or has been silent for at least 30 seconds and 20 times its usual interval between Statuses.
+    In the default mode, a discovered peer is also unreachable once it has finished a graceful stop or has ignored the
+    node's polls. Any packet makes the peer reachable again.
     """
     PEER_REACHABILITY_UNKNOWN: _PeerReachability.ValueType  # 3
-    """There is not enough traffic to decide. For example, no rumor has been sent to the peer and no packet has arrived."""
+    """There is not enough traffic to decide. The peer has never sent a packet, or it has been silent for at least a minute
+    and has sent too few Statuses to measure their interval.
+    """
 
 class PeerReachability(_PeerReachability, metaclass=_PeerReachabilityEnumTypeWrapper):
     """Whether a peer responds. A node estimates this from its traffic, and polls only discovered peers that are silent."""
@@ -162,12 +165,15 @@ PEER_REACHABILITY_UNSPECIFIED: PeerReachability.ValueType  # 0
 PEER_REACHABILITY_REACHABLE: PeerReachability.ValueType  # 1
 """The peer has sent a packet, and its silence since then is not unusual."""
 PEER_REACHABILITY_UNREACHABLE: PeerReachability.ValueType  # 2
-"""The peer has not responded to a rumor or to repeated progress queries, or has been silent for much longer than
-usual. In the default mode, a discovered peer is also unreachable once it has finished a graceful stop or has
-ignored the node's polls.
+"""The peer has sent nothing for 10 seconds (or three times `ackTimeout`, if longer) after a rumor or the fifth attempt
+of a progress query, or has been silent for at least 30 seconds and 20 times its usual interval between Statuses.
+In the default mode, a discovered peer is also unreachable once it has finished a graceful stop or has ignored the
+node's polls. Any packet makes the peer reachable again.
 """
 PEER_REACHABILITY_UNKNOWN: PeerReachability.ValueType  # 3
-"""There is not enough traffic to decide. For example, no rumor has been sent to the peer and no packet has arrived."""
+"""There is not enough traffic to decide. The peer has never sent a packet, or it has been silent for at least a minute
+and has sent too few Statuses to measure their interval.
+"""
 global___PeerReachability = PeerReachability
 
 class _SyncMode:
@@ -498,6 +504,7 @@ class SendMessageRequest(google.protobuf.message.Message):
     TIMEOUT_FIELD_NUMBER: builtins.int
     TOPIC_FIELD_NUMBER: builtins.int
     BEST_EFFORT_FIELD_NUMBER: builtins.int
+    RETRY_ONLY_FIELD_NUMBER: builtins.int
     text: builtins.str
     """The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
     Exactly one of `text` and `data` is required.
@@ -526,6 +533,9 @@ class SendMessageRequest(google.protobuf.message.Message):
     destination returns the original response and does not publish the message again. The node keeps the last 4,096
     request IDs, and persists them if it has a data directory. Except in the course mode, a retry at a node that has
     lost these IDs returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
+    That does not apply to private messages. A wait for either copy succeeds once that copy has arrived. The hidden
+    copy takes up a log offset, so clients see a jump in the offsets. With a `--retention-size` below 8 MiB, only one
+    request ID per 2 KiB, and at least 64, survive a restart.
     """
     min_replicas: builtins.int
     """Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
@@ -553,6 +563,11 @@ class SendMessageRequest(google.protobuf.message.Message):
     A message to the node's own name goes directly to its watchers. A course node treats the message as an ordinary
     private message, and so do the nodes behind it on the route.
     """
+    retry_only: builtins.bool
+    """Optional. If true, the call never publishes the message. It only repeats the response or the wait of an earlier call
+    with the same `request_id`, which is required. If the node does not have that ID, for example because it has
+    restarted without its data, the call fails with MESSAGE_DISCARDED. Use this to check for an acknowledgment.
+    """
     @property
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
         """Optional. The maximum total time to wait for the node to become ready, for a route, for enough neighbors, for room
@@ -572,9 +587,10 @@ class SendMessageRequest(google.protobuf.message.Message):
         timeout: google.protobuf.duration_pb2.Duration | None = ...,
         topic: builtins.str = ...,
         best_effort: builtins.bool = ...,
+        retry_only: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["data", b"data", "payload", b"payload", "text", b"text", "timeout", b"timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["best_effort", b"best_effort", "data", b"data", "destination", b"destination", "min_replicas", b"min_replicas", "payload", b"payload", "request_id", b"request_id", "text", b"text", "timeout", b"timeout", "topic", b"topic"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["best_effort", b"best_effort", "data", b"data", "destination", b"destination", "min_replicas", b"min_replicas", "payload", b"payload", "request_id", b"request_id", "retry_only", b"retry_only", "text", b"text", "timeout", b"timeout", "topic", b"topic"]) -> None: ...
     def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["text", "data"] | None: ...
 
 global___SendMessageRequest = SendMessageRequest
@@ -780,6 +796,10 @@ class WatchRumorsRequest(google.protobuf.message.Message):
     continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
     MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
 
+    Each message of that stream has a resume token for the whole stream, which takes at most 2 KiB. In a network of more
+    than about 70 nodes, the token refers to positions that the server keeps. It then expires when the server stops, or
+    after the network's watches of all nodes have delivered roughly a million later messages.
+
     Errors:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
@@ -823,7 +843,8 @@ class WatchRumorsRequest(google.protobuf.message.Message):
     @property
     def progress_interval(self) -> google.protobuf.duration_pb2.Duration:
         """Optional. The interval between `progress` responses while the stream is idle. The default is 10 seconds, and the
-        minimum is 100 ms.
+        minimum is 100 ms. If all watched nodes of a network are down or paused, the interval is 20 seconds or twice this
+        value, whichever is longer.
         """
 
     def __init__(
@@ -1481,7 +1502,10 @@ class Node(google.protobuf.message.Message):
     newest_offset: builtins.int
     """The offset of the newest message in the log, or 0 if the node has not accepted any message."""
     backlog_count: builtins.int
-    """The size of the backlog: the number of the node's own stored messages that no reachable peer is known to have."""
+    """The size of the backlog: the number of the node's own stored messages that no reachable peer is known to have.
+    Private messages do not count. Without a reachable peer, the backlog includes all of the node's own stored messages,
+    but is never full.
+    """
     backlog_full: builtins.bool
     """True while SendMessage and BatchSendMessages wait because the backlog has reached its limit."""
     @property
@@ -1722,6 +1746,10 @@ global___NodeStorage = NodeStorage
 @typing.final
 class BatchSendMessagesRequest(google.protobuf.message.Message):
     """Request message for NodeService.BatchSendMessages.
+
+    A batch that starts while the backlog is not full is accepted completely, so the backlog can exceed its limit by one
+    batch. If a batch is larger than the whole log of a node without a data directory, peers still receive all of it, but
+    the node evicts the first messages at once, and its own watchers fail with OUT_OF_RANGE.
 
     A batch contains either text messages or binary messages. `texts` and `data` are not a `oneof`, because a `oneof`
     cannot contain repeated fields. A request that sets both fails with INVALID_REQUEST.
@@ -2290,7 +2318,7 @@ class JoinRequest(google.protobuf.message.Message):
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
         """Optional. The maximum time to wait for a response. The default is 10 seconds or three times the failure detection
         time, whichever is longer. On an emulated network, the timeout is in virtual time, which advances while the call
-        waits.
+        waits. The timeout includes the DNS lookups, and a slow lookup does not delay the other addresses.
         """
 
     def __init__(
@@ -2963,12 +2991,19 @@ class DownloadFileRequest(google.protobuf.message.Message):
     name: builtins.str
     """Required. The name under which to save the file, up to 255 bytes. Directory components are removed.
 
-    The download replaces a file with the same name only when it is complete. Until then, ListFiles returns both files.
+    The download replaces a file with the same name only when it is complete. Until then, and after a failure, ListFiles
+    returns the earlier file followed by the download, provided that the download's metafile has arrived. Of several
+    files with one name, the file that completes last keeps the name.
+
+    On Windows, the node percent-encodes reserved characters and device names, so it saves `why?.txt` as `why%3F.txt`.
+    The encoded name must fit in 255 characters. The API keeps the original name.
     """
     @property
     def sources(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
         """Optional. The names of the nodes to download from. If empty, the node uses the sources that its earlier searches
         found. If the download is already running, the nodes are added to its sources. The limit is 1,024 sources.
+        Without named sources, searches during the download also add sources. After an outage of its sources, a download
+        can take about ten seconds to resume.
         """
 
     def __init__(

@@ -229,6 +229,8 @@ class NodeServiceServicer(object):
         Fails with UNAVAILABLE if the node shuts down. In that case, reconnect with the last resume token. A graceful stop
         first gives the stream up to 4 seconds to deliver the rest of the log. Fails with OUT_OF_RANGE if retention may have
         deleted a message that the stream has not delivered. See WatchRumorsRequest for details and other errors.
+
+        If the node has a data directory, a stop ends a stream that is far behind sooner, because it can resume later.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -82,6 +82,8 @@ class NodeServiceStub:
     Fails with UNAVAILABLE if the node shuts down. In that case, reconnect with the last resume token. A graceful stop
     first gives the stream up to 4 seconds to deliver the rest of the log. Fails with OUT_OF_RANGE if retention may have
     deleted a message that the stream has not delivered. See WatchRumorsRequest for details and other errors.
+
+    If the node has a data directory, a stop ends a stream that is far behind sooner, because it can resume later.
     """
 
     GetNode: grpc.UnaryUnaryMultiCallable[
@@ -412,6 +414,8 @@ class NodeServiceAsyncStub:
     Fails with UNAVAILABLE if the node shuts down. In that case, reconnect with the last resume token. A graceful stop
     first gives the stream up to 4 seconds to deliver the rest of the log. Fails with OUT_OF_RANGE if retention may have
     deleted a message that the stream has not delivered. See WatchRumorsRequest for details and other errors.
+
+    If the node has a data directory, a stop ends a stream that is far behind sooner, because it can resume later.
     """
 
     GetNode: grpc.aio.UnaryUnaryMultiCallable[
@@ -750,6 +754,8 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         Fails with UNAVAILABLE if the node shuts down. In that case, reconnect with the last resume token. A graceful stop
         first gives the stream up to 4 seconds to deliver the rest of the log. Fails with OUT_OF_RANGE if retention may have
         deleted a message that the stream has not delivered. See WatchRumorsRequest for details and other errors.
+
+        If the node has a data directory, a stop ends a stream that is far behind sooner, because it can resume later.
         """
 
     @abc.abstractmethod
