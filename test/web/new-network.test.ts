@@ -31,16 +31,6 @@ describe('network file draft', () => {
     expect(parse({ ...DEFAULT_DRAFT, text })).toMatchObject({ membership: { seedNodes: ['n1'] }, warmUp: 0 });
   });
 
-  test.each([
-    ['name: lab # mine\nnodes: 2', 'lab'],
-    ['{ nodes: 2, "name": "a: b" }', 'a: b'],
-    ['name: 007', '007'],
-    ['timeline:\n  - add:\n      name: n9', ''],
-    ['- name', ''],
-  ])('toFileRequest takes the name of the network from %j', (text, name) => {
-    expect(toFileRequest({ ...DEFAULT_DRAFT, text }).name).toBe(name);
-  });
-
   test('addFiles accepts files in any order and makes them available at the paths that the network file refers to', () => {
     for (const files of [
       [NETWORK, GRAPH],

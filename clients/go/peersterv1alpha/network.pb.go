@@ -6,6 +6,10 @@
 // metadata `peerster-node: NAME`. If the server has several networks, also send `peerster-network: NETWORK`.
 // Percent-encode names that are not ASCII, for example `Z%C3%BCrich`.
 //
+// AddPeer and RemovePeer accept a node's name or any address that the API has returned for the node, even before a
+// restart. AddPeer rejects addresses outside the network. All responses identify peers by their gossip addresses. A
+// restarted node keeps its gossip address and its API address unless another program has taken the port.
+//
 // Network time is the time since a network was created, expressed as a google.protobuf.Duration. On an emulated
 // network, this time is virtual. Virtual time advances only while a call is waiting (for example Advance, RunUntil,
 // AwaitConverged or AwaitRumors), unless SetSpeed has set a constant rate. Without such a rate, a call responds only
@@ -742,10 +746,24 @@ type FailureReportFormat int32
 
 const (
 	// A summary of about 40 lines.
+	//
+	// The summary shows the error that ends a handler. Only the Python client adds its location, and reports an asyncio
+	// task that is in a `TaskGroup` or whose exception is not retrieved at once. Goroutines and promises that a handler
+	// does not wait for are not observed.
 	FailureReportFormat_FAILURE_REPORT_FORMAT_UNSPECIFIED FailureReportFormat = 0
 	// The retained trace as text, with one event per line.
+	//
+	// - `send` is a message of an application, a test or a workload. Retransmissions are omitted.
+	// - `deliver` is the start of a handler, and marks duplicates and replays.
+	// - `arrive` is an arrival at a node without an application. Broadcasts are followed in networks of up to 12 nodes.
+	// - `wait` and `resume` enclose a call that suspends a handler.
+	// - `error` is a failed handler, task or broadcast, and `gap` is a notice of skipped messages.
+	// - `log` is a log line of an application, and `app` is its start or stop.
+	// - `fault`, `heal`, `node`, `link` and `member` are changes to the network.
 	FailureReportFormat_FAILURE_REPORT_FORMAT_TRACE FailureReportFormat = 1
 	// The retained trace as a Lamport diagram, in a self-contained SVG document.
+	//
+	// A message that was never delivered ends in a cross. In a browser, hovering over an element shows its full text.
 	FailureReportFormat_FAILURE_REPORT_FORMAT_DIAGRAM FailureReportFormat = 2
 	// No text, for a caller that only checks a replay.
 	FailureReportFormat_FAILURE_REPORT_FORMAT_DIGEST_ONLY FailureReportFormat = 3
@@ -2273,6 +2291,28 @@ func (x *ProgramLimits) GetDiskBytes() uint64 {
 // If only `directory` is set, the commands are detected from the files in that directory. The `node` and `client`
 // commands are split into arguments using shell quoting rules, but do not run in a shell. Placeholders such as `{name}`
 // are expanded within each argument. See docs/guides/external-nodes.md for all placeholders.
+//
+// The testbed infers the state of an external node from its packets and output. It reads standard output and standard
+// error as UTF-8 with LF or CRLF line endings, and recognizes lines even if a logger adds timestamps, log levels or
+// colors. The calls behave as follows:
+//
+//   - GetVersionVector, AwaitRumors, AwaitConverged, Explain, ListMessages and WatchRumors use the node's packets.
+//   - ListRoutes uses incoming rumors or `DSDV` lines. ListPeers uses the last `PEERS` line, or else the topology and the
+//     traffic.
+//   - WatchEvents and WatchNetwork report packets and recognized output lines.
+//   - GetNode returns only the name, the gossip address and the packet counts.
+//   - SendMessage runs the client. The returned ID is 0 for a private message or if the node has no neighbors. If the
+//     client fails or the node never sends the message, the call fails with FAILED_PRECONDITION (PROGRAM_FAILED) and the
+//     program's last output.
+//   - BatchSendMessages fails with UNSUPPORTED, because the client sends one message at a time.
+//   - ShareFile saves the file in `_SharedFiles` and runs the client.
+//   - SearchFiles reads `FOUND` lines until `SEARCH FINISHED`, or until 8 seconds pass without a match.
+//   - DownloadFile waits for the file in `_Downloads`, and fails with DATA_LOSS if its content is wrong.
+//   - ListFiles and ReadFile cover only the files that were shared or downloaded through the API.
+//   - A crash sends SIGKILL, and the node can restart only without its state. A pause sends SIGSTOP, and its end SIGCONT.
+//   - Adding a link sends each node an empty Status from the other, so the nodes must support peer discovery. Removing a
+//     link drops all packets on it, although the nodes keep sending.
+//   - AddPeer, RemovePeer, CancelSearch, CancelDownload and DeleteFile fail with UNIMPLEMENTED.
 type ExternalProgram struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The command that starts a node, for example `./Peerster -UIPort={ui} -gossipAddr={gossip} -name={name}
@@ -2750,6 +2790,8 @@ type CreateNetworkRequest struct {
 	// produce different orders of events. The delay is a link setting: delay faults add to it, and HealFaults does not
 	// remove it. This field is ignored if `links.delay` or `network_file` is set, if the engine is not emulated, or if
 	// `open_existing` finds a network. The client libraries set this field.
+	//
+	// Without any delay, packets take no time and simultaneous events have a fixed order.
 	DefaultJitter bool `protobuf:"varint,28,opt,name=default_jitter,json=defaultJitter,proto3" json:"default_jitter,omitempty"`
 	// Optional. The distance up to which two nodes are linked once MoveNode has placed both, in any unit. Must be greater
 	// than 0 and at most 10^12. A `topology` without a name then has no links. The links of any other shape remain until
@@ -2761,7 +2803,9 @@ type CreateNetworkRequest struct {
 	StopAtEnd bool `protobuf:"varint,31,opt,name=stop_at_end,json=stopAtEnd,proto3" json:"stop_at_end,omitempty"`
 	// Optional. Marks the network as the repetition of a recorded run. The run ends at the recording's `end_time`, in the
 	// way that `stop_at_end` describes.
-	Recording     *Recording `protobuf:"bytes,32,opt,name=recording,proto3" json:"recording,omitempty"`
+	Recording *Recording `protobuf:"bytes,32,opt,name=recording,proto3" json:"recording,omitempty"`
+	// Optional. If true and `name` is empty, the network takes the `name` of `network_file`, if the file has that key.
+	NameFromFile  bool `protobuf:"varint,33,opt,name=name_from_file,json=nameFromFile,proto3" json:"name_from_file,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3033,6 +3077,13 @@ func (x *CreateNetworkRequest) GetRecording() *Recording {
 		return x.Recording
 	}
 	return nil
+}
+
+func (x *CreateNetworkRequest) GetNameFromFile() bool {
+	if x != nil {
+		return x.NameFromFile
+	}
+	return false
 }
 
 type isCreateNetworkRequest_Shape interface {
@@ -5630,6 +5681,10 @@ func (x *RunTimelineRequest) GetRandomFaults() *RandomFaults {
 //
 // Random faults give way to other calls. They skip nodes that are already down or paused. CrashNodes and PauseNodes
 // succeed for a node that a random fault has stopped, and the node then stays down or paused.
+//
+// Healing all faults also heals the active random faults, including the delay of a race schedule, but later faults
+// still start. Faults that the caller has added remain after `duration`. Real processes need additional time to
+// restart.
 type RandomFaults struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Required. The network time after which all of these faults are healed and their nodes run again. At least 1 ms.
@@ -11973,7 +12028,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05links\x18\x01 \x03(\v2\x1d.peerster.v1alpha.NetworkLinkR\x05links\"V\n" +
 	"\fLinkSettings\x122\n" +
 	"\x05delay\x18\x01 \x01(\v2\x1c.peerster.v1alpha.DelayFaultR\x05delay\x12\x12\n" +
-	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\xa1\f\n" +
+	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\xc7\f\n" +
 	"\x14CreateNetworkRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x17\n" +
@@ -12010,7 +12065,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\vradio_range\x18\x1e \x01(\x01H\x03R\n" +
 	"radioRange\x88\x01\x01\x12\x1e\n" +
 	"\vstop_at_end\x18\x1f \x01(\bR\tstopAtEnd\x129\n" +
-	"\trecording\x18  \x01(\v2\x1b.peerster.v1alpha.RecordingR\trecording\x1a;\n" +
+	"\trecording\x18  \x01(\v2\x1b.peerster.v1alpha.RecordingR\trecording\x12$\n" +
+	"\x0ename_from_file\x18! \x01(\bR\fnameFromFile\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\x1a8\n" +

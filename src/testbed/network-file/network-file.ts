@@ -1,11 +1,12 @@
 // Entry points for parsing and validating network files. The keys of a network file are defined in parts/network.ts.
 
-import { isMap } from 'yaml';
+import { isMap, type Node } from 'yaml';
 import { checkScenario, type ScenarioReplacements } from '../scenario/checks/scenario.js';
 import { courseOfNetwork } from '../scenario/programs/external-program.js';
 import type { Scenario } from '../scenario/scenario.js';
 import { type Incremental, runToCompletion } from '../scenario/topology/incremental.js';
 import { network } from './parts/network.js';
+import { text as textSchema } from './schema/scalars.js';
 import type { ParseContext } from './schema/shape.js';
 import { readYamlFile, rejectIncludes } from './yaml-file.js';
 
@@ -36,6 +37,16 @@ export function* parseNetworkFileIncrementally(
     readNetwork(contents, context, {}, admit),
   );
   return { ...value, notes };
+}
+
+/** Returns the `name` of a network file, or an empty string if it has none. Does not validate the other keys. */
+export function* readNetworkName(text: string, file: string): Incremental<string> {
+  // oxlint-disable-next-line require-yield -- only the parsing of the YAML takes long
+  const readName = function* (contents: unknown, context: ParseContext): Incremental<string | undefined> {
+    const name = isMap(contents) ? contents.get('name', true) : undefined;
+    return name === undefined ? '' : textSchema.read(name as Node, context);
+  };
+  return (yield* readYamlFile(text, file, rejectIncludes, readName)).value;
 }
 
 /**

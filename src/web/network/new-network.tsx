@@ -5,7 +5,6 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import { signal } from '@preact/signals';
 import { Plus, X } from 'lucide-preact';
 import { useRef } from 'preact/hooks';
-import { parseDocument } from 'yaml';
 import {
   type CreateNetworkRequestSchema,
   type Network,
@@ -90,17 +89,11 @@ export function toFileRequest({ text, referencedFiles }: FileDraft): NetworkRequ
     pathsTo(text, name).map((path) => [path, bytes] as const),
   );
   return {
-    name: readName(text),
+    nameFromFile: true,
     shape: { case: 'networkFile', value: text },
     files: Object.fromEntries(files),
     stopAtEnd: true,
   };
-}
-
-/** Returns the `name` of a network file as written, or an empty string. The server reports the errors in the file. */
-function readName(text: string): string {
-  const name = text.includes('name') ? parseDocument(text, { schema: 'failsafe' }).get('name') : undefined;
-  return typeof name === 'string' ? name : '';
 }
 
 function pathsTo(text: string, name: string): readonly string[] {

@@ -43,6 +43,10 @@ export const protobufFileName = "peerster/v1alpha/network.proto";
  * metadata `peerster-node: NAME`. If the server has several networks, also send `peerster-network: NETWORK`.
  * Percent-encode names that are not ASCII, for example `Z%C3%BCrich`.
  *
+ * AddPeer and RemovePeer accept a node's name or any address that the API has returned for the node, even before a
+ * restart. AddPeer rejects addresses outside the network. All responses identify peers by their gossip addresses. A
+ * restarted node keeps its gossip address and its API address unless another program has taken the port.
+ *
  * Network time is the time since a network was created, expressed as a google.protobuf.Duration. On an emulated
  * network, this time is virtual. Virtual time advances only while a call is waiting (for example Advance, RunUntil,
  * AwaitConverged or AwaitRumors), unless SetSpeed has set a constant rate. Without such a rate, a call responds only
@@ -765,11 +769,31 @@ export function outcomeToJSON(object: Outcome): string {
 
 /** The forms of a failure report. */
 export enum FailureReportFormat {
-  /** FAILURE_REPORT_FORMAT_UNSPECIFIED - A summary of about 40 lines. */
+  /**
+   * FAILURE_REPORT_FORMAT_UNSPECIFIED - A summary of about 40 lines.
+   *
+   * The summary shows the error that ends a handler. Only the Python client adds its location, and reports an asyncio
+   * task that is in a `TaskGroup` or whose exception is not retrieved at once. Goroutines and promises that a handler
+   * does not wait for are not observed.
+   */
   FAILURE_REPORT_FORMAT_UNSPECIFIED = 0,
-  /** FAILURE_REPORT_FORMAT_TRACE - The retained trace as text, with one event per line. */
+  /**
+   * FAILURE_REPORT_FORMAT_TRACE - The retained trace as text, with one event per line.
+   *
+   * - `send` is a message of an application, a test or a workload. Retransmissions are omitted.
+   * - `deliver` is the start of a handler, and marks duplicates and replays.
+   * - `arrive` is an arrival at a node without an application. Broadcasts are followed in networks of up to 12 nodes.
+   * - `wait` and `resume` enclose a call that suspends a handler.
+   * - `error` is a failed handler, task or broadcast, and `gap` is a notice of skipped messages.
+   * - `log` is a log line of an application, and `app` is its start or stop.
+   * - `fault`, `heal`, `node`, `link` and `member` are changes to the network.
+   */
   FAILURE_REPORT_FORMAT_TRACE = 1,
-  /** FAILURE_REPORT_FORMAT_DIAGRAM - The retained trace as a Lamport diagram, in a self-contained SVG document. */
+  /**
+   * FAILURE_REPORT_FORMAT_DIAGRAM - The retained trace as a Lamport diagram, in a self-contained SVG document.
+   *
+   * A message that was never delivered ends in a cross. In a browser, hovering over an element shows its full text.
+   */
   FAILURE_REPORT_FORMAT_DIAGRAM = 2,
   /** FAILURE_REPORT_FORMAT_DIGEST_ONLY - No text, for a caller that only checks a replay. */
   FAILURE_REPORT_FORMAT_DIGEST_ONLY = 3,
@@ -1166,6 +1190,28 @@ export interface ProgramLimits {
  * If only `directory` is set, the commands are detected from the files in that directory. The `node` and `client`
  * commands are split into arguments using shell quoting rules, but do not run in a shell. Placeholders such as `{name}`
  * are expanded within each argument. See docs/guides/external-nodes.md for all placeholders.
+ *
+ * The testbed infers the state of an external node from its packets and output. It reads standard output and standard
+ * error as UTF-8 with LF or CRLF line endings, and recognizes lines even if a logger adds timestamps, log levels or
+ * colors. The calls behave as follows:
+ *
+ * - GetVersionVector, AwaitRumors, AwaitConverged, Explain, ListMessages and WatchRumors use the node's packets.
+ * - ListRoutes uses incoming rumors or `DSDV` lines. ListPeers uses the last `PEERS` line, or else the topology and the
+ *   traffic.
+ * - WatchEvents and WatchNetwork report packets and recognized output lines.
+ * - GetNode returns only the name, the gossip address and the packet counts.
+ * - SendMessage runs the client. The returned ID is 0 for a private message or if the node has no neighbors. If the
+ *   client fails or the node never sends the message, the call fails with FAILED_PRECONDITION (PROGRAM_FAILED) and the
+ *   program's last output.
+ * - BatchSendMessages fails with UNSUPPORTED, because the client sends one message at a time.
+ * - ShareFile saves the file in `_SharedFiles` and runs the client.
+ * - SearchFiles reads `FOUND` lines until `SEARCH FINISHED`, or until 8 seconds pass without a match.
+ * - DownloadFile waits for the file in `_Downloads`, and fails with DATA_LOSS if its content is wrong.
+ * - ListFiles and ReadFile cover only the files that were shared or downloaded through the API.
+ * - A crash sends SIGKILL, and the node can restart only without its state. A pause sends SIGSTOP, and its end SIGCONT.
+ * - Adding a link sends each node an empty Status from the other, so the nodes must support peer discovery. Removing a
+ *   link drops all packets on it, although the nodes keep sending.
+ * - AddPeer, RemovePeer, CancelSearch, CancelDownload and DeleteFile fail with UNIMPLEMENTED.
  */
 export interface ExternalProgram {
   /**
@@ -1438,6 +1484,8 @@ export interface CreateNetworkRequest {
    * produce different orders of events. The delay is a link setting: delay faults add to it, and HealFaults does not
    * remove it. This field is ignored if `links.delay` or `network_file` is set, if the engine is not emulated, or if
    * `open_existing` finds a network. The client libraries set this field.
+   *
+   * Without any delay, packets take no time and simultaneous events have a fixed order.
    */
   defaultJitter: boolean;
   /**
@@ -1458,7 +1506,11 @@ export interface CreateNetworkRequest {
    * Optional. Marks the network as the repetition of a recorded run. The run ends at the recording's `end_time`, in the
    * way that `stop_at_end` describes.
    */
-  recording: Recording | undefined;
+  recording:
+    | Recording
+    | undefined;
+  /** Optional. If true and `name` is empty, the network takes the `name` of `network_file`, if the file has that key. */
+  nameFromFile: boolean;
 }
 
 export interface CreateNetworkRequest_SettingsEntry {
@@ -1927,6 +1979,10 @@ export interface RunTimelineRequest {
  *
  * Random faults give way to other calls. They skip nodes that are already down or paused. CrashNodes and PauseNodes
  * succeed for a node that a random fault has stopped, and the node then stays down or paused.
+ *
+ * Healing all faults also heals the active random faults, including the delay of a race schedule, but later faults
+ * still start. Faults that the caller has added remain after `duration`. Real processes need additional time to
+ * restart.
  */
 export interface RandomFaults {
   /** Required. The network time after which all of these faults are healed and their nodes run again. At least 1 ms. */
@@ -6378,6 +6434,7 @@ function createBaseCreateNetworkRequest(): CreateNetworkRequest {
     radioRange: undefined,
     stopAtEnd: false,
     recording: undefined,
+    nameFromFile: false,
   };
 }
 
@@ -6486,6 +6543,9 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     }
     if (message.recording !== undefined) {
       Recording.encode(message.recording, writer.uint32(258).fork()).join();
+    }
+    if (message.nameFromFile !== false) {
+      writer.uint32(264).bool(message.nameFromFile);
     }
     return writer;
   },
@@ -6768,6 +6828,14 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
             message.recording = Recording.decode(reader, reader.uint32());
             continue;
           }
+          case 33: {
+            if (tag !== 264) {
+              break;
+            }
+
+            message.nameFromFile = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6892,6 +6960,11 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
         ? globalThis.Boolean(object.stop_at_end)
         : false,
       recording: isSet(object.recording) ? Recording.fromJSON(object.recording) : undefined,
+      nameFromFile: isSet(object.nameFromFile)
+        ? globalThis.Boolean(object.nameFromFile)
+        : isSet(object.name_from_file)
+        ? globalThis.Boolean(object.name_from_file)
+        : false,
     };
   },
 
@@ -7008,6 +7081,9 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     if (message.recording !== undefined) {
       obj.recording = Recording.toJSON(message.recording);
     }
+    if (message.nameFromFile !== false) {
+      obj.nameFromFile = message.nameFromFile;
+    }
     return obj;
   },
 
@@ -7102,6 +7178,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     message.recording = (object.recording !== undefined && object.recording !== null)
       ? Recording.fromPartial(object.recording)
       : undefined;
+    message.nameFromFile = object.nameFromFile ?? false;
     return message;
   },
 };
@@ -21707,6 +21784,10 @@ export const NetworkServiceDefinition = {
      * The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
      * error is reported in `Network.failure`.
      *
+     * The server skips an action that has failed. A name pattern selects the nodes that exist when the timeline is
+     * scheduled, except in a fault, where it also matches nodes that join later. Entries do not give way to random
+     * faults, so keep the nodes that a timeline crashes or pauses out of `RandomFaults.nodes`.
+     *
      * Errors:
      *
      * - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
@@ -21782,6 +21863,8 @@ export const NetworkServiceDefinition = {
     /**
      * Sets the rate at which the virtual time of an emulated network advances.
      *
+     * If the rate returns to 0 during a download, the clock runs at full speed until that download ends.
+     *
      * Errors:
      *
      * - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
@@ -21803,13 +21886,16 @@ export const NetworkServiceDefinition = {
      *
      * - At least one node is up or paused, unless the network has no nodes.
      * - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
-     *   continuously.
+     *   continuously. Rumors that exist only on crashed nodes are ignored too.
      * - External nodes that are up and have a neighbor have sent every message that they accepted.
      * - Nodes that are up have saved their messages, so their watches deliver them without further network time.
-     * - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message. The
-     *   call does not wait for best-effort messages, or for a retransmission to a node that is down, paused or partitioned.
-     *   If applications keep sending new private messages for 3 s, it only waits for a moment with none in flight.
-     *   A message that its sender has kept during an outage counts, for long enough that the sender can find its destination.
+     * - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message.
+     *   The call does not wait for best-effort messages, or for messages from or to a node that is down, paused or
+     *   partitioned. If applications keep sending new private messages for 3 s, it only waits for a moment with none in
+     *   flight. A message that its sender has kept during an outage counts, for long enough that the sender can find its
+     *   destination. If the links seem to work but the destination does not acknowledge, for example because of the hop
+     *   limit, the call stops waiting 20 s after the longest pause between two searches, which is after at most 50 s in a
+     *   network's first hour.
      * - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
      *   epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
      * - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
@@ -21859,6 +21945,12 @@ export const NetworkServiceDefinition = {
      *
      * The response contains both a human-readable description and structured data. The server retains the paths of the
      * last 1,000 private messages and the last 1,000 downloads.
+     *
+     * The possible causes are a missing route, a routing loop, the hop limit, a failed link or partition, packet loss, a
+     * node that is down or paused, and a source that does not have the file. A node that has received a packet but has
+     * not forwarded it counts as having no route. After a retransmission, the explanation describes the latest
+     * transmission whose outcome is known. The path of a download follows a request to the source and the reply back. A
+     * message or download that was started at a node's own UIPort appears only after the node has sent a packet.
      *
      * Errors:
      *
@@ -21925,6 +22017,11 @@ export const NetworkServiceDefinition = {
      *
      * An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
      * for a large network.
+     *
+     * A built-in node that stops on request, for example after Shutdown or SIGTERM, is not listed even if its handover
+     * fails, but a node that crashes during such a stop is listed. An error of a custom strategy ends its node on the
+     * `processes` engine, and otherwise counts as an exit of `*`. A violation that an overloaded machine can explain is
+     * not listed.
      */
     listNodeFailures: {
       name: "ListNodeFailures",
@@ -22169,6 +22266,10 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    * The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
    * error is reported in `Network.failure`.
    *
+   * The server skips an action that has failed. A name pattern selects the nodes that exist when the timeline is
+   * scheduled, except in a fault, where it also matches nodes that join later. Entries do not give way to random
+   * faults, so keep the nodes that a timeline crashes or pauses out of `RandomFaults.nodes`.
+   *
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
@@ -22222,6 +22323,8 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
   /**
    * Sets the rate at which the virtual time of an emulated network advances.
    *
+   * If the rate returns to 0 during a download, the clock runs at full speed until that download ends.
+   *
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
@@ -22236,13 +22339,16 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    *
    * - At least one node is up or paused, unless the network has no nodes.
    * - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
-   *   continuously.
+   *   continuously. Rumors that exist only on crashed nodes are ignored too.
    * - External nodes that are up and have a neighbor have sent every message that they accepted.
    * - Nodes that are up have saved their messages, so their watches deliver them without further network time.
-   * - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message. The
-   *   call does not wait for best-effort messages, or for a retransmission to a node that is down, paused or partitioned.
-   *   If applications keep sending new private messages for 3 s, it only waits for a moment with none in flight.
-   *   A message that its sender has kept during an outage counts, for long enough that the sender can find its destination.
+   * - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message.
+   *   The call does not wait for best-effort messages, or for messages from or to a node that is down, paused or
+   *   partitioned. If applications keep sending new private messages for 3 s, it only waits for a moment with none in
+   *   flight. A message that its sender has kept during an outage counts, for long enough that the sender can find its
+   *   destination. If the links seem to work but the destination does not acknowledge, for example because of the hop
+   *   limit, the call stops waiting 20 s after the longest pause between two searches, which is after at most 50 s in a
+   *   network's first hour.
    * - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
    *   epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
    * - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
@@ -22284,6 +22390,12 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    *
    * The response contains both a human-readable description and structured data. The server retains the paths of the
    * last 1,000 private messages and the last 1,000 downloads.
+   *
+   * The possible causes are a missing route, a routing loop, the hop limit, a failed link or partition, packet loss, a
+   * node that is down or paused, and a source that does not have the file. A node that has received a packet but has
+   * not forwarded it counts as having no route. After a retransmission, the explanation describes the latest
+   * transmission whose outcome is known. The path of a download follows a request to the source and the reply back. A
+   * message or download that was started at a node's own UIPort appears only after the node has sent a packet.
    *
    * Errors:
    *
@@ -22328,6 +22440,11 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    *
    * An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
    * for a large network.
+   *
+   * A built-in node that stops on request, for example after Shutdown or SIGTERM, is not listed even if its handover
+   * fails, but a node that crashes during such a stop is listed. An error of a custom strategy ends its node on the
+   * `processes` engine, and otherwise counts as an exit of `*`. A violation that an overloaded machine can explain is
+   * not listed.
    */
   listNodeFailures(
     request: ListNodeFailuresRequest,
@@ -22549,6 +22666,10 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    * The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
    * error is reported in `Network.failure`.
    *
+   * The server skips an action that has failed. A name pattern selects the nodes that exist when the timeline is
+   * scheduled, except in a fault, where it also matches nodes that join later. Entries do not give way to random
+   * faults, so keep the nodes that a timeline crashes or pauses out of `RandomFaults.nodes`.
+   *
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
@@ -22602,6 +22723,8 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
   /**
    * Sets the rate at which the virtual time of an emulated network advances.
    *
+   * If the rate returns to 0 during a download, the clock runs at full speed until that download ends.
+   *
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
@@ -22616,13 +22739,16 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    *
    * - At least one node is up or paused, unless the network has no nodes.
    * - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
-   *   continuously.
+   *   continuously. Rumors that exist only on crashed nodes are ignored too.
    * - External nodes that are up and have a neighbor have sent every message that they accepted.
    * - Nodes that are up have saved their messages, so their watches deliver them without further network time.
-   * - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message. The
-   *   call does not wait for best-effort messages, or for a retransmission to a node that is down, paused or partitioned.
-   *   If applications keep sending new private messages for 3 s, it only waits for a moment with none in flight.
-   *   A message that its sender has kept during an outage counts, for long enough that the sender can find its destination.
+   * - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message.
+   *   The call does not wait for best-effort messages, or for messages from or to a node that is down, paused or
+   *   partitioned. If applications keep sending new private messages for 3 s, it only waits for a moment with none in
+   *   flight. A message that its sender has kept during an outage counts, for long enough that the sender can find its
+   *   destination. If the links seem to work but the destination does not acknowledge, for example because of the hop
+   *   limit, the call stops waiting 20 s after the longest pause between two searches, which is after at most 50 s in a
+   *   network's first hour.
    * - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
    *   epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
    * - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
@@ -22664,6 +22790,12 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    *
    * The response contains both a human-readable description and structured data. The server retains the paths of the
    * last 1,000 private messages and the last 1,000 downloads.
+   *
+   * The possible causes are a missing route, a routing loop, the hop limit, a failed link or partition, packet loss, a
+   * node that is down or paused, and a source that does not have the file. A node that has received a packet but has
+   * not forwarded it counts as having no route. After a retransmission, the explanation describes the latest
+   * transmission whose outcome is known. The path of a download follows a request to the source and the reply back. A
+   * message or download that was started at a node's own UIPort appears only after the node has sent a packet.
    *
    * Errors:
    *
@@ -22708,6 +22840,11 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    *
    * An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
    * for a large network.
+   *
+   * A built-in node that stops on request, for example after Shutdown or SIGTERM, is not listed even if its handover
+   * fails, but a node that crashes during such a stop is listed. An error of a custom strategy ends its node on the
+   * `processes` engine, and otherwise counts as an exit of `*`. A violation that an overloaded machine can explain is
+   * not listed.
    */
   listNodeFailures(
     request: DeepPartial<ListNodeFailuresRequest>,

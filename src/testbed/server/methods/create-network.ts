@@ -23,7 +23,7 @@ import {
 } from '../../launchers/api/program-messages.js';
 import { parseGraphmlIncrementally } from '../../network-file/graphs/graphml.js';
 import type { NamedGraph } from '../../network-file/graphs/named-graph.js';
-import { parseNetworkFileIncrementally } from '../../network-file/network-file.js';
+import { parseNetworkFileIncrementally, readNetworkName } from '../../network-file/network-file.js';
 import { chooseDefaultSeed } from '../../runner/default-seed.js';
 import { openNetwork } from '../../runner/open-network.js';
 import { type AttachedNode, hasCredentialPath } from '../../scenario/attached-node.js';
@@ -182,9 +182,10 @@ async function startNetwork(hosted: HostedNetwork, policy: ProgramPolicy, signal
 /** Creates a network, or returns the existing one if `open_existing` is set. Throws the errors of `createNetwork`. */
 export async function openOrCreateNetwork(
   networks: NetworkRegistry,
-  request: CreateNetworkRequest,
+  original: CreateNetworkRequest,
   call: CallContext,
 ): Promise<{ readonly hosted: HostedNetwork; readonly existed: boolean }> {
+  const request = original.nameFromFile ? await withNameFromFile(networks, original, call) : original;
   const existing = await findExisting(networks, request);
   if (existing !== undefined) return { hosted: existing, existed: true };
   try {
@@ -196,6 +197,24 @@ export async function openOrCreateNetwork(
         : undefined;
     if (taken === undefined) throw error;
     return { hosted: taken, existed: true }; // A concurrent call created the network first.
+  }
+}
+
+/** Replaces `name_from_file` with the name, which the registry needs before the scenario can be read. */
+async function withNameFromFile(
+  networks: NetworkRegistry,
+  request: CreateNetworkRequest,
+  { signal }: CallContext,
+): Promise<CreateNetworkRequest> {
+  const { name, shape } = request;
+  if (name !== '' || shape?.$case !== 'networkFile') return { ...request, nameFromFile: false };
+  const memory = networks.budget.open('file');
+  try {
+    memory.reserve([estimateYaml(shape.value)]);
+    const fileName = await runInTimeSlices(readNetworkName(shape.value, 'file'), slicingOptions(memory, signal));
+    return { ...request, name: fileName, nameFromFile: false };
+  } finally {
+    memory.close();
   }
 }
 

@@ -9,6 +9,10 @@ The server also exposes each node's NodeService and health service on the same p
 metadata `peerster-node: NAME`. If the server has several networks, also send `peerster-network: NETWORK`.
 Percent-encode names that are not ASCII, for example `Z%C3%BCrich`.
 
+AddPeer and RemovePeer accept a node's name or any address that the API has returned for the node, even before a
+restart. AddPeer rejects addresses outside the network. All responses identify peers by their gossip addresses. A
+restarted node keeps its gossip address and its API address unless another program has taken the port.
+
 Network time is the time since a network was created, expressed as a google.protobuf.Duration. On an emulated
 network, this time is virtual. Virtual time advances only while a call is waiting (for example Advance, RunUntil,
 AwaitConverged or AwaitRumors), unless SetSpeed has set a constant rate. Without such a rate, a call responds only
@@ -477,11 +481,28 @@ class _FailureReportFormat:
 class _FailureReportFormatEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_FailureReportFormat.ValueType], builtins.type):
     DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
     FAILURE_REPORT_FORMAT_UNSPECIFIED: _FailureReportFormat.ValueType  # 0
-    """A summary of about 40 lines."""
+    """A summary of about 40 lines.
+
+    The summary shows the error that ends a handler. Only the Python client adds its location, and reports an asyncio
+    task that is in a `TaskGroup` or whose exception is not retrieved at once. Goroutines and promises that a handler
+    does not wait for are not observed.
+    """
     FAILURE_REPORT_FORMAT_TRACE: _FailureReportFormat.ValueType  # 1
-    """The retained trace as text, with one event per line."""
+    """The retained trace as text, with one event per line.
+
+    - `send` is a message of an application, a test or a workload. Retransmissions are omitted.
+    - `deliver` is the start of a handler, and marks duplicates and replays.
+    - `arrive` is an arrival at a node without an application. Broadcasts are followed in networks of up to 12 nodes.
+    - `wait` and `resume` enclose a call that suspends a handler.
+    - `error` is a failed handler, task or broadcast, and `gap` is a notice of skipped messages.
+    - `log` is a log line of an application, and `app` is its start or stop.
+    - `fault`, `heal`, `node`, `link` and `member` are changes to the network.
+    """
     FAILURE_REPORT_FORMAT_DIAGRAM: _FailureReportFormat.ValueType  # 2
-    """The retained trace as a Lamport diagram, in a self-contained SVG document."""
+    """The retained trace as a Lamport diagram, in a self-contained SVG document.
+
+    A message that was never delivered ends in a cross. In a browser, hovering over an element shows its full text.
+    """
     FAILURE_REPORT_FORMAT_DIGEST_ONLY: _FailureReportFormat.ValueType  # 3
     """No text, for a caller that only checks a replay."""
 
@@ -489,11 +510,28 @@ class FailureReportFormat(_FailureReportFormat, metaclass=_FailureReportFormatEn
     """The forms of a failure report."""
 
 FAILURE_REPORT_FORMAT_UNSPECIFIED: FailureReportFormat.ValueType  # 0
-"""A summary of about 40 lines."""
+"""A summary of about 40 lines.
+
+The summary shows the error that ends a handler. Only the Python client adds its location, and reports an asyncio
+task that is in a `TaskGroup` or whose exception is not retrieved at once. Goroutines and promises that a handler
+does not wait for are not observed.
+"""
 FAILURE_REPORT_FORMAT_TRACE: FailureReportFormat.ValueType  # 1
-"""The retained trace as text, with one event per line."""
+"""The retained trace as text, with one event per line.
+
+- `send` is a message of an application, a test or a workload. Retransmissions are omitted.
+- `deliver` is the start of a handler, and marks duplicates and replays.
+- `arrive` is an arrival at a node without an application. Broadcasts are followed in networks of up to 12 nodes.
+- `wait` and `resume` enclose a call that suspends a handler.
+- `error` is a failed handler, task or broadcast, and `gap` is a notice of skipped messages.
+- `log` is a log line of an application, and `app` is its start or stop.
+- `fault`, `heal`, `node`, `link` and `member` are changes to the network.
+"""
 FAILURE_REPORT_FORMAT_DIAGRAM: FailureReportFormat.ValueType  # 2
-"""The retained trace as a Lamport diagram, in a self-contained SVG document."""
+"""The retained trace as a Lamport diagram, in a self-contained SVG document.
+
+A message that was never delivered ends in a cross. In a browser, hovering over an element shows its full text.
+"""
 FAILURE_REPORT_FORMAT_DIGEST_ONLY: FailureReportFormat.ValueType  # 3
 """No text, for a caller that only checks a replay."""
 global___FailureReportFormat = FailureReportFormat
@@ -1182,6 +1220,28 @@ class ExternalProgram(google.protobuf.message.Message):
     If only `directory` is set, the commands are detected from the files in that directory. The `node` and `client`
     commands are split into arguments using shell quoting rules, but do not run in a shell. Placeholders such as `{name}`
     are expanded within each argument. See docs/guides/external-nodes.md for all placeholders.
+
+    The testbed infers the state of an external node from its packets and output. It reads standard output and standard
+    error as UTF-8 with LF or CRLF line endings, and recognizes lines even if a logger adds timestamps, log levels or
+    colors. The calls behave as follows:
+
+    - GetVersionVector, AwaitRumors, AwaitConverged, Explain, ListMessages and WatchRumors use the node's packets.
+    - ListRoutes uses incoming rumors or `DSDV` lines. ListPeers uses the last `PEERS` line, or else the topology and the
+      traffic.
+    - WatchEvents and WatchNetwork report packets and recognized output lines.
+    - GetNode returns only the name, the gossip address and the packet counts.
+    - SendMessage runs the client. The returned ID is 0 for a private message or if the node has no neighbors. If the
+      client fails or the node never sends the message, the call fails with FAILED_PRECONDITION (PROGRAM_FAILED) and the
+      program's last output.
+    - BatchSendMessages fails with UNSUPPORTED, because the client sends one message at a time.
+    - ShareFile saves the file in `_SharedFiles` and runs the client.
+    - SearchFiles reads `FOUND` lines until `SEARCH FINISHED`, or until 8 seconds pass without a match.
+    - DownloadFile waits for the file in `_Downloads`, and fails with DATA_LOSS if its content is wrong.
+    - ListFiles and ReadFile cover only the files that were shared or downloaded through the API.
+    - A crash sends SIGKILL, and the node can restart only without its state. A pause sends SIGSTOP, and its end SIGCONT.
+    - Adding a link sends each node an empty Status from the other, so the nodes must support peer discovery. Removing a
+      link drops all packets on it, although the nodes keep sending.
+    - AddPeer, RemovePeer, CancelSearch, CancelDownload and DeleteFile fail with UNIMPLEMENTED.
     """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -1481,6 +1541,7 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     RADIO_RANGE_FIELD_NUMBER: builtins.int
     STOP_AT_END_FIELD_NUMBER: builtins.int
     RECORDING_FIELD_NUMBER: builtins.int
+    NAME_FROM_FILE_FIELD_NUMBER: builtins.int
     name: builtins.str
     """Optional. The name of the network, up to 255 bytes. If empty, the server assigns a name such as `net1` or `net2`."""
     engine: global___NetworkEngine.ValueType
@@ -1559,6 +1620,8 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     produce different orders of events. The delay is a link setting: delay faults add to it, and HealFaults does not
     remove it. This field is ignored if `links.delay` or `network_file` is set, if the engine is not emulated, or if
     `open_existing` finds a network. The client libraries set this field.
+
+    Without any delay, packets take no time and simultaneous events have a fixed order.
     """
     radio_range: builtins.float
     """Optional. The distance up to which two nodes are linked once MoveNode has placed both, in any unit. Must be greater
@@ -1570,6 +1633,8 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     pauses, Advance stops there, and SetSpeed cannot start the clock again. On every engine, GetReport keeps returning
     the report of that moment.
     """
+    name_from_file: builtins.bool
+    """Optional. If true and `name` is empty, the network takes the `name` of `network_file`, if the file has that key."""
     @property
     def topology(self) -> global___Topology:
         """A generated topology, such as a ring or a complete graph."""
@@ -1673,9 +1738,10 @@ class CreateNetworkRequest(google.protobuf.message.Message):
         radio_range: builtins.float | None = ...,
         stop_at_end: builtins.bool = ...,
         recording: global___Recording | None = ...,
+        name_from_file: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_radio_range", b"_radio_range", "_seed", b"_seed", "default_seed", b"default_seed", "edges", b"edges", "graphml", b"graphml", "links", b"links", "network_file", b"network_file", "program", b"program", "radio_range", b"radio_range", "recording", b"recording", "seed", b"seed", "shape", b"shape", "topology", b"topology"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_radio_range", b"_radio_range", "_seed", b"_seed", "attached", b"attached", "cluster", b"cluster", "course", b"course", "default_jitter", b"default_jitter", "default_seed", b"default_seed", "digest", b"digest", "edges", b"edges", "encrypted", b"encrypted", "engine", b"engine", "files", b"files", "graphml", b"graphml", "join", b"join", "links", b"links", "max_output_lines", b"max_output_lines", "membership", b"membership", "name", b"name", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "private_directory", b"private_directory", "program", b"program", "radio_range", b"radio_range", "recording", b"recording", "seed", b"seed", "settings", b"settings", "shape", b"shape", "stop_at_end", b"stop_at_end", "storage", b"storage", "strategy", b"strategy", "tags", b"tags", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_radio_range", b"_radio_range", "_seed", b"_seed", "attached", b"attached", "cluster", b"cluster", "course", b"course", "default_jitter", b"default_jitter", "default_seed", b"default_seed", "digest", b"digest", "edges", b"edges", "encrypted", b"encrypted", "engine", b"engine", "files", b"files", "graphml", b"graphml", "join", b"join", "links", b"links", "max_output_lines", b"max_output_lines", "membership", b"membership", "name", b"name", "name_from_file", b"name_from_file", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "private_directory", b"private_directory", "program", b"program", "radio_range", b"radio_range", "recording", b"recording", "seed", b"seed", "settings", b"settings", "shape", b"shape", "stop_at_end", b"stop_at_end", "storage", b"storage", "strategy", b"strategy", "tags", b"tags", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
     @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_default_seed", b"_default_seed"]) -> typing.Literal["default_seed"] | None: ...
     @typing.overload
@@ -2812,6 +2878,10 @@ class RandomFaults(google.protobuf.message.Message):
 
     Random faults give way to other calls. They skip nodes that are already down or paused. CrashNodes and PauseNodes
     succeed for a node that a random fault has stopped, and the node then stays down or paused.
+
+    Healing all faults also heals the active random faults, including the delay of a race schedule, but later faults
+    still start. Faults that the caller has added remain after `duration`. Real processes need additional time to
+    restart.
     """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor

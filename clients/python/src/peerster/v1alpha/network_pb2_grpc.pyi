@@ -9,6 +9,10 @@ The server also exposes each node's NodeService and health service on the same p
 metadata `peerster-node: NAME`. If the server has several networks, also send `peerster-network: NETWORK`.
 Percent-encode names that are not ASCII, for example `Z%C3%BCrich`.
 
+AddPeer and RemovePeer accept a node's name or any address that the API has returned for the node, even before a
+restart. AddPeer rejects addresses outside the network. All responses identify peers by their gossip addresses. A
+restarted node keeps its gossip address and its API address unless another program has taken the port.
+
 Network time is the time since a network was created, expressed as a google.protobuf.Duration. On an emulated
 network, this time is virtual. Virtual time advances only while a call is waiting (for example Advance, RunUntil,
 AwaitConverged or AwaitRumors), unless SetSpeed has set a constant rate. Without such a rate, a call responds only
@@ -277,6 +281,10 @@ class NetworkServiceStub:
     The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
     error is reported in `Network.failure`.
 
+    The server skips an action that has failed. A name pattern selects the nodes that exist when the timeline is
+    scheduled, except in a fault, where it also matches nodes that join later. Entries do not give way to random
+    faults, so keep the nodes that a timeline crashes or pauses out of `RandomFaults.nodes`.
+
     Errors:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
@@ -336,6 +344,8 @@ class NetworkServiceStub:
     ]
     """Sets the rate at which the virtual time of an emulated network advances.
 
+    If the rate returns to 0 during a download, the clock runs at full speed until that download ends.
+
     Errors:
 
     - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
@@ -353,13 +363,16 @@ class NetworkServiceStub:
 
     - At least one node is up or paused, unless the network has no nodes.
     - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
-      continuously.
+      continuously. Rumors that exist only on crashed nodes are ignored too.
     - External nodes that are up and have a neighbor have sent every message that they accepted.
     - Nodes that are up have saved their messages, so their watches deliver them without further network time.
-    - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message. The
-      call does not wait for best-effort messages, or for a retransmission to a node that is down, paused or partitioned.
-      If applications keep sending new private messages for 3 s, it only waits for a moment with none in flight.
-      A message that its sender has kept during an outage counts, for long enough that the sender can find its destination.
+    - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message.
+      The call does not wait for best-effort messages, or for messages from or to a node that is down, paused or
+      partitioned. If applications keep sending new private messages for 3 s, it only waits for a moment with none in
+      flight. A message that its sender has kept during an outage counts, for long enough that the sender can find its
+      destination. If the links seem to work but the destination does not acknowledge, for example because of the hop
+      limit, the call stops waiting 20 s after the longest pause between two searches, which is after at most 50 s in a
+      network's first hour.
     - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
       epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
     - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
@@ -401,6 +414,12 @@ class NetworkServiceStub:
 
     The response contains both a human-readable description and structured data. The server retains the paths of the
     last 1,000 private messages and the last 1,000 downloads.
+
+    The possible causes are a missing route, a routing loop, the hop limit, a failed link or partition, packet loss, a
+    node that is down or paused, and a source that does not have the file. A node that has received a packet but has
+    not forwarded it counts as having no route. After a retransmission, the explanation describes the latest
+    transmission whose outcome is known. The path of a download follows a request to the source and the reply back. A
+    message or download that was started at a node's own UIPort appears only after the node has sent a packet.
 
     Errors:
 
@@ -451,6 +470,11 @@ class NetworkServiceStub:
 
     An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
     for a large network.
+
+    A built-in node that stops on request, for example after Shutdown or SIGTERM, is not listed even if its handover
+    fails, but a node that crashes during such a stop is listed. An error of a custom strategy ends its node on the
+    `processes` engine, and otherwise counts as an exit of `*`. A violation that an overloaded machine can explain is
+    not listed.
     """
 
     GetReport: grpc.UnaryUnaryMultiCallable[
@@ -701,6 +725,10 @@ class NetworkServiceAsyncStub:
     The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
     error is reported in `Network.failure`.
 
+    The server skips an action that has failed. A name pattern selects the nodes that exist when the timeline is
+    scheduled, except in a fault, where it also matches nodes that join later. Entries do not give way to random
+    faults, so keep the nodes that a timeline crashes or pauses out of `RandomFaults.nodes`.
+
     Errors:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
@@ -760,6 +788,8 @@ class NetworkServiceAsyncStub:
     ]
     """Sets the rate at which the virtual time of an emulated network advances.
 
+    If the rate returns to 0 during a download, the clock runs at full speed until that download ends.
+
     Errors:
 
     - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
@@ -777,13 +807,16 @@ class NetworkServiceAsyncStub:
 
     - At least one node is up or paused, unless the network has no nodes.
     - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
-      continuously.
+      continuously. Rumors that exist only on crashed nodes are ignored too.
     - External nodes that are up and have a neighbor have sent every message that they accepted.
     - Nodes that are up have saved their messages, so their watches deliver them without further network time.
-    - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message. The
-      call does not wait for best-effort messages, or for a retransmission to a node that is down, paused or partitioned.
-      If applications keep sending new private messages for 3 s, it only waits for a moment with none in flight.
-      A message that its sender has kept during an outage counts, for long enough that the sender can find its destination.
+    - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message.
+      The call does not wait for best-effort messages, or for messages from or to a node that is down, paused or
+      partitioned. If applications keep sending new private messages for 3 s, it only waits for a moment with none in
+      flight. A message that its sender has kept during an outage counts, for long enough that the sender can find its
+      destination. If the links seem to work but the destination does not acknowledge, for example because of the hop
+      limit, the call stops waiting 20 s after the longest pause between two searches, which is after at most 50 s in a
+      network's first hour.
     - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
       epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
     - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
@@ -825,6 +858,12 @@ class NetworkServiceAsyncStub:
 
     The response contains both a human-readable description and structured data. The server retains the paths of the
     last 1,000 private messages and the last 1,000 downloads.
+
+    The possible causes are a missing route, a routing loop, the hop limit, a failed link or partition, packet loss, a
+    node that is down or paused, and a source that does not have the file. A node that has received a packet but has
+    not forwarded it counts as having no route. After a retransmission, the explanation describes the latest
+    transmission whose outcome is known. The path of a download follows a request to the source and the reply back. A
+    message or download that was started at a node's own UIPort appears only after the node has sent a packet.
 
     Errors:
 
@@ -875,6 +914,11 @@ class NetworkServiceAsyncStub:
 
     An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
     for a large network.
+
+    A built-in node that stops on request, for example after Shutdown or SIGTERM, is not listed even if its handover
+    fails, but a node that crashes during such a stop is listed. An error of a custom strategy ends its node on the
+    `processes` engine, and otherwise counts as an exit of `*`. A violation that an overloaded machine can explain is
+    not listed.
     """
 
     GetReport: grpc.aio.UnaryUnaryMultiCallable[
@@ -1163,6 +1207,10 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
         error is reported in `Network.failure`.
 
+        The server skips an action that has failed. A name pattern selects the nodes that exist when the timeline is
+        scheduled, except in a fault, where it also matches nodes that join later. Entries do not give way to random
+        faults, so keep the nodes that a timeline crashes or pauses out of `RandomFaults.nodes`.
+
         Errors:
 
         - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
@@ -1230,6 +1278,8 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
     ) -> typing.Union[peerster.v1alpha.network_pb2.SetSpeedResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.SetSpeedResponse]]:
         """Sets the rate at which the virtual time of an emulated network advances.
 
+        If the rate returns to 0 during a download, the clock runs at full speed until that download ends.
+
         Errors:
 
         - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
@@ -1249,13 +1299,16 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
 
         - At least one node is up or paused, unless the network has no nodes.
         - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
-          continuously.
+          continuously. Rumors that exist only on crashed nodes are ignored too.
         - External nodes that are up and have a neighbor have sent every message that they accepted.
         - Nodes that are up have saved their messages, so their watches deliver them without further network time.
-        - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message. The
-          call does not wait for best-effort messages, or for a retransmission to a node that is down, paused or partitioned.
-          If applications keep sending new private messages for 3 s, it only waits for a moment with none in flight.
-          A message that its sender has kept during an outage counts, for long enough that the sender can find its destination.
+        - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message.
+          The call does not wait for best-effort messages, or for messages from or to a node that is down, paused or
+          partitioned. If applications keep sending new private messages for 3 s, it only waits for a moment with none in
+          flight. A message that its sender has kept during an outage counts, for long enough that the sender can find its
+          destination. If the links seem to work but the destination does not acknowledge, for example because of the hop
+          limit, the call stops waiting 20 s after the longest pause between two searches, which is after at most 50 s in a
+          network's first hour.
         - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
           epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
         - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
@@ -1301,6 +1354,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
 
         The response contains both a human-readable description and structured data. The server retains the paths of the
         last 1,000 private messages and the last 1,000 downloads.
+
+        The possible causes are a missing route, a routing loop, the hop limit, a failed link or partition, packet loss, a
+        node that is down or paused, and a source that does not have the file. A node that has received a packet but has
+        not forwarded it counts as having no route. After a retransmission, the explanation describes the latest
+        transmission whose outcome is known. The path of a download follows a request to the source and the reply back. A
+        message or download that was started at a node's own UIPort appears only after the node has sent a packet.
 
         Errors:
 
@@ -1359,6 +1418,11 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
 
         An exit stays in the list after its node has been restarted or removed. Unlike GetReport, the call is cheap even
         for a large network.
+
+        A built-in node that stops on request, for example after Shutdown or SIGTERM, is not listed even if its handover
+        fails, but a node that crashes during such a stop is listed. An error of a custom strategy ends its node on the
+        `processes` engine, and otherwise counts as an exit of `*`. A violation that an overloaded machine can explain is
+        not listed.
         """
 
     @abc.abstractmethod
