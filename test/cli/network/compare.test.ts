@@ -132,7 +132,7 @@ describe('peerster network run --compare', () => {
     file('helper.ts', 'export const all = (node) => node.peers;\n');
     const strategy = file(
       'own-strategy.ts',
-      "import { all } from '../helper.js';\nexport default (node) => ({ onRumor: () => void all(node.parameters) });\n",
+      "import { all } from './helper.js';\nexport default (node) => ({ onRumor: () => void all(node.parameters) });\n",
     );
     const { io } = await run(
       file('parameters.yaml', NETWORK),

@@ -140,7 +140,7 @@ test('the library loads gRPC only if a UIPort is requested, and an open embedded
 });
 
 test('the "library", "files" and "network" example programs print the expected output and exit', async () => {
-  const script = `for (const name of ['library', 'files', 'network']) await import('../examples/' + name + '.mjs');`;
+  const script = `for (const name of ['library', 'files', 'network']) await import('./examples/' + name + '.mjs');`;
   const { stdout } = await run('node', ['--input-type=module', '--eval', script], { cwd: ROOT });
   const library = /1: bob 1 via 127\.0\.0\.1:\d+: hello from bob\npeers of alice: 127\.0\.0\.1:\d+\n/;
   // The example prints a line for each progress event.
@@ -204,7 +204,7 @@ test.concurrent('the TypeScript scripts in the documentation run as plain ES mod
     );
     writeFileSync(join(outside, `${name}.mjs`), script);
   }
-  const imports = scripts.map(({ name }) => `import('../${name}.mjs')`);
+  const imports = scripts.map(({ name }) => `import('./${name}.mjs')`);
   // Run the scripts concurrently, because they spend most of their time waiting.
   const argv = ['--input-type=module', '--eval', `await Promise.all([${imports.join()}]);`];
   const { stdout } = await run('node', argv, { cwd: outside, timeout: 60_000 });
@@ -323,7 +323,7 @@ test('only the playground contains CodeMirror', () => {
 test('building without TypeScript prints a warning about missing type declarations and removes stale declarations', () => {
   const clone = join(outside, 'clone');
   mkdirSync(join(clone, 'dist/types'), { recursive: true });
-  const script = `import { buildTypes } from '../scripts/build/types.mjs'; buildTypes(${JSON.stringify(clone)});`;
+  const script = `import { buildTypes } from './scripts/build/types.mjs'; buildTypes(${JSON.stringify(clone)});`;
   const { status, stderr } = spawnSync('node', ['--input-type=module', '--eval', script], {
     cwd: ROOT,
     encoding: 'utf8',

@@ -101,7 +101,7 @@ test('a node in simple broadcast mode warns that rumor mongering settings have n
 
 test("the JSON report includes a custom strategy's parameters, source code and imported files", async () => {
   writeFileSync(join(directory, 'helper.ts'), 'export const factor = 2;\n');
-  const strategy = `import { factor } from '../helper.js';
+  const strategy = `import { factor } from './helper.js';
 export const parameters = { fanOut: 2 };
 export default (node) => ({ onRumor: (rumor) => void [...node.peers].slice(0, factor * node.parameters.fanOut).map((peer) => node.send(rumor, peer)) });
 `;
