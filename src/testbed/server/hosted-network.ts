@@ -39,6 +39,8 @@ import { toTimelineCommand } from './timeline-command.js';
 interface HostedNetworkOptions {
   /** The default dissemination strategy, as written in the request. Defaults to the scenario's strategy. */
   readonly strategy?: string;
+  /** Name of the generator that has produced the scenario's list of links, for example `ring`. */
+  readonly topology?: string | undefined;
   /** Policy for the external programs of nodes that are added later. */
   readonly programs?: ProgramPolicy;
   /** Digest of the run, if one was requested. */
@@ -103,6 +105,8 @@ export class HostedNetwork {
   readonly digest: Digest | undefined;
   /** The dissemination strategy of nodes that do not specify their own. */
   readonly strategy: string;
+  /** Name of the topology, or an empty string if the user has listed the links. */
+  readonly topology: string;
   readonly commands: CommandLog;
   readonly request: CreateNetworkRequest | undefined;
   /** Source of randomness for requests that select random nodes. */
@@ -119,10 +123,19 @@ export class HostedNetwork {
   constructor(
     readonly name: string,
     readonly network: ScenarioRunner,
-    { strategy, programs = DEFAULT_PROGRAM_POLICY, digest, request, maxOutputLines, memory }: HostedNetworkOptions = {},
+    {
+      strategy,
+      topology = '',
+      programs = DEFAULT_PROGRAM_POLICY,
+      digest,
+      request,
+      maxOutputLines,
+      memory,
+    }: HostedNetworkOptions = {},
   ) {
     this.programs = programs;
     this.strategy = strategy ?? strategyOf(network.scenario);
+    this.topology = typeof network.scenario.topology === 'string' ? network.scenario.topology : topology;
     this.digest = digest;
     this.request = request;
     const { engine, faults } = network;

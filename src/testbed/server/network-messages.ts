@@ -50,7 +50,7 @@ export function toNetworkMessage(hosted: HostedNetwork): api.Network {
     membership: engine.membership !== undefined,
     encrypted: network.scenario.encrypted,
     radioRange: hosted.radio?.range,
-    topology: typeof network.scenario.topology === 'string' ? network.scenario.topology : '',
+    topology: hosted.topology,
     endTime: hosted.end && toDuration(hosted.end.at),
     recording: hosted.request?.recording,
   };

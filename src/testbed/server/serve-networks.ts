@@ -41,6 +41,8 @@ interface ServeNetworksOptions extends BindOptions {
   readonly network?: readonly [name: string, network: ScenarioRunner];
   /** Number of output lines that `network` retains per node. Default: 0. */
   readonly maxOutputLines?: number;
+  /** Name of the generator that has produced the links of `network`, for example `ring`. */
+  readonly topology?: string;
   /** Path of the web UI's HTML file. If set, the port also serves the web UI and the HTTP gateway. */
   readonly page?: string;
   /** Additional origins under which a reverse proxy publishes the web UI. */
@@ -84,7 +86,7 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
     options.shrinking?.add(hosted);
   };
   const networks = new NetworkRegistry(options.programs, ENGINE_KINDS, onNetwork, budget);
-  const { network, maxOutputLines } = options;
+  const { network, maxOutputLines, topology } = options;
   const end = async (): Promise<void> => {
     await networks.close();
     await metrics?.close();
@@ -94,7 +96,7 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
   const open = async (): Promise<ListeningServer> => {
     if (network !== undefined)
       await networks.add(network[0], (name, _signal, memory) =>
-        Promise.resolve(new HostedNetwork(name, network[1], { memory, maxOutputLines })),
+        Promise.resolve(new HostedNetwork(name, network[1], { memory, maxOutputLines, topology })),
       );
     return listen(listening, methods, NETWORK_HEARTBEATS); // Open the port last, so that the first client already finds the network.
   };

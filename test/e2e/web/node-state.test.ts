@@ -103,7 +103,7 @@ test('a running download offers Cancel after a reload', async ({ page, pages, on
   await page.getByText('No files yet').waitFor();
 });
 
-test('the Output tab shows the lines of a node in the demo', async ({ page, pages, onTestFinished }) => {
+test('the demo shows its topology, and the lines of a node in the Output tab', async ({ page, pages, onTestFinished }) => {
   const programs = new TestProcesses();
   onTestFinished(async () => {
     pages.stopCollectingErrors();
@@ -112,6 +112,8 @@ test('the Output tab shows the lines of a node in the demo', async ({ page, page
   const demo = programs.start(['network', 'up', '--port', '0', '--plain', '--nodes', '3', '--engine', 'emulated']);
   const findUrl = (): string | undefined => /http:\/\/127\.0\.0\.1:\d+/.exec(demo.lines.join('\n'))?.[0];
   await demo.until(() => findUrl() !== undefined);
+  await page.goto(`${findUrl()}/#/net1`);
+  await page.getByText('Topology: ring').waitFor();
   await page.goto(`${findUrl()}/#/net1/n1/output`);
   await page.getByRole('list', { name: 'Output lines' }).waitFor();
 });

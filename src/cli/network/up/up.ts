@@ -65,6 +65,7 @@ export async function runUp(given: UpFlags, io: Io, preferredPorts = DEFAULT_POR
       port: api.port,
       insecure: false,
       network: ['net1', network],
+      ...(flags.join === undefined && { topology: flags.topology }),
       maxOutputLines: topology.nodes <= DEMO_OUTPUT.maxNodes ? DEMO_OUTPUT.lines : 0,
       limits: new LimitMonitor((_, message) => io.err(`warning: ${message}\n`)),
       page: findWebUiFile(),
