@@ -103,7 +103,11 @@ test('a running download offers Cancel after a reload', async ({ page, pages, on
   await page.getByText('No files yet').waitFor();
 });
 
-test('the demo shows its topology, and the lines of a node in the Output tab', async ({ page, pages, onTestFinished }) => {
+test('the demo shows its topology, and the lines of a node in the Output tab', async ({
+  page,
+  pages,
+  onTestFinished,
+}) => {
   const programs = new TestProcesses();
   onTestFinished(async () => {
     pages.stopCollectingErrors();

@@ -156,7 +156,8 @@ export class GraphRenderer {
         this.layout.place((this.placed = placed));
       return;
     }
-    if (!this.layoutInputs.hasChanged(this.laidOut, isSelfOrganizing ? changes.states.length : changes.graphRevision)) return;
+    if (!this.layoutInputs.hasChanged(this.laidOut, isSelfOrganizing ? changes.states.length : changes.graphRevision))
+      return;
     if (isSelfOrganizing) this.layout.place(placeClusterNodes(changes.states.length));
     else this.layout.set(toLayoutGraph(this.laidOut));
   }
