@@ -13,18 +13,17 @@ import {
   NumberField,
   SearchField,
   Table,
-  TextField,
 } from '../ui/controls.js';
 import { formatTime } from '../ui/text.js';
-import { ReadOnlyNote } from './caption.js';
 import { MembersPanel } from './cluster/members-panel.js';
-import { addNodes, healFaults, partition, publishRumor, splitNodesInHalf } from './commands.js';
+import { addNodes, healFaults, partition, splitNodesInHalf } from './commands.js';
 import { describeEvent, endTimeOf, keyOfEvent, listEvents } from './event-list.js';
 import { Explanation } from './explanation.js';
 import { type NodeLifecycleState, neighborLists } from './model/changes.js';
 import type { TrackedRumor } from './model/rumors.js';
 import { ReportPanel } from './report-panel.js';
 import { LinkQualityForm, NODE_STATE_LABELS, NodeStateBadge, SelectionPanel } from './selection-panel.js';
+import { SendForm } from './send-form.js';
 import { type NetworkSession } from './session.js';
 import { RumorPanel, useArrivals } from './spread-panel.js';
 
@@ -62,33 +61,6 @@ function MessagePanel({ session }: { readonly session: NetworkSession }) {
       <SendForm session={session} />
       <RumorList session={session} />
     </Card>
-  );
-}
-
-/**
- * Form that publishes a message from the selected node, or from the first running node if no running node is selected.
- */
-function SendForm({ session }: { readonly session: NetworkSession }) {
-  const { model, selection } = session;
-  const text = useSignal('');
-  const { states } = model.displayedTopology;
-  const selected = selection.node.value ?? -1;
-  const node = states[selected] === 'up' ? selected : states.indexOf('up');
-  const sender = node < 0 ? undefined : model.nodes.nameOf(node);
-  const send = async (): Promise<void> => {
-    // Clear the field at once, so that text that is typed during the call starts a new message.
-    const sent = text.value;
-    text.value = '';
-    await publishRumor(session, sender as string, sent).catch((error: unknown) => {
-      text.value ||= sent;
-      throw error;
-    });
-  };
-  if (!model.canChange) return <ReadOnlyNote session={session} />;
-  return (
-    <CommandForm class="send" label="Send" disabled={sender === undefined} onCommand={send}>
-      <TextField label={`Message from ${sender ?? 'a node'}`} text={text} required />
-    </CommandForm>
   );
 }
 

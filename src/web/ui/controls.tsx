@@ -215,7 +215,7 @@ export function ConfirmButton({ question, confirmLabel, onCommand, class: classN
  * Wraps a click handler to ignore the second click of a double-click. By the second click, a different button may be
  * under the pointer, such as one that undoes or confirms the action.
  */
-function ignoreDoubleClick(onPress: () => void): (event: MouseEvent) => void {
+export function ignoreDoubleClick(onPress: () => void): (event: MouseEvent) => void {
   return (event) => {
     if (event.detail > 1)
       event.preventDefault(); // Prevent a second form submission.

@@ -1,6 +1,6 @@
 // Browser tests for message delivery, partitions and reconnection in the network view.
 
-import type { Page } from 'playwright-core';
+import type { Page, Route } from 'playwright-core';
 import { expect } from 'vitest';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { test } from './browser.js';
@@ -72,6 +72,31 @@ test('the web UI shows messages stopping at a partition, even after a reload, an
   await page.getByRole('region', { name: 'Faults' }).getByRole('button', { name: 'Heal' }).click();
   await waitForDelivery(page, 'to one half', NODES);
   await waitForDelivery(page, 'to the other half', NODES);
+});
+
+test('messages that are typed during a slow request are published in order, and a failed message is kept', async ({
+  page,
+  pages,
+  server,
+}) => {
+  pages.expected.push(/ERR_FAILED/);
+  await createNetwork(page, server.url);
+  const held: Route[] = [];
+  await page.route('**/SendMessage', (route) => void held.push(route));
+  const field = page.getByRole('textbox', { name: /^Message from/ });
+  await field.pressSequentially('one\ntwo\nthree\nunfinished');
+  expect(await field.inputValue()).toBe('unfinished');
+  for (const [at, action] of (['abort', 'continue', 'continue'] as const).entries()) {
+    await expect.poll(() => held.length).toBe(at + 1);
+    await held[at]![action]();
+  }
+  await page.unrouteAll();
+  const listTexts = () => page.locator('.rumors .text').allTextContents();
+  await expect.poll(listTexts).toEqual(['three', 'two']);
+  const failure = page.getByRole('alert').filter({ hasText: 'Sending "one" failed' });
+  await failure.getByRole('button', { name: 'Send again' }).click();
+  await expect.poll(listTexts).toEqual(['one', 'three', 'two']);
+  expect([await failure.count(), await field.inputValue()]).toEqual([0, 'unfinished']);
 });
 
 // test/web/model/network-watcher.test.ts covers reconnection without a browser.
