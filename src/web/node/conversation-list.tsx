@@ -21,7 +21,8 @@ export function ConversationList({ session, status }: PanelProps) {
   const partners = listPartners({ session, status });
   const found = partners.filter((partner) => matchesFilter(partner, filter.value));
   const typed = filter.value.trim();
-  const isNewName = session.canWrite && typed !== '' && typed !== inbox.ownName && !partners.includes(typed);
+  const isKnownName = partners.includes(typed);
+  const isNewName = session.canWrite && typed !== '' && typed !== inbox.ownName && !isKnownName;
   const select = (partner: string | undefined): void => {
     inbox.selectedPartner.value = partner;
     filter.value = '';
@@ -32,7 +33,14 @@ export function ConversationList({ session, status }: PanelProps) {
         <ConversationItem session={session} partner={undefined} onSelect={select} />
       </ul>
       <p class="node-note">Private messages</p>
-      <SearchField label="Find a node by name" placeholder="Node name" text={filter} />
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (isKnownName || isNewName) select(typed);
+        }}
+      >
+        <SearchField label="Find a node by name" placeholder="Node name" text={filter} />
+      </form>
       <ul>
         {found.slice(0, MAX_LISTED_PARTNERS).map((partner) => (
           <ConversationItem key={partner} session={session} partner={partner} onSelect={select} />

@@ -199,6 +199,15 @@ test('a check for an acknowledgment that reaches a restarted node does not send 
   expect(await pair.texts('n2')).toEqual(['once', 'finds the route']);
 });
 
+test('Enter in the name field opens the conversation with exactly that node', async ({ server, page }) => {
+  const pair = await NodePair.create(server.url);
+  await pair.open(page);
+  for (const name of ['n2', 'n']) {
+    await page.getByLabel('Find a node by name').pressSequentially(`${name}\n`);
+    await page.getByLabel(`Message to ${name}`, { exact: true }).waitFor();
+  }
+});
+
 test('the user can type the name of any node, and a course node promises no acknowledgment', async ({
   server,
   page,
