@@ -223,6 +223,9 @@ test('the form creates a network with a radio range, in which nodes move, join a
   await page.getByLabel('Position x').fill('500');
   await page.getByRole('button', { name: 'Move', exact: true }).click();
   await caption(page).toBe('There is no path from n2 to the other nodes.');
+  // The view, which stood still during the drag, follows a node that leaves it.
+  const canvas = (await page.locator('.stage canvas').boundingBox())!;
+  await expect.poll(async () => (await locate(1)).x).toBeLessThan(canvas.x + canvas.width);
   await page.getByRole('button', { name: 'Remove…' }).click();
   await page.getByRole('alertdialog').getByRole('button', { name: 'Remove' }).click();
   await page.getByText('3/3 up').waitFor();

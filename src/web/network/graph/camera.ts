@@ -25,8 +25,8 @@ export class Camera {
   size = { width: 1, height: 1 };
   /** Estimated distance between adjacent nodes, in layout units. */
   private spacing = LINK_LENGTH;
-  /** Whether the camera automatically fits the whole network. Cleared when the user pans or zooms. */
-  private isAutoFit = true;
+  /** The situations in which the camera fits the whole network into the viewport. */
+  private autoFit: 'always' | 'if-node-outside' | 'never' = 'always';
   /** The node positions from the latest call to `fit`. */
   private positions: readonly Point[] = [];
 
@@ -66,13 +66,18 @@ export class Camera {
 
   /** Applies a transform that the user chose by panning or zooming, and disables automatic fitting. */
   moveTo(transform: ZoomTransform): void {
-    this.isAutoFit = false;
+    this.autoFit = 'never';
     this.setTransform(transform);
+  }
+
+  /** Suspends automatic fitting for as long as all nodes are inside the viewport. */
+  hold(): void {
+    if (this.autoFit === 'always') this.autoFit = 'if-node-outside';
   }
 
   /** Fits the whole network into the viewport and re-enables automatic fitting. */
   reset(): void {
-    this.isAutoFit = true;
+    this.autoFit = 'always';
     this.fit(this.positions);
   }
 
@@ -89,7 +94,8 @@ export class Camera {
       LINK_LENGTH,
       Math.sqrt(((right - left + LINK_LENGTH) * (bottom - top + LINK_LENGTH)) / positions.length),
     );
-    if (!this.isAutoFit) return;
+    if (this.autoFit === 'never') return;
+    if (this.autoFit === 'if-node-outside' && positions.every((position) => this.isInViewport(position))) return;
     const { width, height } = this.size;
     const usable = (length: number) => Math.max(1, length - 2 * Math.max(MIN_MARGIN_PX, length * MARGIN_FRACTION));
     const k = Math.min(

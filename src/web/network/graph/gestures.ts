@@ -19,7 +19,10 @@ export class Gestures {
     .touchable(true)
     .on('start', (event: ZoomEvent) => this.onStart(event))
     .on('zoom', (event: ZoomEvent) => this.onZoom(event))
-    .on('end', () => this.syncWithCamera());
+    .on('end', () => {
+      this.renderer.drop();
+      this.syncWithCamera();
+    });
   /** The current one-pointer gesture, and the node on which it started, if any. */
   private press: { readonly start: Point; readonly node: number | undefined; isDrag: boolean } | undefined;
   private readonly unsubscribe: () => void;

@@ -33,6 +33,8 @@ export class GraphRenderer {
   private readonly radio: RadioLayout | undefined;
   /** The positions that `radio` returned last. */
   private placed = new Float32Array(0);
+  /** Whether the user is dragging a node of `radio`. Zooming to fit would move the node away from the pointer. */
+  private isMovingNode = false;
   private theme: Theme;
   private topology: TopologySnapshot;
   private readonly hitRadius = matchMedia('(pointer: coarse)').matches ? TOUCH_HIT_RADIUS_PX : MOUSE_HIT_RADIUS_PX;
@@ -62,9 +64,17 @@ export class GraphRenderer {
   /** Drags a node to a layout position. */
   drag(node: number, position: Point): void {
     if (this.radio === undefined) return this.layout.pin(node, position);
-    this.camera.moveTo(this.camera.transform); // Zooming to fit would move the node away from the pointer.
+    this.isMovingNode = true;
+    this.camera.hold();
     this.session.selection.selectNode(node);
     this.radio.drag(node, position);
+  }
+
+  /** Ends a drag, if one is in progress. */
+  drop(): void {
+    if (!this.isMovingNode) return;
+    this.isMovingNode = false;
+    this.fit();
   }
 
   /** Reloads the theme colors. Call this when the color scheme changes. */
@@ -137,6 +147,7 @@ export class GraphRenderer {
   }
 
   private fit(): void {
+    if (this.isMovingNode) return;
     const { states } = this.laidOut;
     this.camera.fit(states.flatMap((state, node) => (state === 'removed' ? [] : this.layout.positionOf(node))));
   }
