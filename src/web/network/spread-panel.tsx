@@ -84,7 +84,7 @@ export interface RumorCoverage {
   /** Number of nodes that are paused or crashed. */
   readonly others: number;
   readonly arrivals: ArrivalCurve;
-  /** The fastest possible spread without faults. Undefined until fetched from the server. */
+  /** The fastest possible spread without faults. Undefined if it is not known for every running node. */
   readonly bound: ArrivalCurve | undefined;
 }
 
@@ -101,11 +101,14 @@ export function coverageOf(rumor: TrackedRumor, states: readonly NodeLifecycleSt
   );
   const up = states.flatMap((state, node) => (state === 'up' ? [node] : []));
   const curve = (times: Float64Array): ArrivalCurve => {
-    const ages = up.map((node) => (times[node] ?? Number.NaN) - publishedAt).filter((age) => !Number.isNaN(age));
+    const ages = up.map((node) => (times[node] ?? Number.NaN) - publishedAt).filter(Number.isFinite);
     return { times: ages.toSorted((a, b) => a - b), mean: ages.map((_, reached) => (reached + 1) / up.length) };
   };
   const others = states.filter((state) => state === 'paused' || state === 'down').length;
-  return { nodes: up.length, others, arrivals: curve(arrivals), bound: earliest && curve(earliest) };
+  // The server has no bound for a node that was removed after the displayed time. A best case without that node would
+  // be worse than the actual spread.
+  const hasBound = earliest !== undefined && !up.some((node) => Number.isNaN(earliest[node]));
+  return { nodes: up.length, others, arrivals: curve(arrivals), bound: hasBound ? curve(earliest) : undefined };
 }
 
 /** Describes how many nodes a rumor has reached `age` milliseconds after its publication. */
@@ -178,7 +181,7 @@ function CoverageChart({ coverage: { nodes, arrivals, bound }, age, onSeek }: Co
       </svg>
       <figcaption>
         <span class="curve-key">Delivered</span>
-        <span class="bound-key">Best case without faults</span>
+        {bound !== undefined && <span class="bound-key">Best case without faults</span>}
       </figcaption>
     </figure>
   );

@@ -120,6 +120,14 @@ describe('coverageOf and describeCoverage', () => {
     );
   });
 
+  test('the best case omits an unreachable node, and is unknown if the server no longer lists a running node', () => {
+    const rumor = spread();
+    rumor.earliest = Float64Array.of(1_000, 1_005, 1_005, Number.POSITIVE_INFINITY);
+    expect(coverageOf(rumor, UP).bound?.times).toEqual([0, 5, 5]);
+    rumor.earliest[D] = Number.NaN;
+    expect(coverageOf(rumor, UP).bound).toBeUndefined();
+  });
+
   test('describeCoverage handles times before publication and after full delivery', () => {
     const rumor = spread();
     rumor.earliest = Float64Array.of(1_000, 1_005, 1_005, 1_010);

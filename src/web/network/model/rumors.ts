@@ -32,7 +32,10 @@ export class TrackedRumor {
   arrivals = new Float64Array(0);
   /** For each node, the index of the neighbor that delivered the rumor, or -1 if there is none. */
   private senders = new Int32Array(0);
-  /** Lower bound on the arrival time at each node. Undefined until fetched from the server. */
+  /**
+   * Lower bound on the arrival time at each node. Infinity for an unreachable node, and NaN for a node that the server
+   * did not list. Undefined until fetched from the server.
+   */
   earliest: Float64Array | undefined;
   /** Incremented whenever a node receives or loses the rumor. */
   revision = 0;
@@ -198,7 +201,7 @@ export class RumorTracker {
     record.earliest = new Float64Array(nodes.size + arrivals.length).fill(Number.NaN);
     for (const { node: name, sender, time, earliestTime } of arrivals) {
       const node = nodes.intern(name);
-      record.earliest[node] = earliestTime === undefined ? Number.NaN : fromDuration(earliestTime);
+      record.earliest[node] = earliestTime === undefined ? Number.POSITIVE_INFINITY : fromDuration(earliestTime);
       // The response has only first arrivals, and may predate a loss of state. The events describe both correctly.
       if (time !== undefined && !wasComplete)
         record.recordArrival(node, fromDuration(time), sender === '' ? -1 : nodes.intern(sender));
