@@ -52,10 +52,13 @@ export class IndexWriter {
   }
 
   /** Deletes the file of the oldest segment. */
-  remove(segment: StoredSegment): void {
+  remove(segment: StoredSegment, onRemoved: () => void): void {
     this.operations.push((onDone) => {
       if (this.unfinished[0] === segment) this.finishFirst();
-      this.files.remove(segment.number, onDone);
+      this.files.remove(segment.number, () => {
+        onRemoved();
+        onDone();
+      });
     });
     this.proceed();
   }

@@ -64,7 +64,7 @@ interface SegmentOwner {
   readonly isOutOfSpace: boolean;
   getFirstKeptPosition(): number;
   onDeleting(deletion: Deletion): void;
-  dropOldestSegment(): void;
+  dropOldestSegment(onIndexRemoved: () => void): void;
 }
 
 /** Tracks the segments of a log, oldest first, and deletes the segments that exceed the retention limits. */
@@ -79,6 +79,11 @@ export class SegmentList {
    * corruption.
    */
   private readonly removable: string[] = [];
+  /**
+   * Number of the newest `removable` segments whose index files still exist. Such a segment must wait, because a reader
+   * takes an index without its segment for a sign that the segment was lost.
+   */
+  private indexedCount = 0;
   private isRemoving = false;
   /**
    * Whether the log directory has been synced since the node started. The sync makes any segment deletions from before
@@ -151,11 +156,15 @@ export class SegmentList {
       store.onDeleting({ from: oldest.position, to: next.position, reason });
       this.finishedBytes -= oldest.bytes;
       this.removable.push(segmentName(oldest.number));
-      store.dropOldestSegment();
+      this.indexedCount++;
+      store.dropOldestSegment(() => {
+        this.indexedCount--;
+        this.removeNext();
+      });
     }
     this.updateCompletableBytes();
     this.removeNext();
-    return isWaiting && !this.isRemoving;
+    return isWaiting && !this.isRemoving && this.indexedCount === 0;
   }
 
   /** Returns the limit that the oldest segment exceeds, if any. */
@@ -194,7 +203,7 @@ export class SegmentList {
    */
   private removeNext(): void {
     const [name] = this.removable;
-    if (name === undefined || this.isRemoving) return;
+    if (name === undefined || this.isRemoving || this.removable.length === this.indexedCount) return;
     this.isRemoving = true;
     if (this.isDirectorySynced)
       this.disk.remove(name, (error) => this.onOperationDone(error, () => this.removable.shift()));

@@ -48,6 +48,26 @@ describe('LogStore', () => {
     expect(openLog(disk.afterKill()).read.texts).toEqual(textsOf(range(1, end - 1)));
   });
 
+  test('retention deletes a segment only after its index, which alone would look like a lost segment', () => {
+    const disk = new TestLogDisk();
+    const { indexes } = disk;
+    const remove = indexes.remove.bind(indexes);
+    const delayed: (() => void)[] = [];
+    indexes.remove = (number, onDone) => void delayed.push(() => remove(number, onDone));
+    const { store } = openLog(disk, { retention: { bytes: 10_000 } });
+    for (const id of range(1, 100)) {
+      store.append(message(id, 'x'.repeat(1_000)));
+      store.flush();
+      disk.run();
+    }
+    expect(delayed).toHaveLength(1);
+    expect(disk.list()).toContain('00000001.segment');
+
+    while (delayed.length > 0) delayed.shift()?.();
+    disk.run();
+    expect(disk.list()).not.toContain('00000001.segment');
+  });
+
   test('LogStore restores every kind of message unchanged and at its original position', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
