@@ -30,5 +30,5 @@ test('a process that restarts after convergence receives no private message agai
   await networks.crashNodes({ nodes: { names: ['n2'] } });
   await sender.sendMessage({ text: 'third', destination: 'n2' });
   await networks.awaitConverged({});
-  expect((await sender.getNode({})).node?.unconfirmedPrivateMessages?.nextHops).toHaveLength(1);
+  expect((await sender.getNode({})).node?.unconfirmedPrivateMessages?.destinations).toEqual(['n2']);
 });
