@@ -42,7 +42,7 @@ export const VIEWS = [
       });
       await api('NetworkService/SetSpeed', { network, speed: 1 });
       await page.goto(`${url}#/${network}`);
-      await page.getByText('Click a node').waitFor();
+      await page.getByText('The network is partitioned').waitFor();
       await waitForGraph(page);
       await page.getByRole('button', { name: 'n3', exact: true }).press('Enter');
       await page.getByRole('button', { name: 'n3', exact: true }).blur();
