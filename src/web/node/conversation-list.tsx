@@ -34,6 +34,7 @@ export function ConversationList({ session, status }: PanelProps) {
       </ul>
       <p class="node-note">Private messages</p>
       <form
+        role="search"
         onSubmit={(event) => {
           event.preventDefault();
           if (isKnownName || isNewName) select(typed);

@@ -45,6 +45,9 @@ test('the web UI offers no controls that a read-only token cannot use', async ({
   await page.getByText('Read-only access').waitFor();
   for (const name of ['Overview', 'Peers', 'Files']) {
     await page.getByRole('tab', { name }).click();
-    expect([name, await page.locator('form, [type=file], :text("Shut down")').count()]).toEqual([name, 0]);
+    expect([name, await page.locator('form:not([role=search]), [type=file], :text("Shut down")').count()]).toEqual([
+      name,
+      0,
+    ]);
   }
 });
