@@ -2,7 +2,17 @@
 
 import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { chmodSync, openSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -10,7 +20,7 @@ import { type FilePart, HashTree } from '../../../../src/core/files/hash-tree.js
 import { fromHex, toHex } from '../../../../src/core/hashing/hash.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { BlockStore } from '../../../../src/node/storage/blobs/block-store.js';
-import { DownloadWriter } from '../../../../src/node/storage/blobs/file-store.js';
+import { DownloadWriter, FileStore } from '../../../../src/node/storage/blobs/file-store.js';
 import { indexFile } from '../../../../src/node/storage/blobs/stored-file.js';
 import { openTemporaryVolume, SLOTS_PER_PAGE } from '../../../../src/node/storage/blobs/volume.js';
 import { OpenFile } from '../../../../src/system/open-file.js';
@@ -320,6 +330,18 @@ describe('indexFile and DownloadWriter', () => {
     for (const name of [own, longGone, '.peerster-mine']) utimesSync(join(directory, name), aDayAgo, aDayAgo);
     await removeAbandonedFilesInBackground(directory);
     expect(readdirSync(directory).sort()).toEqual([elsewhere, own, '.peerster-mine'].sort());
+  });
+
+  test("a node's first download removes the partial files left by killed nodes", async () => {
+    const abandoned = join(directory, '.peerster-00000000-1-a');
+    writeFileSync(abandoned, 'a part');
+    utimesSync(abandoned, 0, 0);
+    const directories = { shared: directory, downloads: join(directory, 'got') };
+    const command = vi.fn<() => never>();
+    const files = new FileStore(directories, undefined, command, command);
+    files.addChunks({ id: 1, offset: 0, keys: [] });
+    await expect.poll(() => existsSync(abandoned)).toBe(false);
+    await files.close();
   });
 
   test('DownloadWriter fails and leaves no partial file if the downloads directory cannot be created', async () => {
