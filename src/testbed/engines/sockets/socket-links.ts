@@ -1,4 +1,4 @@
-// What carries the datagrams between nodes on real sockets.
+// The interface between `SocketEngine` and the links that carry its nodes' datagrams.
 
 import { setImmediate } from 'node:timers/promises';
 import type { NetworkObservers } from '../network-observer.js';
