@@ -3914,7 +3914,10 @@ type AddNodesRequest struct {
 	// The name of the network. Can be empty if the server has exactly one network.
 	Network string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
 	// Required. The nodes to add, in order.
-	Nodes         []*NewNode `protobuf:"bytes,2,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	Nodes []*NewNode `protobuf:"bytes,2,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	// Optional. A unique ID of at most 128 characters that makes the call safe to retry. If one of the network's last 100
+	// successful calls with an ID was the same request, the call returns that response and adds nothing.
+	RequestId     string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3961,6 +3964,13 @@ func (x *AddNodesRequest) GetNodes() []*NewNode {
 		return x.Nodes
 	}
 	return nil
+}
+
+func (x *AddNodesRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
 }
 
 // Response message for NetworkService.AddNodes.
@@ -5177,7 +5187,10 @@ type PublishAction struct {
 	// Required. The name of the node that publishes the message.
 	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	// Required. The message payload, 1 to 8,192 bytes of UTF-8.
-	Text          string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	Text string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	// Optional. The request that published the message, if it had a `request_id`. GetReplay sets this field. It is allowed
+	// only with `defer_validation`, in an emulated network.
+	Request       *RecordedRequest `protobuf:"bytes,3,opt,name=request,proto3" json:"request,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5226,6 +5239,87 @@ func (x *PublishAction) GetText() string {
 	return ""
 }
 
+func (x *PublishAction) GetRequest() *RecordedRequest {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+// What a node has sent and stored about a SendMessage or BatchSendMessages request in order to recognize its retries. A
+// replay needs these values to reproduce the node's packets and disk writes.
+type RecordedRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required. The `request_id` of the request.
+	RequestId string `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Optional. The index of the message in the request, which must be less than `count`.
+	Index int32 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	// Required. The number of messages in the request.
+	Count int32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	// Optional. An opaque hash of the request's messages.
+	Fingerprint   uint64 `protobuf:"varint,4,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordedRequest) Reset() {
+	*x = RecordedRequest{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordedRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordedRequest) ProtoMessage() {}
+
+func (x *RecordedRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordedRequest.ProtoReflect.Descriptor instead.
+func (*RecordedRequest) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *RecordedRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *RecordedRequest) GetIndex() int32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *RecordedRequest) GetCount() int32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *RecordedRequest) GetFingerprint() uint64 {
+	if x != nil {
+		return x.Fingerprint
+	}
+	return 0
+}
+
 // A timeline action that heals faults.
 type HealAction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -5238,7 +5332,7 @@ type HealAction struct {
 
 func (x *HealAction) Reset() {
 	*x = HealAction{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5250,7 +5344,7 @@ func (x *HealAction) String() string {
 func (*HealAction) ProtoMessage() {}
 
 func (x *HealAction) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5263,7 +5357,7 @@ func (x *HealAction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealAction.ProtoReflect.Descriptor instead.
 func (*HealAction) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{60}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *HealAction) GetIds() []string {
@@ -5286,7 +5380,7 @@ type RestartAction struct {
 
 func (x *RestartAction) Reset() {
 	*x = RestartAction{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5298,7 +5392,7 @@ func (x *RestartAction) String() string {
 func (*RestartAction) ProtoMessage() {}
 
 func (x *RestartAction) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5311,7 +5405,7 @@ func (x *RestartAction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartAction.ProtoReflect.Descriptor instead.
 func (*RestartAction) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{61}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RestartAction) GetNodes() *NodeSelection {
@@ -5356,7 +5450,7 @@ type TimelineEntry struct {
 
 func (x *TimelineEntry) Reset() {
 	*x = TimelineEntry{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5368,7 +5462,7 @@ func (x *TimelineEntry) String() string {
 func (*TimelineEntry) ProtoMessage() {}
 
 func (x *TimelineEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5381,7 +5475,7 @@ func (x *TimelineEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TimelineEntry.ProtoReflect.Descriptor instead.
 func (*TimelineEntry) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{62}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *TimelineEntry) GetAt() *durationpb.Duration {
@@ -5614,7 +5708,7 @@ type RunTimelineRequest struct {
 
 func (x *RunTimelineRequest) Reset() {
 	*x = RunTimelineRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5626,7 +5720,7 @@ func (x *RunTimelineRequest) String() string {
 func (*RunTimelineRequest) ProtoMessage() {}
 
 func (x *RunTimelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5639,7 +5733,7 @@ func (x *RunTimelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunTimelineRequest.ProtoReflect.Descriptor instead.
 func (*RunTimelineRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{63}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RunTimelineRequest) GetNetwork() string {
@@ -5701,7 +5795,7 @@ type RandomFaults struct {
 
 func (x *RandomFaults) Reset() {
 	*x = RandomFaults{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5713,7 +5807,7 @@ func (x *RandomFaults) String() string {
 func (*RandomFaults) ProtoMessage() {}
 
 func (x *RandomFaults) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5726,7 +5820,7 @@ func (x *RandomFaults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RandomFaults.ProtoReflect.Descriptor instead.
 func (*RandomFaults) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{64}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RandomFaults) GetDuration() *durationpb.Duration {
@@ -5764,7 +5858,7 @@ type RunTimelineResponse struct {
 
 func (x *RunTimelineResponse) Reset() {
 	*x = RunTimelineResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5776,7 +5870,7 @@ func (x *RunTimelineResponse) String() string {
 func (*RunTimelineResponse) ProtoMessage() {}
 
 func (x *RunTimelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5789,7 +5883,7 @@ func (x *RunTimelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunTimelineResponse.ProtoReflect.Descriptor instead.
 func (*RunTimelineResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{65}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *RunTimelineResponse) GetEndTime() *durationpb.Duration {
@@ -5819,7 +5913,7 @@ type AdvanceRequest struct {
 
 func (x *AdvanceRequest) Reset() {
 	*x = AdvanceRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5831,7 +5925,7 @@ func (x *AdvanceRequest) String() string {
 func (*AdvanceRequest) ProtoMessage() {}
 
 func (x *AdvanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5844,7 +5938,7 @@ func (x *AdvanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceRequest.ProtoReflect.Descriptor instead.
 func (*AdvanceRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{66}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *AdvanceRequest) GetNetwork() string {
@@ -5872,7 +5966,7 @@ type AdvanceResponse struct {
 
 func (x *AdvanceResponse) Reset() {
 	*x = AdvanceResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5884,7 +5978,7 @@ func (x *AdvanceResponse) String() string {
 func (*AdvanceResponse) ProtoMessage() {}
 
 func (x *AdvanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5897,7 +5991,7 @@ func (x *AdvanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceResponse.ProtoReflect.Descriptor instead.
 func (*AdvanceResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{67}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AdvanceResponse) GetTime() *durationpb.Duration {
@@ -5917,7 +6011,7 @@ type ConvergedCondition struct {
 
 func (x *ConvergedCondition) Reset() {
 	*x = ConvergedCondition{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5929,7 +6023,7 @@ func (x *ConvergedCondition) String() string {
 func (*ConvergedCondition) ProtoMessage() {}
 
 func (x *ConvergedCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5942,7 +6036,7 @@ func (x *ConvergedCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConvergedCondition.ProtoReflect.Descriptor instead.
 func (*ConvergedCondition) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{68}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{69}
 }
 
 // A condition that is met when specific rumors have been delivered to a set of nodes.
@@ -5960,7 +6054,7 @@ type DeliveredCondition struct {
 
 func (x *DeliveredCondition) Reset() {
 	*x = DeliveredCondition{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5972,7 +6066,7 @@ func (x *DeliveredCondition) String() string {
 func (*DeliveredCondition) ProtoMessage() {}
 
 func (x *DeliveredCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5985,7 +6079,7 @@ func (x *DeliveredCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveredCondition.ProtoReflect.Descriptor instead.
 func (*DeliveredCondition) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{69}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *DeliveredCondition) GetNodes() *NodeSelection {
@@ -6015,7 +6109,7 @@ type EventCondition struct {
 
 func (x *EventCondition) Reset() {
 	*x = EventCondition{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6027,7 +6121,7 @@ func (x *EventCondition) String() string {
 func (*EventCondition) ProtoMessage() {}
 
 func (x *EventCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6040,7 +6134,7 @@ func (x *EventCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventCondition.ProtoReflect.Descriptor instead.
 func (*EventCondition) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{70}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *EventCondition) GetFilter() *NetworkEventFilter {
@@ -6078,7 +6172,7 @@ type RunUntilRequest struct {
 
 func (x *RunUntilRequest) Reset() {
 	*x = RunUntilRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6090,7 +6184,7 @@ func (x *RunUntilRequest) String() string {
 func (*RunUntilRequest) ProtoMessage() {}
 
 func (x *RunUntilRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6103,7 +6197,7 @@ func (x *RunUntilRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunUntilRequest.ProtoReflect.Descriptor instead.
 func (*RunUntilRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{71}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RunUntilRequest) GetNetwork() string {
@@ -6192,7 +6286,7 @@ type RunUntilResponse struct {
 
 func (x *RunUntilResponse) Reset() {
 	*x = RunUntilResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6204,7 +6298,7 @@ func (x *RunUntilResponse) String() string {
 func (*RunUntilResponse) ProtoMessage() {}
 
 func (x *RunUntilResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6217,7 +6311,7 @@ func (x *RunUntilResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunUntilResponse.ProtoReflect.Descriptor instead.
 func (*RunUntilResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{72}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RunUntilResponse) GetConditionMet() bool {
@@ -6264,7 +6358,7 @@ type RunEventLoopRequest struct {
 
 func (x *RunEventLoopRequest) Reset() {
 	*x = RunEventLoopRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6276,7 +6370,7 @@ func (x *RunEventLoopRequest) String() string {
 func (*RunEventLoopRequest) ProtoMessage() {}
 
 func (x *RunEventLoopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6289,7 +6383,7 @@ func (x *RunEventLoopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunEventLoopRequest.ProtoReflect.Descriptor instead.
 func (*RunEventLoopRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{73}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RunEventLoopRequest) GetConsumedEventCount() uint32 {
@@ -6426,7 +6520,7 @@ type OpenLoop struct {
 
 func (x *OpenLoop) Reset() {
 	*x = OpenLoop{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6438,7 +6532,7 @@ func (x *OpenLoop) String() string {
 func (*OpenLoop) ProtoMessage() {}
 
 func (x *OpenLoop) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6451,7 +6545,7 @@ func (x *OpenLoop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenLoop.ProtoReflect.Descriptor instead.
 func (*OpenLoop) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{74}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *OpenLoop) GetNetwork() string {
@@ -6482,7 +6576,7 @@ type StartApplications struct {
 
 func (x *StartApplications) Reset() {
 	*x = StartApplications{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6494,7 +6588,7 @@ func (x *StartApplications) String() string {
 func (*StartApplications) ProtoMessage() {}
 
 func (x *StartApplications) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6507,7 +6601,7 @@ func (x *StartApplications) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartApplications.ProtoReflect.Descriptor instead.
 func (*StartApplications) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{75}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *StartApplications) GetFactoryId() uint32 {
@@ -6544,7 +6638,7 @@ type NextEvents struct {
 
 func (x *NextEvents) Reset() {
 	*x = NextEvents{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6556,7 +6650,7 @@ func (x *NextEvents) String() string {
 func (*NextEvents) ProtoMessage() {}
 
 func (x *NextEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6569,7 +6663,7 @@ func (x *NextEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NextEvents.ProtoReflect.Descriptor instead.
 func (*NextEvents) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{76}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *NextEvents) GetWait() bool {
@@ -6619,7 +6713,7 @@ type LoopTimer struct {
 
 func (x *LoopTimer) Reset() {
 	*x = LoopTimer{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6631,7 +6725,7 @@ func (x *LoopTimer) String() string {
 func (*LoopTimer) ProtoMessage() {}
 
 func (x *LoopTimer) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6644,7 +6738,7 @@ func (x *LoopTimer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopTimer.ProtoReflect.Descriptor instead.
 func (*LoopTimer) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *LoopTimer) GetId() uint32 {
@@ -6704,7 +6798,7 @@ type HandlerOutput struct {
 
 func (x *HandlerOutput) Reset() {
 	*x = HandlerOutput{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6716,7 +6810,7 @@ func (x *HandlerOutput) String() string {
 func (*HandlerOutput) ProtoMessage() {}
 
 func (x *HandlerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6729,7 +6823,7 @@ func (x *HandlerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandlerOutput.ProtoReflect.Descriptor instead.
 func (*HandlerOutput) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *HandlerOutput) GetTaskId() uint32 {
@@ -6824,7 +6918,7 @@ type BestEffortSend struct {
 
 func (x *BestEffortSend) Reset() {
 	*x = BestEffortSend{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6836,7 +6930,7 @@ func (x *BestEffortSend) String() string {
 func (*BestEffortSend) ProtoMessage() {}
 
 func (x *BestEffortSend) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6849,7 +6943,7 @@ func (x *BestEffortSend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BestEffortSend.ProtoReflect.Descriptor instead.
 func (*BestEffortSend) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *BestEffortSend) GetDestination() string {
@@ -6915,7 +7009,7 @@ type LogLine struct {
 
 func (x *LogLine) Reset() {
 	*x = LogLine{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6927,7 +7021,7 @@ func (x *LogLine) String() string {
 func (*LogLine) ProtoMessage() {}
 
 func (x *LogLine) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6940,7 +7034,7 @@ func (x *LogLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogLine.ProtoReflect.Descriptor instead.
 func (*LogLine) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *LogLine) GetLevel() string {
@@ -6980,7 +7074,7 @@ type HandlerCall struct {
 
 func (x *HandlerCall) Reset() {
 	*x = HandlerCall{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6992,7 +7086,7 @@ func (x *HandlerCall) String() string {
 func (*HandlerCall) ProtoMessage() {}
 
 func (x *HandlerCall) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7005,7 +7099,7 @@ func (x *HandlerCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandlerCall.ProtoReflect.Descriptor instead.
 func (*HandlerCall) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *HandlerCall) GetTaskId() uint32 {
@@ -7083,7 +7177,7 @@ type RunEventLoopResponse struct {
 
 func (x *RunEventLoopResponse) Reset() {
 	*x = RunEventLoopResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7095,7 +7189,7 @@ func (x *RunEventLoopResponse) String() string {
 func (*RunEventLoopResponse) ProtoMessage() {}
 
 func (x *RunEventLoopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7108,7 +7202,7 @@ func (x *RunEventLoopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunEventLoopResponse.ProtoReflect.Descriptor instead.
 func (*RunEventLoopResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *RunEventLoopResponse) GetState() *NetworkState {
@@ -7253,7 +7347,7 @@ type NetworkState struct {
 
 func (x *NetworkState) Reset() {
 	*x = NetworkState{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7265,7 +7359,7 @@ func (x *NetworkState) String() string {
 func (*NetworkState) ProtoMessage() {}
 
 func (x *NetworkState) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7278,7 +7372,7 @@ func (x *NetworkState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkState.ProtoReflect.Descriptor instead.
 func (*NetworkState) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *NetworkState) GetNetworkId() string {
@@ -7315,7 +7409,7 @@ type LoopOpened struct {
 
 func (x *LoopOpened) Reset() {
 	*x = LoopOpened{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7327,7 +7421,7 @@ func (x *LoopOpened) String() string {
 func (*LoopOpened) ProtoMessage() {}
 
 func (x *LoopOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7340,7 +7434,7 @@ func (x *LoopOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopOpened.ProtoReflect.Descriptor instead.
 func (*LoopOpened) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *LoopOpened) GetSeed() uint64 {
@@ -7372,7 +7466,7 @@ type CallResult struct {
 
 func (x *CallResult) Reset() {
 	*x = CallResult{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7384,7 +7478,7 @@ func (x *CallResult) String() string {
 func (*CallResult) ProtoMessage() {}
 
 func (x *CallResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7397,7 +7491,7 @@ func (x *CallResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallResult.ProtoReflect.Descriptor instead.
 func (*CallResult) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *CallResult) GetResponses() [][]byte {
@@ -7436,7 +7530,7 @@ type CallError struct {
 
 func (x *CallError) Reset() {
 	*x = CallError{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7448,7 +7542,7 @@ func (x *CallError) String() string {
 func (*CallError) ProtoMessage() {}
 
 func (x *CallError) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7461,7 +7555,7 @@ func (x *CallError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallError.ProtoReflect.Descriptor instead.
 func (*CallError) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *CallError) GetCode() int32 {
@@ -7496,7 +7590,7 @@ type LoopEventBatch struct {
 
 func (x *LoopEventBatch) Reset() {
 	*x = LoopEventBatch{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7508,7 +7602,7 @@ func (x *LoopEventBatch) String() string {
 func (*LoopEventBatch) ProtoMessage() {}
 
 func (x *LoopEventBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7521,7 +7615,7 @@ func (x *LoopEventBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopEventBatch.ProtoReflect.Descriptor instead.
 func (*LoopEventBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *LoopEventBatch) GetEvents() []*LoopEvent {
@@ -7555,7 +7649,7 @@ type LoopEvent struct {
 
 func (x *LoopEvent) Reset() {
 	*x = LoopEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7567,7 +7661,7 @@ func (x *LoopEvent) String() string {
 func (*LoopEvent) ProtoMessage() {}
 
 func (x *LoopEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7580,7 +7674,7 @@ func (x *LoopEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopEvent.ProtoReflect.Descriptor instead.
 func (*LoopEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *LoopEvent) GetTaskId() uint32 {
@@ -7751,7 +7845,7 @@ type ApplicationStarted struct {
 
 func (x *ApplicationStarted) Reset() {
 	*x = ApplicationStarted{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7763,7 +7857,7 @@ func (x *ApplicationStarted) String() string {
 func (*ApplicationStarted) ProtoMessage() {}
 
 func (x *ApplicationStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7776,7 +7870,7 @@ func (x *ApplicationStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplicationStarted.ProtoReflect.Descriptor instead.
 func (*ApplicationStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ApplicationStarted) GetNode() string {
@@ -7828,7 +7922,7 @@ type SetSpeedRequest struct {
 
 func (x *SetSpeedRequest) Reset() {
 	*x = SetSpeedRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7840,7 +7934,7 @@ func (x *SetSpeedRequest) String() string {
 func (*SetSpeedRequest) ProtoMessage() {}
 
 func (x *SetSpeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7853,7 +7947,7 @@ func (x *SetSpeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSpeedRequest.ProtoReflect.Descriptor instead.
 func (*SetSpeedRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *SetSpeedRequest) GetNetwork() string {
@@ -7879,7 +7973,7 @@ type SetSpeedResponse struct {
 
 func (x *SetSpeedResponse) Reset() {
 	*x = SetSpeedResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7891,7 +7985,7 @@ func (x *SetSpeedResponse) String() string {
 func (*SetSpeedResponse) ProtoMessage() {}
 
 func (x *SetSpeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7904,7 +7998,7 @@ func (x *SetSpeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSpeedResponse.ProtoReflect.Descriptor instead.
 func (*SetSpeedResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
 }
 
 // Request message for NetworkService.AwaitConverged.
@@ -7921,7 +8015,7 @@ type AwaitConvergedRequest struct {
 
 func (x *AwaitConvergedRequest) Reset() {
 	*x = AwaitConvergedRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7933,7 +8027,7 @@ func (x *AwaitConvergedRequest) String() string {
 func (*AwaitConvergedRequest) ProtoMessage() {}
 
 func (x *AwaitConvergedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7946,7 +8040,7 @@ func (x *AwaitConvergedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitConvergedRequest.ProtoReflect.Descriptor instead.
 func (*AwaitConvergedRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *AwaitConvergedRequest) GetNetwork() string {
@@ -7977,7 +8071,7 @@ type AwaitConvergedResponse struct {
 
 func (x *AwaitConvergedResponse) Reset() {
 	*x = AwaitConvergedResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7989,7 +8083,7 @@ func (x *AwaitConvergedResponse) String() string {
 func (*AwaitConvergedResponse) ProtoMessage() {}
 
 func (x *AwaitConvergedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8002,7 +8096,7 @@ func (x *AwaitConvergedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitConvergedResponse.ProtoReflect.Descriptor instead.
 func (*AwaitConvergedResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *AwaitConvergedResponse) GetTime() *durationpb.Duration {
@@ -8039,7 +8133,7 @@ type NetworkEventFilter struct {
 
 func (x *NetworkEventFilter) Reset() {
 	*x = NetworkEventFilter{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8051,7 +8145,7 @@ func (x *NetworkEventFilter) String() string {
 func (*NetworkEventFilter) ProtoMessage() {}
 
 func (x *NetworkEventFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8064,7 +8158,7 @@ func (x *NetworkEventFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEventFilter.ProtoReflect.Descriptor instead.
 func (*NetworkEventFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *NetworkEventFilter) GetNodes() []string {
@@ -8118,7 +8212,7 @@ type WatchNetworkRequest struct {
 
 func (x *WatchNetworkRequest) Reset() {
 	*x = WatchNetworkRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8130,7 +8224,7 @@ func (x *WatchNetworkRequest) String() string {
 func (*WatchNetworkRequest) ProtoMessage() {}
 
 func (x *WatchNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8143,7 +8237,7 @@ func (x *WatchNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchNetworkRequest.ProtoReflect.Descriptor instead.
 func (*WatchNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *WatchNetworkRequest) GetNetwork() string {
@@ -8202,7 +8296,7 @@ type WatchNetworkResponse struct {
 
 func (x *WatchNetworkResponse) Reset() {
 	*x = WatchNetworkResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8214,7 +8308,7 @@ func (x *WatchNetworkResponse) String() string {
 func (*WatchNetworkResponse) ProtoMessage() {}
 
 func (x *WatchNetworkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8227,7 +8321,7 @@ func (x *WatchNetworkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchNetworkResponse.ProtoReflect.Descriptor instead.
 func (*WatchNetworkResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *WatchNetworkResponse) GetEvent() isWatchNetworkResponse_Event {
@@ -8340,7 +8434,7 @@ type NetworkEventBatch struct {
 
 func (x *NetworkEventBatch) Reset() {
 	*x = NetworkEventBatch{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8352,7 +8446,7 @@ func (x *NetworkEventBatch) String() string {
 func (*NetworkEventBatch) ProtoMessage() {}
 
 func (x *NetworkEventBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8365,7 +8459,7 @@ func (x *NetworkEventBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEventBatch.ProtoReflect.Descriptor instead.
 func (*NetworkEventBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *NetworkEventBatch) GetEvents() []*NetworkEvent {
@@ -8404,7 +8498,7 @@ type NetworkEvent struct {
 
 func (x *NetworkEvent) Reset() {
 	*x = NetworkEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8416,7 +8510,7 @@ func (x *NetworkEvent) String() string {
 func (*NetworkEvent) ProtoMessage() {}
 
 func (x *NetworkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8429,7 +8523,7 @@ func (x *NetworkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEvent.ProtoReflect.Descriptor instead.
 func (*NetworkEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *NetworkEvent) GetOffset() uint64 {
@@ -8607,7 +8701,7 @@ type MoveEvent struct {
 
 func (x *MoveEvent) Reset() {
 	*x = MoveEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8619,7 +8713,7 @@ func (x *MoveEvent) String() string {
 func (*MoveEvent) ProtoMessage() {}
 
 func (x *MoveEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8632,7 +8726,7 @@ func (x *MoveEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveEvent.ProtoReflect.Descriptor instead.
 func (*MoveEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *MoveEvent) GetStart() *Position {
@@ -8671,7 +8765,7 @@ type MemberEvent struct {
 
 func (x *MemberEvent) Reset() {
 	*x = MemberEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8683,7 +8777,7 @@ func (x *MemberEvent) String() string {
 func (*MemberEvent) ProtoMessage() {}
 
 func (x *MemberEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8696,7 +8790,7 @@ func (x *MemberEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberEvent.ProtoReflect.Descriptor instead.
 func (*MemberEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *MemberEvent) GetName() string {
@@ -8739,7 +8833,7 @@ type PacketEvent struct {
 
 func (x *PacketEvent) Reset() {
 	*x = PacketEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8751,7 +8845,7 @@ func (x *PacketEvent) String() string {
 func (*PacketEvent) ProtoMessage() {}
 
 func (x *PacketEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8764,7 +8858,7 @@ func (x *PacketEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketEvent.ProtoReflect.Descriptor instead.
 func (*PacketEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *PacketEvent) GetReceiver() string {
@@ -8819,7 +8913,7 @@ type AcceptedEvent struct {
 
 func (x *AcceptedEvent) Reset() {
 	*x = AcceptedEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8831,7 +8925,7 @@ func (x *AcceptedEvent) String() string {
 func (*AcceptedEvent) ProtoMessage() {}
 
 func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8844,7 +8938,7 @@ func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptedEvent.ProtoReflect.Descriptor instead.
 func (*AcceptedEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *AcceptedEvent) GetOrigin() string {
@@ -8888,7 +8982,7 @@ type LinkEvent struct {
 
 func (x *LinkEvent) Reset() {
 	*x = LinkEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8900,7 +8994,7 @@ func (x *LinkEvent) String() string {
 func (*LinkEvent) ProtoMessage() {}
 
 func (x *LinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8913,7 +9007,7 @@ func (x *LinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkEvent.ProtoReflect.Descriptor instead.
 func (*LinkEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *LinkEvent) GetPeer() string {
@@ -8947,7 +9041,7 @@ type FaultEvent struct {
 
 func (x *FaultEvent) Reset() {
 	*x = FaultEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8959,7 +9053,7 @@ func (x *FaultEvent) String() string {
 func (*FaultEvent) ProtoMessage() {}
 
 func (x *FaultEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8972,7 +9066,7 @@ func (x *FaultEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultEvent.ProtoReflect.Descriptor instead.
 func (*FaultEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *FaultEvent) GetId() string {
@@ -9018,7 +9112,7 @@ type PacketTotal struct {
 
 func (x *PacketTotal) Reset() {
 	*x = PacketTotal{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9030,7 +9124,7 @@ func (x *PacketTotal) String() string {
 func (*PacketTotal) ProtoMessage() {}
 
 func (x *PacketTotal) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9043,7 +9137,7 @@ func (x *PacketTotal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketTotal.ProtoReflect.Descriptor instead.
 func (*PacketTotal) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *PacketTotal) GetKind() string {
@@ -9092,7 +9186,7 @@ type NetworkAggregate struct {
 
 func (x *NetworkAggregate) Reset() {
 	*x = NetworkAggregate{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9104,7 +9198,7 @@ func (x *NetworkAggregate) String() string {
 func (*NetworkAggregate) ProtoMessage() {}
 
 func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9117,7 +9211,7 @@ func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkAggregate.ProtoReflect.Descriptor instead.
 func (*NetworkAggregate) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *NetworkAggregate) GetStartTime() *durationpb.Duration {
@@ -9193,7 +9287,7 @@ type RumorAtNode struct {
 
 func (x *RumorAtNode) Reset() {
 	*x = RumorAtNode{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9205,7 +9299,7 @@ func (x *RumorAtNode) String() string {
 func (*RumorAtNode) ProtoMessage() {}
 
 func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9218,7 +9312,7 @@ func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorAtNode.ProtoReflect.Descriptor instead.
 func (*RumorAtNode) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *RumorAtNode) GetOrigin() string {
@@ -9267,7 +9361,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9279,7 +9373,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9292,7 +9386,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ExplainRequest) GetNetwork() string {
@@ -9338,7 +9432,7 @@ type PrivateMessageQuery struct {
 
 func (x *PrivateMessageQuery) Reset() {
 	*x = PrivateMessageQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9350,7 +9444,7 @@ func (x *PrivateMessageQuery) String() string {
 func (*PrivateMessageQuery) ProtoMessage() {}
 
 func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9363,7 +9457,7 @@ func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrivateMessageQuery.ProtoReflect.Descriptor instead.
 func (*PrivateMessageQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *PrivateMessageQuery) GetOrigin() string {
@@ -9400,7 +9494,7 @@ type DownloadQuery struct {
 
 func (x *DownloadQuery) Reset() {
 	*x = DownloadQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9412,7 +9506,7 @@ func (x *DownloadQuery) String() string {
 func (*DownloadQuery) ProtoMessage() {}
 
 func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9425,7 +9519,7 @@ func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadQuery.ProtoReflect.Descriptor instead.
 func (*DownloadQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{110}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *DownloadQuery) GetNode() string {
@@ -9470,7 +9564,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9482,7 +9576,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9495,7 +9589,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{111}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Delivery) GetStatus() DeliveryStatus {
@@ -9582,7 +9676,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9594,7 +9688,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9607,7 +9701,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{112}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ExplainResponse) GetConverged() bool {
@@ -9670,7 +9764,7 @@ type MissingRumors struct {
 
 func (x *MissingRumors) Reset() {
 	*x = MissingRumors{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9682,7 +9776,7 @@ func (x *MissingRumors) String() string {
 func (*MissingRumors) ProtoMessage() {}
 
 func (x *MissingRumors) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9695,7 +9789,7 @@ func (x *MissingRumors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingRumors.ProtoReflect.Descriptor instead.
 func (*MissingRumors) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{113}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *MissingRumors) GetNode() string {
@@ -9776,7 +9870,7 @@ type Obstacle struct {
 
 func (x *Obstacle) Reset() {
 	*x = Obstacle{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9788,7 +9882,7 @@ func (x *Obstacle) String() string {
 func (*Obstacle) ProtoMessage() {}
 
 func (x *Obstacle) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9801,7 +9895,7 @@ func (x *Obstacle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
 func (*Obstacle) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{114}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Obstacle) GetKind() ObstacleKind {
@@ -9875,7 +9969,7 @@ type NetworkRumor struct {
 
 func (x *NetworkRumor) Reset() {
 	*x = NetworkRumor{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9887,7 +9981,7 @@ func (x *NetworkRumor) String() string {
 func (*NetworkRumor) ProtoMessage() {}
 
 func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9900,7 +9994,7 @@ func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkRumor.ProtoReflect.Descriptor instead.
 func (*NetworkRumor) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{115}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *NetworkRumor) GetOrigin() string {
@@ -9981,7 +10075,7 @@ type ListRumorsRequest struct {
 
 func (x *ListRumorsRequest) Reset() {
 	*x = ListRumorsRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9993,7 +10087,7 @@ func (x *ListRumorsRequest) String() string {
 func (*ListRumorsRequest) ProtoMessage() {}
 
 func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10006,7 +10100,7 @@ func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsRequest.ProtoReflect.Descriptor instead.
 func (*ListRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{116}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ListRumorsRequest) GetNetwork() string {
@@ -10043,7 +10137,7 @@ type ListRumorsResponse struct {
 
 func (x *ListRumorsResponse) Reset() {
 	*x = ListRumorsResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10055,7 +10149,7 @@ func (x *ListRumorsResponse) String() string {
 func (*ListRumorsResponse) ProtoMessage() {}
 
 func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10068,7 +10162,7 @@ func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsResponse.ProtoReflect.Descriptor instead.
 func (*ListRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{117}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *ListRumorsResponse) GetRumors() []*NetworkRumor {
@@ -10106,7 +10200,7 @@ type GetRumorRequest struct {
 
 func (x *GetRumorRequest) Reset() {
 	*x = GetRumorRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10118,7 +10212,7 @@ func (x *GetRumorRequest) String() string {
 func (*GetRumorRequest) ProtoMessage() {}
 
 func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10131,7 +10225,7 @@ func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorRequest.ProtoReflect.Descriptor instead.
 func (*GetRumorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{118}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *GetRumorRequest) GetNetwork() string {
@@ -10191,7 +10285,7 @@ type GetRumorResponse struct {
 
 func (x *GetRumorResponse) Reset() {
 	*x = GetRumorResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10203,7 +10297,7 @@ func (x *GetRumorResponse) String() string {
 func (*GetRumorResponse) ProtoMessage() {}
 
 func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10216,7 +10310,7 @@ func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorResponse.ProtoReflect.Descriptor instead.
 func (*GetRumorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{119}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *GetRumorResponse) GetRumor() *NetworkRumor {
@@ -10261,7 +10355,7 @@ type RumorArrival struct {
 
 func (x *RumorArrival) Reset() {
 	*x = RumorArrival{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10273,7 +10367,7 @@ func (x *RumorArrival) String() string {
 func (*RumorArrival) ProtoMessage() {}
 
 func (x *RumorArrival) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10286,7 +10380,7 @@ func (x *RumorArrival) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorArrival.ProtoReflect.Descriptor instead.
 func (*RumorArrival) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{120}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *RumorArrival) GetNode() string {
@@ -10342,7 +10436,7 @@ type ListOutputLinesRequest struct {
 
 func (x *ListOutputLinesRequest) Reset() {
 	*x = ListOutputLinesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10354,7 +10448,7 @@ func (x *ListOutputLinesRequest) String() string {
 func (*ListOutputLinesRequest) ProtoMessage() {}
 
 func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10367,7 +10461,7 @@ func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesRequest.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{121}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ListOutputLinesRequest) GetNetwork() string {
@@ -10410,7 +10504,7 @@ type ListOutputLinesResponse struct {
 
 func (x *ListOutputLinesResponse) Reset() {
 	*x = ListOutputLinesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10422,7 +10516,7 @@ func (x *ListOutputLinesResponse) String() string {
 func (*ListOutputLinesResponse) ProtoMessage() {}
 
 func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10435,7 +10529,7 @@ func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesResponse.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{122}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ListOutputLinesResponse) GetLines() []string {
@@ -10460,7 +10554,7 @@ type ListNodeFailuresRequest struct {
 
 func (x *ListNodeFailuresRequest) Reset() {
 	*x = ListNodeFailuresRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10472,7 +10566,7 @@ func (x *ListNodeFailuresRequest) String() string {
 func (*ListNodeFailuresRequest) ProtoMessage() {}
 
 func (x *ListNodeFailuresRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10485,7 +10579,7 @@ func (x *ListNodeFailuresRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodeFailuresRequest.ProtoReflect.Descriptor instead.
 func (*ListNodeFailuresRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{123}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ListNodeFailuresRequest) GetNetwork() string {
@@ -10523,7 +10617,7 @@ type ListNodeFailuresResponse struct {
 
 func (x *ListNodeFailuresResponse) Reset() {
 	*x = ListNodeFailuresResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10535,7 +10629,7 @@ func (x *ListNodeFailuresResponse) String() string {
 func (*ListNodeFailuresResponse) ProtoMessage() {}
 
 func (x *ListNodeFailuresResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10548,7 +10642,7 @@ func (x *ListNodeFailuresResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodeFailuresResponse.ProtoReflect.Descriptor instead.
 func (*ListNodeFailuresResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{124}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ListNodeFailuresResponse) GetFailures() []*NodeFailure {
@@ -10581,7 +10675,7 @@ type NodeFailure struct {
 
 func (x *NodeFailure) Reset() {
 	*x = NodeFailure{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10593,7 +10687,7 @@ func (x *NodeFailure) String() string {
 func (*NodeFailure) ProtoMessage() {}
 
 func (x *NodeFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10606,7 +10700,7 @@ func (x *NodeFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeFailure.ProtoReflect.Descriptor instead.
 func (*NodeFailure) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{125}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *NodeFailure) GetNode() string {
@@ -10643,7 +10737,7 @@ type GetReportRequest struct {
 
 func (x *GetReportRequest) Reset() {
 	*x = GetReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10655,7 +10749,7 @@ func (x *GetReportRequest) String() string {
 func (*GetReportRequest) ProtoMessage() {}
 
 func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10668,7 +10762,7 @@ func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportRequest.ProtoReflect.Descriptor instead.
 func (*GetReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{126}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *GetReportRequest) GetNetwork() string {
@@ -10704,7 +10798,7 @@ type GetReportResponse struct {
 
 func (x *GetReportResponse) Reset() {
 	*x = GetReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10716,7 +10810,7 @@ func (x *GetReportResponse) String() string {
 func (*GetReportResponse) ProtoMessage() {}
 
 func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10729,7 +10823,7 @@ func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportResponse.ProtoReflect.Descriptor instead.
 func (*GetReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{127}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *GetReportResponse) GetReport() *NetworkReport {
@@ -10780,7 +10874,7 @@ type RunResult struct {
 
 func (x *RunResult) Reset() {
 	*x = RunResult{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10792,7 +10886,7 @@ func (x *RunResult) String() string {
 func (*RunResult) ProtoMessage() {}
 
 func (x *RunResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10805,7 +10899,7 @@ func (x *RunResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunResult.ProtoReflect.Descriptor instead.
 func (*RunResult) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{128}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *RunResult) GetOutcome() Outcome {
@@ -10869,7 +10963,7 @@ type Violation struct {
 
 func (x *Violation) Reset() {
 	*x = Violation{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10881,7 +10975,7 @@ func (x *Violation) String() string {
 func (*Violation) ProtoMessage() {}
 
 func (x *Violation) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10894,7 +10988,7 @@ func (x *Violation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Violation.ProtoReflect.Descriptor instead.
 func (*Violation) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{129}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Violation) GetRequirement() string {
@@ -10966,7 +11060,7 @@ type OutputLine struct {
 
 func (x *OutputLine) Reset() {
 	*x = OutputLine{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10978,7 +11072,7 @@ func (x *OutputLine) String() string {
 func (*OutputLine) ProtoMessage() {}
 
 func (x *OutputLine) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10991,7 +11085,7 @@ func (x *OutputLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputLine.ProtoReflect.Descriptor instead.
 func (*OutputLine) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{130}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *OutputLine) GetTime() *durationpb.Duration {
@@ -11027,7 +11121,7 @@ type Evidence struct {
 
 func (x *Evidence) Reset() {
 	*x = Evidence{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11039,7 +11133,7 @@ func (x *Evidence) String() string {
 func (*Evidence) ProtoMessage() {}
 
 func (x *Evidence) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11052,7 +11146,7 @@ func (x *Evidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evidence.ProtoReflect.Descriptor instead.
 func (*Evidence) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{131}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Evidence) GetTime() *durationpb.Duration {
@@ -11151,7 +11245,7 @@ type NetworkReport struct {
 
 func (x *NetworkReport) Reset() {
 	*x = NetworkReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[132]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11163,7 +11257,7 @@ func (x *NetworkReport) String() string {
 func (*NetworkReport) ProtoMessage() {}
 
 func (x *NetworkReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[132]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11176,7 +11270,7 @@ func (x *NetworkReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkReport.ProtoReflect.Descriptor instead.
 func (*NetworkReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{132}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *NetworkReport) GetVersion() string {
@@ -11357,7 +11451,7 @@ type StablePairsReport struct {
 
 func (x *StablePairsReport) Reset() {
 	*x = StablePairsReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[133]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11369,7 +11463,7 @@ func (x *StablePairsReport) String() string {
 func (*StablePairsReport) ProtoMessage() {}
 
 func (x *StablePairsReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[133]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11382,7 +11476,7 @@ func (x *StablePairsReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StablePairsReport.ProtoReflect.Descriptor instead.
 func (*StablePairsReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{133}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *StablePairsReport) GetPairCount() uint64 {
@@ -11426,7 +11520,7 @@ type MembershipReport struct {
 
 func (x *MembershipReport) Reset() {
 	*x = MembershipReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[134]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11438,7 +11532,7 @@ func (x *MembershipReport) String() string {
 func (*MembershipReport) ProtoMessage() {}
 
 func (x *MembershipReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[134]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11451,7 +11545,7 @@ func (x *MembershipReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipReport.ProtoReflect.Descriptor instead.
 func (*MembershipReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{134}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *MembershipReport) GetDetectionTime() *durationpb.Duration {
@@ -11503,7 +11597,7 @@ type CoverageTime struct {
 
 func (x *CoverageTime) Reset() {
 	*x = CoverageTime{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[135]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11515,7 +11609,7 @@ func (x *CoverageTime) String() string {
 func (*CoverageTime) ProtoMessage() {}
 
 func (x *CoverageTime) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[135]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11528,7 +11622,7 @@ func (x *CoverageTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageTime.ProtoReflect.Descriptor instead.
 func (*CoverageTime) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{135}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *CoverageTime) GetFraction() float64 {
@@ -11563,7 +11657,7 @@ type GetFailureReportRequest struct {
 
 func (x *GetFailureReportRequest) Reset() {
 	*x = GetFailureReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[136]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11575,7 +11669,7 @@ func (x *GetFailureReportRequest) String() string {
 func (*GetFailureReportRequest) ProtoMessage() {}
 
 func (x *GetFailureReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[136]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11588,7 +11682,7 @@ func (x *GetFailureReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFailureReportRequest.ProtoReflect.Descriptor instead.
 func (*GetFailureReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{136}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *GetFailureReportRequest) GetNetwork() string {
@@ -11639,7 +11733,7 @@ type GetFailureReportResponse struct {
 
 func (x *GetFailureReportResponse) Reset() {
 	*x = GetFailureReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[137]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11651,7 +11745,7 @@ func (x *GetFailureReportResponse) String() string {
 func (*GetFailureReportResponse) ProtoMessage() {}
 
 func (x *GetFailureReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[137]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11664,7 +11758,7 @@ func (x *GetFailureReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFailureReportResponse.ProtoReflect.Descriptor instead.
 func (*GetFailureReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{137}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *GetFailureReportResponse) GetText() string {
@@ -11706,7 +11800,7 @@ type GetReplayRequest struct {
 
 func (x *GetReplayRequest) Reset() {
 	*x = GetReplayRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[138]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11718,7 +11812,7 @@ func (x *GetReplayRequest) String() string {
 func (*GetReplayRequest) ProtoMessage() {}
 
 func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[138]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11731,7 +11825,7 @@ func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayRequest.ProtoReflect.Descriptor instead.
 func (*GetReplayRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{138}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *GetReplayRequest) GetNetwork() string {
@@ -11755,7 +11849,7 @@ type GetReplayResponse struct {
 
 func (x *GetReplayResponse) Reset() {
 	*x = GetReplayResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[139]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11767,7 +11861,7 @@ func (x *GetReplayResponse) String() string {
 func (*GetReplayResponse) ProtoMessage() {}
 
 func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[139]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11780,7 +11874,7 @@ func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayResponse.ProtoReflect.Descriptor instead.
 func (*GetReplayResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{139}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *GetReplayResponse) GetReplay() *Replay {
@@ -11817,7 +11911,7 @@ type Replay struct {
 
 func (x *Replay) Reset() {
 	*x = Replay{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[140]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11829,7 +11923,7 @@ func (x *Replay) String() string {
 func (*Replay) ProtoMessage() {}
 
 func (x *Replay) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[140]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11842,7 +11936,7 @@ func (x *Replay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replay.ProtoReflect.Descriptor instead.
 func (*Replay) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{140}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Replay) GetNetwork() *CreateNetworkRequest {
@@ -12131,10 +12225,12 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\"p\n" +
 	"\x11ListLinksResponse\x123\n" +
 	"\x05links\x18\x01 \x03(\v2\x1d.peerster.v1alpha.NetworkLinkR\x05links\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\\\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"{\n" +
 	"\x0fAddNodesRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12/\n" +
-	"\x05nodes\x18\x02 \x03(\v2\x19.peerster.v1alpha.NewNodeR\x05nodes\"G\n" +
+	"\x05nodes\x18\x02 \x03(\v2\x19.peerster.v1alpha.NewNodeR\x05nodes\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"G\n" +
 	"\x10AddNodesResponse\x123\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x1d.peerster.v1alpha.NetworkNodeR\x05nodes\"e\n" +
 	"\x12RemoveNodesRequest\x12\x18\n" +
@@ -12197,10 +12293,17 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\"m\n" +
 	"\x12ListFaultsResponse\x12/\n" +
 	"\x06faults\x18\x01 \x03(\v2\x17.peerster.v1alpha.FaultR\x06faults\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"7\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"t\n" +
 	"\rPublishAction\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
-	"\x04text\x18\x02 \x01(\tR\x04text\"\x1e\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\x12;\n" +
+	"\arequest\x18\x03 \x01(\v2!.peerster.v1alpha.RecordedRequestR\arequest\"~\n" +
+	"\x0fRecordedRequest\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x01 \x01(\tR\trequestId\x12\x14\n" +
+	"\x05index\x18\x02 \x01(\x05R\x05index\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\x05R\x05count\x12 \n" +
+	"\vfingerprint\x18\x04 \x01(\x04R\vfingerprint\"\x1e\n" +
 	"\n" +
 	"HealAction\x12\x10\n" +
 	"\x03ids\x18\x01 \x03(\tR\x03ids\"|\n" +
@@ -12812,7 +12915,7 @@ func file_peerster_v1alpha_network_proto_rawDescGZIP() []byte {
 }
 
 var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 146)
+var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 147)
 var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(NetworkEngine)(0),                    // 0: peerster.v1alpha.NetworkEngine
 	(NodeState)(0),                        // 1: peerster.v1alpha.NodeState
@@ -12885,142 +12988,143 @@ var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(*ListFaultsRequest)(nil),             // 68: peerster.v1alpha.ListFaultsRequest
 	(*ListFaultsResponse)(nil),            // 69: peerster.v1alpha.ListFaultsResponse
 	(*PublishAction)(nil),                 // 70: peerster.v1alpha.PublishAction
-	(*HealAction)(nil),                    // 71: peerster.v1alpha.HealAction
-	(*RestartAction)(nil),                 // 72: peerster.v1alpha.RestartAction
-	(*TimelineEntry)(nil),                 // 73: peerster.v1alpha.TimelineEntry
-	(*RunTimelineRequest)(nil),            // 74: peerster.v1alpha.RunTimelineRequest
-	(*RandomFaults)(nil),                  // 75: peerster.v1alpha.RandomFaults
-	(*RunTimelineResponse)(nil),           // 76: peerster.v1alpha.RunTimelineResponse
-	(*AdvanceRequest)(nil),                // 77: peerster.v1alpha.AdvanceRequest
-	(*AdvanceResponse)(nil),               // 78: peerster.v1alpha.AdvanceResponse
-	(*ConvergedCondition)(nil),            // 79: peerster.v1alpha.ConvergedCondition
-	(*DeliveredCondition)(nil),            // 80: peerster.v1alpha.DeliveredCondition
-	(*EventCondition)(nil),                // 81: peerster.v1alpha.EventCondition
-	(*RunUntilRequest)(nil),               // 82: peerster.v1alpha.RunUntilRequest
-	(*RunUntilResponse)(nil),              // 83: peerster.v1alpha.RunUntilResponse
-	(*RunEventLoopRequest)(nil),           // 84: peerster.v1alpha.RunEventLoopRequest
-	(*OpenLoop)(nil),                      // 85: peerster.v1alpha.OpenLoop
-	(*StartApplications)(nil),             // 86: peerster.v1alpha.StartApplications
-	(*NextEvents)(nil),                    // 87: peerster.v1alpha.NextEvents
-	(*LoopTimer)(nil),                     // 88: peerster.v1alpha.LoopTimer
-	(*HandlerOutput)(nil),                 // 89: peerster.v1alpha.HandlerOutput
-	(*BestEffortSend)(nil),                // 90: peerster.v1alpha.BestEffortSend
-	(*LogLine)(nil),                       // 91: peerster.v1alpha.LogLine
-	(*HandlerCall)(nil),                   // 92: peerster.v1alpha.HandlerCall
-	(*RunEventLoopResponse)(nil),          // 93: peerster.v1alpha.RunEventLoopResponse
-	(*NetworkState)(nil),                  // 94: peerster.v1alpha.NetworkState
-	(*LoopOpened)(nil),                    // 95: peerster.v1alpha.LoopOpened
-	(*CallResult)(nil),                    // 96: peerster.v1alpha.CallResult
-	(*CallError)(nil),                     // 97: peerster.v1alpha.CallError
-	(*LoopEventBatch)(nil),                // 98: peerster.v1alpha.LoopEventBatch
-	(*LoopEvent)(nil),                     // 99: peerster.v1alpha.LoopEvent
-	(*ApplicationStarted)(nil),            // 100: peerster.v1alpha.ApplicationStarted
-	(*SetSpeedRequest)(nil),               // 101: peerster.v1alpha.SetSpeedRequest
-	(*SetSpeedResponse)(nil),              // 102: peerster.v1alpha.SetSpeedResponse
-	(*AwaitConvergedRequest)(nil),         // 103: peerster.v1alpha.AwaitConvergedRequest
-	(*AwaitConvergedResponse)(nil),        // 104: peerster.v1alpha.AwaitConvergedResponse
-	(*NetworkEventFilter)(nil),            // 105: peerster.v1alpha.NetworkEventFilter
-	(*WatchNetworkRequest)(nil),           // 106: peerster.v1alpha.WatchNetworkRequest
-	(*WatchNetworkResponse)(nil),          // 107: peerster.v1alpha.WatchNetworkResponse
-	(*NetworkEventBatch)(nil),             // 108: peerster.v1alpha.NetworkEventBatch
-	(*NetworkEvent)(nil),                  // 109: peerster.v1alpha.NetworkEvent
-	(*MoveEvent)(nil),                     // 110: peerster.v1alpha.MoveEvent
-	(*MemberEvent)(nil),                   // 111: peerster.v1alpha.MemberEvent
-	(*PacketEvent)(nil),                   // 112: peerster.v1alpha.PacketEvent
-	(*AcceptedEvent)(nil),                 // 113: peerster.v1alpha.AcceptedEvent
-	(*LinkEvent)(nil),                     // 114: peerster.v1alpha.LinkEvent
-	(*FaultEvent)(nil),                    // 115: peerster.v1alpha.FaultEvent
-	(*PacketTotal)(nil),                   // 116: peerster.v1alpha.PacketTotal
-	(*NetworkAggregate)(nil),              // 117: peerster.v1alpha.NetworkAggregate
-	(*RumorAtNode)(nil),                   // 118: peerster.v1alpha.RumorAtNode
-	(*ExplainRequest)(nil),                // 119: peerster.v1alpha.ExplainRequest
-	(*PrivateMessageQuery)(nil),           // 120: peerster.v1alpha.PrivateMessageQuery
-	(*DownloadQuery)(nil),                 // 121: peerster.v1alpha.DownloadQuery
-	(*Delivery)(nil),                      // 122: peerster.v1alpha.Delivery
-	(*ExplainResponse)(nil),               // 123: peerster.v1alpha.ExplainResponse
-	(*MissingRumors)(nil),                 // 124: peerster.v1alpha.MissingRumors
-	(*Obstacle)(nil),                      // 125: peerster.v1alpha.Obstacle
-	(*NetworkRumor)(nil),                  // 126: peerster.v1alpha.NetworkRumor
-	(*ListRumorsRequest)(nil),             // 127: peerster.v1alpha.ListRumorsRequest
-	(*ListRumorsResponse)(nil),            // 128: peerster.v1alpha.ListRumorsResponse
-	(*GetRumorRequest)(nil),               // 129: peerster.v1alpha.GetRumorRequest
-	(*GetRumorResponse)(nil),              // 130: peerster.v1alpha.GetRumorResponse
-	(*RumorArrival)(nil),                  // 131: peerster.v1alpha.RumorArrival
-	(*ListOutputLinesRequest)(nil),        // 132: peerster.v1alpha.ListOutputLinesRequest
-	(*ListOutputLinesResponse)(nil),       // 133: peerster.v1alpha.ListOutputLinesResponse
-	(*ListNodeFailuresRequest)(nil),       // 134: peerster.v1alpha.ListNodeFailuresRequest
-	(*ListNodeFailuresResponse)(nil),      // 135: peerster.v1alpha.ListNodeFailuresResponse
-	(*NodeFailure)(nil),                   // 136: peerster.v1alpha.NodeFailure
-	(*GetReportRequest)(nil),              // 137: peerster.v1alpha.GetReportRequest
-	(*GetReportResponse)(nil),             // 138: peerster.v1alpha.GetReportResponse
-	(*RunResult)(nil),                     // 139: peerster.v1alpha.RunResult
-	(*Violation)(nil),                     // 140: peerster.v1alpha.Violation
-	(*OutputLine)(nil),                    // 141: peerster.v1alpha.OutputLine
-	(*Evidence)(nil),                      // 142: peerster.v1alpha.Evidence
-	(*NetworkReport)(nil),                 // 143: peerster.v1alpha.NetworkReport
-	(*StablePairsReport)(nil),             // 144: peerster.v1alpha.StablePairsReport
-	(*MembershipReport)(nil),              // 145: peerster.v1alpha.MembershipReport
-	(*CoverageTime)(nil),                  // 146: peerster.v1alpha.CoverageTime
-	(*GetFailureReportRequest)(nil),       // 147: peerster.v1alpha.GetFailureReportRequest
-	(*GetFailureReportResponse)(nil),      // 148: peerster.v1alpha.GetFailureReportResponse
-	(*GetReplayRequest)(nil),              // 149: peerster.v1alpha.GetReplayRequest
-	(*GetReplayResponse)(nil),             // 150: peerster.v1alpha.GetReplayResponse
-	(*Replay)(nil),                        // 151: peerster.v1alpha.Replay
-	nil,                                   // 152: peerster.v1alpha.NewNode.SettingsEntry
-	nil,                                   // 153: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	nil,                                   // 154: peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	nil,                                   // 155: peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	nil,                                   // 156: peerster.v1alpha.RunResult.CheckCountsEntry
-	(*durationpb.Duration)(nil),           // 157: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),         // 158: google.protobuf.Timestamp
-	(*peersterv1.Setting)(nil),            // 159: peerster.v1.Setting
-	(*peersterv1.VersionVectorEntry)(nil), // 160: peerster.v1.VersionVectorEntry
-	(*peersterv1.Heartbeat)(nil),          // 161: peerster.v1.Heartbeat
-	(*peersterv1.NodeMessage)(nil),        // 162: peerster.v1.NodeMessage
-	(*peersterv1.MemberSnapshot)(nil),     // 163: peerster.v1.MemberSnapshot
-	(*peersterv1.MemberChange)(nil),       // 164: peerster.v1.MemberChange
-	(*peersterv1.CaughtUp)(nil),           // 165: peerster.v1.CaughtUp
-	(peersterv1.EventKind)(0),             // 166: peerster.v1.EventKind
-	(*peersterv1.Subscribed)(nil),         // 167: peerster.v1.Subscribed
-	(*peersterv1.TraceEvent)(nil),         // 168: peerster.v1.TraceEvent
-	(peersterv1.MemberState)(0),           // 169: peerster.v1.MemberState
-	(peersterv1.MemberChangeReason)(0),    // 170: peerster.v1.MemberChangeReason
+	(*RecordedRequest)(nil),               // 71: peerster.v1alpha.RecordedRequest
+	(*HealAction)(nil),                    // 72: peerster.v1alpha.HealAction
+	(*RestartAction)(nil),                 // 73: peerster.v1alpha.RestartAction
+	(*TimelineEntry)(nil),                 // 74: peerster.v1alpha.TimelineEntry
+	(*RunTimelineRequest)(nil),            // 75: peerster.v1alpha.RunTimelineRequest
+	(*RandomFaults)(nil),                  // 76: peerster.v1alpha.RandomFaults
+	(*RunTimelineResponse)(nil),           // 77: peerster.v1alpha.RunTimelineResponse
+	(*AdvanceRequest)(nil),                // 78: peerster.v1alpha.AdvanceRequest
+	(*AdvanceResponse)(nil),               // 79: peerster.v1alpha.AdvanceResponse
+	(*ConvergedCondition)(nil),            // 80: peerster.v1alpha.ConvergedCondition
+	(*DeliveredCondition)(nil),            // 81: peerster.v1alpha.DeliveredCondition
+	(*EventCondition)(nil),                // 82: peerster.v1alpha.EventCondition
+	(*RunUntilRequest)(nil),               // 83: peerster.v1alpha.RunUntilRequest
+	(*RunUntilResponse)(nil),              // 84: peerster.v1alpha.RunUntilResponse
+	(*RunEventLoopRequest)(nil),           // 85: peerster.v1alpha.RunEventLoopRequest
+	(*OpenLoop)(nil),                      // 86: peerster.v1alpha.OpenLoop
+	(*StartApplications)(nil),             // 87: peerster.v1alpha.StartApplications
+	(*NextEvents)(nil),                    // 88: peerster.v1alpha.NextEvents
+	(*LoopTimer)(nil),                     // 89: peerster.v1alpha.LoopTimer
+	(*HandlerOutput)(nil),                 // 90: peerster.v1alpha.HandlerOutput
+	(*BestEffortSend)(nil),                // 91: peerster.v1alpha.BestEffortSend
+	(*LogLine)(nil),                       // 92: peerster.v1alpha.LogLine
+	(*HandlerCall)(nil),                   // 93: peerster.v1alpha.HandlerCall
+	(*RunEventLoopResponse)(nil),          // 94: peerster.v1alpha.RunEventLoopResponse
+	(*NetworkState)(nil),                  // 95: peerster.v1alpha.NetworkState
+	(*LoopOpened)(nil),                    // 96: peerster.v1alpha.LoopOpened
+	(*CallResult)(nil),                    // 97: peerster.v1alpha.CallResult
+	(*CallError)(nil),                     // 98: peerster.v1alpha.CallError
+	(*LoopEventBatch)(nil),                // 99: peerster.v1alpha.LoopEventBatch
+	(*LoopEvent)(nil),                     // 100: peerster.v1alpha.LoopEvent
+	(*ApplicationStarted)(nil),            // 101: peerster.v1alpha.ApplicationStarted
+	(*SetSpeedRequest)(nil),               // 102: peerster.v1alpha.SetSpeedRequest
+	(*SetSpeedResponse)(nil),              // 103: peerster.v1alpha.SetSpeedResponse
+	(*AwaitConvergedRequest)(nil),         // 104: peerster.v1alpha.AwaitConvergedRequest
+	(*AwaitConvergedResponse)(nil),        // 105: peerster.v1alpha.AwaitConvergedResponse
+	(*NetworkEventFilter)(nil),            // 106: peerster.v1alpha.NetworkEventFilter
+	(*WatchNetworkRequest)(nil),           // 107: peerster.v1alpha.WatchNetworkRequest
+	(*WatchNetworkResponse)(nil),          // 108: peerster.v1alpha.WatchNetworkResponse
+	(*NetworkEventBatch)(nil),             // 109: peerster.v1alpha.NetworkEventBatch
+	(*NetworkEvent)(nil),                  // 110: peerster.v1alpha.NetworkEvent
+	(*MoveEvent)(nil),                     // 111: peerster.v1alpha.MoveEvent
+	(*MemberEvent)(nil),                   // 112: peerster.v1alpha.MemberEvent
+	(*PacketEvent)(nil),                   // 113: peerster.v1alpha.PacketEvent
+	(*AcceptedEvent)(nil),                 // 114: peerster.v1alpha.AcceptedEvent
+	(*LinkEvent)(nil),                     // 115: peerster.v1alpha.LinkEvent
+	(*FaultEvent)(nil),                    // 116: peerster.v1alpha.FaultEvent
+	(*PacketTotal)(nil),                   // 117: peerster.v1alpha.PacketTotal
+	(*NetworkAggregate)(nil),              // 118: peerster.v1alpha.NetworkAggregate
+	(*RumorAtNode)(nil),                   // 119: peerster.v1alpha.RumorAtNode
+	(*ExplainRequest)(nil),                // 120: peerster.v1alpha.ExplainRequest
+	(*PrivateMessageQuery)(nil),           // 121: peerster.v1alpha.PrivateMessageQuery
+	(*DownloadQuery)(nil),                 // 122: peerster.v1alpha.DownloadQuery
+	(*Delivery)(nil),                      // 123: peerster.v1alpha.Delivery
+	(*ExplainResponse)(nil),               // 124: peerster.v1alpha.ExplainResponse
+	(*MissingRumors)(nil),                 // 125: peerster.v1alpha.MissingRumors
+	(*Obstacle)(nil),                      // 126: peerster.v1alpha.Obstacle
+	(*NetworkRumor)(nil),                  // 127: peerster.v1alpha.NetworkRumor
+	(*ListRumorsRequest)(nil),             // 128: peerster.v1alpha.ListRumorsRequest
+	(*ListRumorsResponse)(nil),            // 129: peerster.v1alpha.ListRumorsResponse
+	(*GetRumorRequest)(nil),               // 130: peerster.v1alpha.GetRumorRequest
+	(*GetRumorResponse)(nil),              // 131: peerster.v1alpha.GetRumorResponse
+	(*RumorArrival)(nil),                  // 132: peerster.v1alpha.RumorArrival
+	(*ListOutputLinesRequest)(nil),        // 133: peerster.v1alpha.ListOutputLinesRequest
+	(*ListOutputLinesResponse)(nil),       // 134: peerster.v1alpha.ListOutputLinesResponse
+	(*ListNodeFailuresRequest)(nil),       // 135: peerster.v1alpha.ListNodeFailuresRequest
+	(*ListNodeFailuresResponse)(nil),      // 136: peerster.v1alpha.ListNodeFailuresResponse
+	(*NodeFailure)(nil),                   // 137: peerster.v1alpha.NodeFailure
+	(*GetReportRequest)(nil),              // 138: peerster.v1alpha.GetReportRequest
+	(*GetReportResponse)(nil),             // 139: peerster.v1alpha.GetReportResponse
+	(*RunResult)(nil),                     // 140: peerster.v1alpha.RunResult
+	(*Violation)(nil),                     // 141: peerster.v1alpha.Violation
+	(*OutputLine)(nil),                    // 142: peerster.v1alpha.OutputLine
+	(*Evidence)(nil),                      // 143: peerster.v1alpha.Evidence
+	(*NetworkReport)(nil),                 // 144: peerster.v1alpha.NetworkReport
+	(*StablePairsReport)(nil),             // 145: peerster.v1alpha.StablePairsReport
+	(*MembershipReport)(nil),              // 146: peerster.v1alpha.MembershipReport
+	(*CoverageTime)(nil),                  // 147: peerster.v1alpha.CoverageTime
+	(*GetFailureReportRequest)(nil),       // 148: peerster.v1alpha.GetFailureReportRequest
+	(*GetFailureReportResponse)(nil),      // 149: peerster.v1alpha.GetFailureReportResponse
+	(*GetReplayRequest)(nil),              // 150: peerster.v1alpha.GetReplayRequest
+	(*GetReplayResponse)(nil),             // 151: peerster.v1alpha.GetReplayResponse
+	(*Replay)(nil),                        // 152: peerster.v1alpha.Replay
+	nil,                                   // 153: peerster.v1alpha.NewNode.SettingsEntry
+	nil,                                   // 154: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	nil,                                   // 155: peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	nil,                                   // 156: peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	nil,                                   // 157: peerster.v1alpha.RunResult.CheckCountsEntry
+	(*durationpb.Duration)(nil),           // 158: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 159: google.protobuf.Timestamp
+	(*peersterv1.Setting)(nil),            // 160: peerster.v1.Setting
+	(*peersterv1.VersionVectorEntry)(nil), // 161: peerster.v1.VersionVectorEntry
+	(*peersterv1.Heartbeat)(nil),          // 162: peerster.v1.Heartbeat
+	(*peersterv1.NodeMessage)(nil),        // 163: peerster.v1.NodeMessage
+	(*peersterv1.MemberSnapshot)(nil),     // 164: peerster.v1.MemberSnapshot
+	(*peersterv1.MemberChange)(nil),       // 165: peerster.v1.MemberChange
+	(*peersterv1.CaughtUp)(nil),           // 166: peerster.v1.CaughtUp
+	(peersterv1.EventKind)(0),             // 167: peerster.v1.EventKind
+	(*peersterv1.Subscribed)(nil),         // 168: peerster.v1.Subscribed
+	(*peersterv1.TraceEvent)(nil),         // 169: peerster.v1.TraceEvent
+	(peersterv1.MemberState)(0),           // 170: peerster.v1.MemberState
+	(peersterv1.MemberChangeReason)(0),    // 171: peerster.v1.MemberChangeReason
 }
 var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	0,   // 0: peerster.v1alpha.Network.engine:type_name -> peerster.v1alpha.NetworkEngine
-	157, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
-	158, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
-	157, // 3: peerster.v1alpha.Network.end_time:type_name -> google.protobuf.Duration
+	158, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
+	159, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
+	158, // 3: peerster.v1alpha.Network.end_time:type_name -> google.protobuf.Duration
 	33,  // 4: peerster.v1alpha.Network.recording:type_name -> peerster.v1alpha.Recording
 	1,   // 5: peerster.v1alpha.NetworkNode.state:type_name -> peerster.v1alpha.NodeState
 	13,  // 6: peerster.v1alpha.NetworkNode.position:type_name -> peerster.v1alpha.Position
 	15,  // 7: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
 	15,  // 8: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
 	15,  // 9: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
-	157, // 10: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
+	158, // 10: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
 	18,  // 11: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
 	19,  // 12: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
 	20,  // 13: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
-	157, // 14: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
-	157, // 15: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
-	157, // 16: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
-	157, // 17: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
-	157, // 18: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
-	157, // 19: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
-	157, // 20: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
+	158, // 14: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
+	158, // 15: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
+	158, // 16: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
+	158, // 17: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
+	158, // 18: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
+	158, // 19: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
+	158, // 20: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
 	16,  // 21: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
 	21,  // 22: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
 	17,  // 23: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
 	22,  // 24: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
 	23,  // 25: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
 	24,  // 26: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
-	157, // 27: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
-	157, // 28: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
-	157, // 29: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
-	157, // 30: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
+	158, // 27: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
+	158, // 28: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
+	158, // 29: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
+	158, // 30: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
 	26,  // 31: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
 	5,   // 32: peerster.v1alpha.ExternalProgram.program_interface:type_name -> peerster.v1alpha.ProgramInterface
-	152, // 33: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
+	153, // 33: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
 	27,  // 34: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
 	14,  // 35: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
 	17,  // 36: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
@@ -13028,21 +13132,21 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	29,  // 38: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
 	30,  // 39: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
 	28,  // 40: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	153, // 41: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	154, // 41: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
 	31,  // 42: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
 	27,  // 43: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
-	154, // 44: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	155, // 44: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
 	34,  // 45: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
-	155, // 46: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	156, // 46: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
 	33,  // 47: peerster.v1alpha.CreateNetworkRequest.recording:type_name -> peerster.v1alpha.Recording
-	157, // 48: peerster.v1alpha.Recording.end_time:type_name -> google.protobuf.Duration
+	158, // 48: peerster.v1alpha.Recording.end_time:type_name -> google.protobuf.Duration
 	11,  // 49: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
 	11,  // 50: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
 	11,  // 51: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
 	12,  // 52: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
 	14,  // 53: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
 	25,  // 54: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
-	159, // 55: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
+	160, // 55: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
 	25,  // 56: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
 	12,  // 57: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
 	14,  // 58: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
@@ -13057,214 +13161,215 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	15,  // 67: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
 	14,  // 68: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
 	14,  // 69: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	157, // 70: peerster.v1alpha.MoveNodeResponse.duration:type_name -> google.protobuf.Duration
+	158, // 70: peerster.v1alpha.MoveNodeResponse.duration:type_name -> google.protobuf.Duration
 	25,  // 71: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
 	25,  // 72: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
-	15,  // 73: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
-	2,   // 74: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
-	157, // 75: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
-	25,  // 76: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
-	71,  // 77: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
-	15,  // 78: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
-	72,  // 79: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
-	15,  // 80: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
-	15,  // 81: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
-	28,  // 82: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
-	15,  // 83: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
-	14,  // 84: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
-	14,  // 85: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
-	70,  // 86: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
-	73,  // 87: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
-	75,  // 88: peerster.v1alpha.RunTimelineRequest.random_faults:type_name -> peerster.v1alpha.RandomFaults
-	157, // 89: peerster.v1alpha.RandomFaults.duration:type_name -> google.protobuf.Duration
-	15,  // 90: peerster.v1alpha.RandomFaults.nodes:type_name -> peerster.v1alpha.NodeSelection
-	157, // 91: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
-	157, // 92: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
-	157, // 93: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
-	15,  // 94: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
-	160, // 95: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	105, // 96: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	79,  // 97: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
-	80,  // 98: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
-	81,  // 99: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
-	157, // 100: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
-	157, // 101: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
-	88,  // 102: peerster.v1alpha.RunEventLoopRequest.new_timers:type_name -> peerster.v1alpha.LoopTimer
-	89,  // 103: peerster.v1alpha.RunEventLoopRequest.outputs:type_name -> peerster.v1alpha.HandlerOutput
-	85,  // 104: peerster.v1alpha.RunEventLoopRequest.open:type_name -> peerster.v1alpha.OpenLoop
-	86,  // 105: peerster.v1alpha.RunEventLoopRequest.start:type_name -> peerster.v1alpha.StartApplications
-	87,  // 106: peerster.v1alpha.RunEventLoopRequest.next:type_name -> peerster.v1alpha.NextEvents
-	92,  // 107: peerster.v1alpha.RunEventLoopRequest.call:type_name -> peerster.v1alpha.HandlerCall
-	157, // 108: peerster.v1alpha.OpenLoop.clock_skew:type_name -> google.protobuf.Duration
-	15,  // 109: peerster.v1alpha.StartApplications.nodes:type_name -> peerster.v1alpha.NodeSelection
-	157, // 110: peerster.v1alpha.NextEvents.deadline:type_name -> google.protobuf.Duration
-	157, // 111: peerster.v1alpha.LoopTimer.due_time:type_name -> google.protobuf.Duration
-	157, // 112: peerster.v1alpha.LoopTimer.interval:type_name -> google.protobuf.Duration
-	90,  // 113: peerster.v1alpha.HandlerOutput.send:type_name -> peerster.v1alpha.BestEffortSend
-	91,  // 114: peerster.v1alpha.HandlerOutput.log:type_name -> peerster.v1alpha.LogLine
-	157, // 115: peerster.v1alpha.HandlerCall.timeout:type_name -> google.protobuf.Duration
-	94,  // 116: peerster.v1alpha.RunEventLoopResponse.state:type_name -> peerster.v1alpha.NetworkState
-	98,  // 117: peerster.v1alpha.RunEventLoopResponse.batch:type_name -> peerster.v1alpha.LoopEventBatch
-	95,  // 118: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
-	96,  // 119: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
-	97,  // 120: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
-	161, // 121: peerster.v1alpha.RunEventLoopResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	157, // 122: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
-	158, // 123: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
-	97,  // 124: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
-	99,  // 125: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
-	100, // 126: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
-	96,  // 127: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
-	162, // 128: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
-	163, // 129: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
-	164, // 130: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
-	165, // 131: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
-	157, // 132: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
-	157, // 133: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
-	160, // 134: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	4,   // 135: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
-	166, // 136: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
-	105, // 137: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	157, // 138: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
-	167, // 139: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
-	108, // 140: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
-	117, // 141: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
-	161, // 142: peerster.v1alpha.WatchNetworkResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	109, // 143: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
-	157, // 144: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
-	112, // 145: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
-	113, // 146: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
-	3,   // 147: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
-	114, // 148: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
-	115, // 149: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
-	168, // 150: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
-	111, // 151: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
-	110, // 152: peerster.v1alpha.NetworkEvent.move:type_name -> peerster.v1alpha.MoveEvent
-	13,  // 153: peerster.v1alpha.MoveEvent.start:type_name -> peerster.v1alpha.Position
-	13,  // 154: peerster.v1alpha.MoveEvent.end:type_name -> peerster.v1alpha.Position
-	157, // 155: peerster.v1alpha.MoveEvent.duration:type_name -> google.protobuf.Duration
-	169, // 156: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
-	170, // 157: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
-	157, // 158: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
-	25,  // 159: peerster.v1alpha.FaultEvent.fault:type_name -> peerster.v1alpha.Fault
-	157, // 160: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
-	157, // 161: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
-	116, // 162: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
-	118, // 163: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
-	120, // 164: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
-	121, // 165: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
-	7,   // 166: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
-	14,  // 167: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
-	124, // 168: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
-	122, // 169: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
-	125, // 170: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
-	6,   // 171: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
-	14,  // 172: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
-	157, // 173: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
-	157, // 174: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
-	126, // 175: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
-	126, // 176: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
-	131, // 177: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
-	157, // 178: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
-	157, // 179: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
-	136, // 180: peerster.v1alpha.ListNodeFailuresResponse.failures:type_name -> peerster.v1alpha.NodeFailure
-	8,   // 181: peerster.v1alpha.NodeFailure.kind:type_name -> peerster.v1alpha.NodeFailureKind
-	143, // 182: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
-	139, // 183: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
-	9,   // 184: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
-	140, // 185: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
-	156, // 186: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
-	157, // 187: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
-	142, // 188: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
-	141, // 189: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
-	157, // 190: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
-	157, // 191: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
-	0,   // 192: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
-	157, // 193: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
-	146, // 194: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
-	116, // 195: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
-	157, // 196: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
-	145, // 197: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
-	144, // 198: peerster.v1alpha.NetworkReport.stable:type_name -> peerster.v1alpha.StablePairsReport
-	157, // 199: peerster.v1alpha.StablePairsReport.median_latency:type_name -> google.protobuf.Duration
-	157, // 200: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
-	157, // 201: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
-	10,  // 202: peerster.v1alpha.GetFailureReportRequest.format:type_name -> peerster.v1alpha.FailureReportFormat
-	151, // 203: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
-	32,  // 204: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
-	73,  // 205: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
-	157, // 206: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
-	32,  // 207: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
-	36,  // 208: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
-	38,  // 209: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
-	40,  // 210: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
-	42,  // 211: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
-	44,  // 212: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
-	46,  // 213: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
-	48,  // 214: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
-	50,  // 215: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
-	52,  // 216: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
-	54,  // 217: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
-	56,  // 218: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
-	58,  // 219: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
-	60,  // 220: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
-	62,  // 221: peerster.v1alpha.NetworkService.MoveNode:input_type -> peerster.v1alpha.MoveNodeRequest
-	64,  // 222: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
-	66,  // 223: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
-	68,  // 224: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
-	74,  // 225: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
-	77,  // 226: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
-	82,  // 227: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
-	84,  // 228: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
-	101, // 229: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
-	103, // 230: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
-	106, // 231: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
-	119, // 232: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
-	127, // 233: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
-	129, // 234: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
-	132, // 235: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
-	134, // 236: peerster.v1alpha.NetworkService.ListNodeFailures:input_type -> peerster.v1alpha.ListNodeFailuresRequest
-	137, // 237: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
-	149, // 238: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
-	147, // 239: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
-	35,  // 240: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
-	37,  // 241: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
-	39,  // 242: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
-	41,  // 243: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
-	43,  // 244: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
-	45,  // 245: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
-	47,  // 246: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
-	49,  // 247: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
-	51,  // 248: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
-	53,  // 249: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
-	55,  // 250: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
-	57,  // 251: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
-	59,  // 252: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
-	61,  // 253: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
-	63,  // 254: peerster.v1alpha.NetworkService.MoveNode:output_type -> peerster.v1alpha.MoveNodeResponse
-	65,  // 255: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
-	67,  // 256: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
-	69,  // 257: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
-	76,  // 258: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
-	78,  // 259: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
-	83,  // 260: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
-	93,  // 261: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
-	102, // 262: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
-	104, // 263: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
-	107, // 264: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
-	123, // 265: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
-	128, // 266: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
-	130, // 267: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
-	133, // 268: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
-	135, // 269: peerster.v1alpha.NetworkService.ListNodeFailures:output_type -> peerster.v1alpha.ListNodeFailuresResponse
-	138, // 270: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
-	150, // 271: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
-	148, // 272: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
-	240, // [240:273] is the sub-list for method output_type
-	207, // [207:240] is the sub-list for method input_type
-	207, // [207:207] is the sub-list for extension type_name
-	207, // [207:207] is the sub-list for extension extendee
-	0,   // [0:207] is the sub-list for field type_name
+	71,  // 73: peerster.v1alpha.PublishAction.request:type_name -> peerster.v1alpha.RecordedRequest
+	15,  // 74: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
+	2,   // 75: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
+	158, // 76: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
+	25,  // 77: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
+	72,  // 78: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
+	15,  // 79: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
+	73,  // 80: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
+	15,  // 81: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
+	15,  // 82: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
+	28,  // 83: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
+	15,  // 84: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
+	14,  // 85: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
+	14,  // 86: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
+	70,  // 87: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
+	74,  // 88: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
+	76,  // 89: peerster.v1alpha.RunTimelineRequest.random_faults:type_name -> peerster.v1alpha.RandomFaults
+	158, // 90: peerster.v1alpha.RandomFaults.duration:type_name -> google.protobuf.Duration
+	15,  // 91: peerster.v1alpha.RandomFaults.nodes:type_name -> peerster.v1alpha.NodeSelection
+	158, // 92: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
+	158, // 93: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
+	158, // 94: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
+	15,  // 95: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
+	161, // 96: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	106, // 97: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	80,  // 98: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
+	81,  // 99: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
+	82,  // 100: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
+	158, // 101: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
+	158, // 102: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
+	89,  // 103: peerster.v1alpha.RunEventLoopRequest.new_timers:type_name -> peerster.v1alpha.LoopTimer
+	90,  // 104: peerster.v1alpha.RunEventLoopRequest.outputs:type_name -> peerster.v1alpha.HandlerOutput
+	86,  // 105: peerster.v1alpha.RunEventLoopRequest.open:type_name -> peerster.v1alpha.OpenLoop
+	87,  // 106: peerster.v1alpha.RunEventLoopRequest.start:type_name -> peerster.v1alpha.StartApplications
+	88,  // 107: peerster.v1alpha.RunEventLoopRequest.next:type_name -> peerster.v1alpha.NextEvents
+	93,  // 108: peerster.v1alpha.RunEventLoopRequest.call:type_name -> peerster.v1alpha.HandlerCall
+	158, // 109: peerster.v1alpha.OpenLoop.clock_skew:type_name -> google.protobuf.Duration
+	15,  // 110: peerster.v1alpha.StartApplications.nodes:type_name -> peerster.v1alpha.NodeSelection
+	158, // 111: peerster.v1alpha.NextEvents.deadline:type_name -> google.protobuf.Duration
+	158, // 112: peerster.v1alpha.LoopTimer.due_time:type_name -> google.protobuf.Duration
+	158, // 113: peerster.v1alpha.LoopTimer.interval:type_name -> google.protobuf.Duration
+	91,  // 114: peerster.v1alpha.HandlerOutput.send:type_name -> peerster.v1alpha.BestEffortSend
+	92,  // 115: peerster.v1alpha.HandlerOutput.log:type_name -> peerster.v1alpha.LogLine
+	158, // 116: peerster.v1alpha.HandlerCall.timeout:type_name -> google.protobuf.Duration
+	95,  // 117: peerster.v1alpha.RunEventLoopResponse.state:type_name -> peerster.v1alpha.NetworkState
+	99,  // 118: peerster.v1alpha.RunEventLoopResponse.batch:type_name -> peerster.v1alpha.LoopEventBatch
+	96,  // 119: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
+	97,  // 120: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
+	98,  // 121: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
+	162, // 122: peerster.v1alpha.RunEventLoopResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	158, // 123: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
+	159, // 124: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
+	98,  // 125: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
+	100, // 126: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
+	101, // 127: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
+	97,  // 128: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
+	163, // 129: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
+	164, // 130: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
+	165, // 131: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
+	166, // 132: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
+	158, // 133: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
+	158, // 134: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
+	161, // 135: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	4,   // 136: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
+	167, // 137: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
+	106, // 138: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	158, // 139: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
+	168, // 140: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
+	109, // 141: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
+	118, // 142: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
+	162, // 143: peerster.v1alpha.WatchNetworkResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	110, // 144: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
+	158, // 145: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
+	113, // 146: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
+	114, // 147: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
+	3,   // 148: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
+	115, // 149: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
+	116, // 150: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
+	169, // 151: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
+	112, // 152: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
+	111, // 153: peerster.v1alpha.NetworkEvent.move:type_name -> peerster.v1alpha.MoveEvent
+	13,  // 154: peerster.v1alpha.MoveEvent.start:type_name -> peerster.v1alpha.Position
+	13,  // 155: peerster.v1alpha.MoveEvent.end:type_name -> peerster.v1alpha.Position
+	158, // 156: peerster.v1alpha.MoveEvent.duration:type_name -> google.protobuf.Duration
+	170, // 157: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
+	171, // 158: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
+	158, // 159: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
+	25,  // 160: peerster.v1alpha.FaultEvent.fault:type_name -> peerster.v1alpha.Fault
+	158, // 161: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
+	158, // 162: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
+	117, // 163: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
+	119, // 164: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
+	121, // 165: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
+	122, // 166: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
+	7,   // 167: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
+	14,  // 168: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
+	125, // 169: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
+	123, // 170: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
+	126, // 171: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
+	6,   // 172: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
+	14,  // 173: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
+	158, // 174: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
+	158, // 175: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
+	127, // 176: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
+	127, // 177: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
+	132, // 178: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
+	158, // 179: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
+	158, // 180: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
+	137, // 181: peerster.v1alpha.ListNodeFailuresResponse.failures:type_name -> peerster.v1alpha.NodeFailure
+	8,   // 182: peerster.v1alpha.NodeFailure.kind:type_name -> peerster.v1alpha.NodeFailureKind
+	144, // 183: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
+	140, // 184: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
+	9,   // 185: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
+	141, // 186: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
+	157, // 187: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
+	158, // 188: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
+	143, // 189: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
+	142, // 190: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
+	158, // 191: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
+	158, // 192: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
+	0,   // 193: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
+	158, // 194: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
+	147, // 195: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
+	117, // 196: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
+	158, // 197: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
+	146, // 198: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
+	145, // 199: peerster.v1alpha.NetworkReport.stable:type_name -> peerster.v1alpha.StablePairsReport
+	158, // 200: peerster.v1alpha.StablePairsReport.median_latency:type_name -> google.protobuf.Duration
+	158, // 201: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
+	158, // 202: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
+	10,  // 203: peerster.v1alpha.GetFailureReportRequest.format:type_name -> peerster.v1alpha.FailureReportFormat
+	152, // 204: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
+	32,  // 205: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
+	74,  // 206: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
+	158, // 207: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
+	32,  // 208: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
+	36,  // 209: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
+	38,  // 210: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
+	40,  // 211: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
+	42,  // 212: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
+	44,  // 213: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
+	46,  // 214: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
+	48,  // 215: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
+	50,  // 216: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
+	52,  // 217: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
+	54,  // 218: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
+	56,  // 219: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
+	58,  // 220: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
+	60,  // 221: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
+	62,  // 222: peerster.v1alpha.NetworkService.MoveNode:input_type -> peerster.v1alpha.MoveNodeRequest
+	64,  // 223: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
+	66,  // 224: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
+	68,  // 225: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
+	75,  // 226: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
+	78,  // 227: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
+	83,  // 228: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
+	85,  // 229: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
+	102, // 230: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
+	104, // 231: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
+	107, // 232: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
+	120, // 233: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
+	128, // 234: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
+	130, // 235: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
+	133, // 236: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
+	135, // 237: peerster.v1alpha.NetworkService.ListNodeFailures:input_type -> peerster.v1alpha.ListNodeFailuresRequest
+	138, // 238: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
+	150, // 239: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
+	148, // 240: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
+	35,  // 241: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
+	37,  // 242: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
+	39,  // 243: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
+	41,  // 244: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
+	43,  // 245: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
+	45,  // 246: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
+	47,  // 247: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
+	49,  // 248: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
+	51,  // 249: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
+	53,  // 250: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
+	55,  // 251: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
+	57,  // 252: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
+	59,  // 253: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
+	61,  // 254: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
+	63,  // 255: peerster.v1alpha.NetworkService.MoveNode:output_type -> peerster.v1alpha.MoveNodeResponse
+	65,  // 256: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
+	67,  // 257: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
+	69,  // 258: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
+	77,  // 259: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
+	79,  // 260: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
+	84,  // 261: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
+	94,  // 262: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
+	103, // 263: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
+	105, // 264: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
+	108, // 265: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
+	124, // 266: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
+	129, // 267: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
+	131, // 268: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
+	134, // 269: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
+	136, // 270: peerster.v1alpha.NetworkService.ListNodeFailures:output_type -> peerster.v1alpha.ListNodeFailuresResponse
+	139, // 271: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
+	151, // 272: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
+	149, // 273: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
+	241, // [241:274] is the sub-list for method output_type
+	208, // [208:241] is the sub-list for method input_type
+	208, // [208:208] is the sub-list for extension type_name
+	208, // [208:208] is the sub-list for extension extendee
+	0,   // [0:208] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1alpha_network_proto_init() }
@@ -13299,7 +13404,7 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*CreateNetworkRequest_Graphml)(nil),
 		(*CreateNetworkRequest_NetworkFile)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[62].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[63].OneofWrappers = []any{
 		(*TimelineEntry_Fault)(nil),
 		(*TimelineEntry_Heal)(nil),
 		(*TimelineEntry_Crash)(nil),
@@ -13313,29 +13418,29 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*TimelineEntry_Publish)(nil),
 		(*TimelineEntry_Settle)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[71].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[72].OneofWrappers = []any{
 		(*RunUntilRequest_Converged)(nil),
 		(*RunUntilRequest_Delivered)(nil),
 		(*RunUntilRequest_Event)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[73].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[74].OneofWrappers = []any{
 		(*RunEventLoopRequest_Open)(nil),
 		(*RunEventLoopRequest_Start)(nil),
 		(*RunEventLoopRequest_Next)(nil),
 		(*RunEventLoopRequest_Call)(nil),
 		(*RunEventLoopRequest_Interrupt)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[78].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[79].OneofWrappers = []any{
 		(*HandlerOutput_Send)(nil),
 		(*HandlerOutput_Log)(nil),
 		(*HandlerOutput_Error)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[79].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[80].OneofWrappers = []any{
 		(*BestEffortSend_Text)(nil),
 		(*BestEffortSend_Data)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[81].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[82].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[82].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[83].OneofWrappers = []any{
 		(*RunEventLoopResponse_Opened)(nil),
 		(*RunEventLoopResponse_Result)(nil),
 		(*RunEventLoopResponse_DeadlineReached)(nil),
@@ -13343,8 +13448,8 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*RunEventLoopResponse_Error)(nil),
 		(*RunEventLoopResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[85].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[88].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[86].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[89].OneofWrappers = []any{
 		(*LoopEvent_Started)(nil),
 		(*LoopEvent_Stopped)(nil),
 		(*LoopEvent_Resumed)(nil),
@@ -13354,14 +13459,14 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*LoopEvent_MemberChange)(nil),
 		(*LoopEvent_CaughtUp)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[96].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[97].OneofWrappers = []any{
 		(*WatchNetworkResponse_Subscribed)(nil),
 		(*WatchNetworkResponse_Batch)(nil),
 		(*WatchNetworkResponse_MissedEventCount)(nil),
 		(*WatchNetworkResponse_Aggregate)(nil),
 		(*WatchNetworkResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[98].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[99].OneofWrappers = []any{
 		(*NetworkEvent_Packet)(nil),
 		(*NetworkEvent_Accepted)(nil),
 		(*NetworkEvent_Change)(nil),
@@ -13371,18 +13476,18 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*NetworkEvent_Member)(nil),
 		(*NetworkEvent_Move)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[102].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[107].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[113].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[115].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[118].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[103].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[108].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[114].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[116].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[119].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1alpha_network_proto_rawDesc), len(file_peerster_v1alpha_network_proto_rawDesc)),
 			NumEnums:      11,
-			NumMessages:   146,
+			NumMessages:   147,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -33,6 +33,7 @@ import type {
   SendMessageResponse,
 } from '../../gen/peerster/v1/node.js';
 import { shareTimeout } from '../../node/control/change-notifier.js';
+import type { MessageRequest } from '../../node/control/node-control.js';
 import { publishWhenReady, type SendWait } from '../../node/control/publish.js';
 import { loadEntry } from '../../node/log-reader.js';
 import { splitOrigin } from '../../text/origin.js';
@@ -61,9 +62,11 @@ export interface PublishRequest extends Pick<BatchSendMessagesRequest, 'requestI
 
 /**
  * Callback that is invoked when the messages of a request are published. It runs once, even if the request is retried
- * or the response is never delivered.
+ * or the response is never delivered. `identity` is set if the node keeps a request ID with the messages.
  */
-export type PublishListener = (request: PublishRequest) => void;
+export type PublishListener = (request: PublishRequest, identity?: RequestIdentity) => void;
+
+type RequestIdentity = Pick<MessageRequest, 'requestId' | 'fingerprint'>;
 
 /**
  * The responses of each node, which last as long as its log. A testbed node that restarts with its memory gets a new
@@ -211,7 +214,7 @@ export class MessageSender {
     submission: PublishRequest,
     wait: SendWait,
     signal: AbortSignal | undefined,
-    request?: { readonly requestId: string; readonly fingerprint: number },
+    request?: RequestIdentity,
   ): Promise<SendMessageResponse> {
     const { messages, destination } = submission;
     const { control, resumeTokenAt } = this.context;
@@ -235,7 +238,7 @@ export class MessageSender {
         : [control.command((node) => publishRange(node, 0, messages.length))];
       const position = published.at(-1) as number;
       const { origin, id } = summarize(this.context.log.at(position));
-      this.onPublish(submission);
+      this.onPublish(submission, request);
       return { ...splitOrigin(origin), id, resumeToken: resumeTokenAt(position + 1) };
     };
     const privateMessage = destination === '' ? undefined : { content: messages[0] as Content, destination };

@@ -25,7 +25,11 @@ export function fitRequestId(id: string): string {
 export class IdempotencyCache<Result> {
   private readonly entries = new Map<string, CacheEntry<Result>>();
 
-  constructor(private readonly capacity: number = LIMITS.requestIds) {}
+  /** @param subject What a request contains, for error messages. */
+  constructor(
+    private readonly capacity: number = LIMITS.requestIds,
+    private readonly subject = 'message',
+  ) {}
 
   /**
    * Returns the cached response for `id`, or calls `run` and caches its result. `request` is the fingerprint of the
@@ -47,7 +51,7 @@ export class IdempotencyCache<Result> {
       throw apiError(
         'REQUEST_ID_REUSED',
         (term) =>
-          `${term('request_id')} "${id}" was already used for a different message; use a unique ID for each message`,
+          `${term('request_id')} "${id}" was already used for a different ${this.subject}; use a unique ID for each ${this.subject}`,
       );
     return cached.getResult();
   }

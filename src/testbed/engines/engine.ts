@@ -14,7 +14,7 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import type { Member } from '../../core/protocol/member.js';
 import type { Want } from '../../core/protocol/packet.js';
 import type { UnconfirmedPrivateMessages } from '../../core/unicast-services.js';
-import type { NodeControl, PeerChange } from '../../node/control/node-control.js';
+import type { MessageRequest, NodeControl, PeerChange } from '../../node/control/node-control.js';
 import { quoteInput } from '../../text/format.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
 import type { NetworkMembership } from '../scenario/membership.js';
@@ -122,9 +122,10 @@ export interface Engine {
    *
    * @param isScheduled True if the message comes from a timeline or a workload. No caller waits for such a message, so
    *   it does not keep virtual time advancing.
+   * @param request The client request that a replay reproduces. Only the emulated engine runs replays.
    * @returns The rumor's ID, or 0 in simple mode or if the ID is unknown.
    */
-  publish(node: number, text: string, isScheduled?: boolean): Promise<number>;
+  publish(node: number, text: string, isScheduled?: boolean, request?: MessageRequest): Promise<number>;
   /**
    * Publishes a file for all other nodes to download, and returns an ID for tracking its delivery. Throws UNSUPPORTED
    * if the node cannot publish files. Engines that never support files omit this method.

@@ -3,6 +3,7 @@
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
+import type { MessageRequest } from '../../node/control/node-control.js';
 import type { Engine } from '../engines/engine.js';
 import type { Time } from '../engines/time.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
@@ -260,18 +261,18 @@ export class TimelineExecutor {
       case 'unlink':
         return engine[action.do](this.find(action.ends[0]), this.find(action.ends[1]));
       case 'publish':
-        return this.publish(this.find(action.from), action.text);
+        return this.publish(this.find(action.from), action.text, 'request' in action ? action.request : undefined);
     }
   }
 
   /** Publishes a message. The action fails if the node is already down, but not if the node stops during the call. */
-  private async publish(node: number, text: string): Promise<void> {
+  private async publish(node: number, text: string, request: MessageRequest | undefined): Promise<void> {
     const { engine, downByTimeline } = this;
     // On real sockets, the node may still be down because its restart is in progress.
     const [wasUp, wasCrashed] = [engine.state(node) === 'up', downByTimeline.has(node)];
     this.submittedCount++;
     try {
-      await engine.publish(node, text, true);
+      await engine.publish(node, text, true, request);
     } catch (error) {
       const hasStopped = wasUp || (!wasCrashed && downByTimeline.has(node));
       if (!hasStopped || !isNodeDown(error)) throw error;

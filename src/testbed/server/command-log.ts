@@ -6,10 +6,9 @@ import type { PublishListener } from '../../api/methods/send.js';
 import type { createNodeService } from '../../api/node-service.js';
 import { isPlainText } from '../../core/protocol/content.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import type { NodeMode } from '../../core/protocol/node-mode.js';
 import type { CreateNetworkRequest } from '../../gen/peerster/v1alpha/network.js';
 import type { Time } from '../engines/time.js';
-import { type TimelineCommand } from './timeline-command.js';
+import { type TimelineCommand, toTimelineCommand } from './timeline-command.js';
 
 /**
  * Maximum number of commands in a replay. A test may send millions of commands, but a replay must be small enough to
@@ -141,19 +140,19 @@ export interface RecordedNode {
 export function recordCommands(
   { name: node, isMissingEarlierEpochs }: RecordedNode,
   commandLog: CommandLog,
-  mode: NodeMode,
   createService: (onPublish: PublishListener) => NodeService,
 ): NodeService {
   /**
    * Start of the wait for the node's earlier epochs. The wait sends packets, so a replay must begin it at that moment.
    */
   let waitStart: Moment | undefined;
-  const service = createService(({ messages, destination, minReplicas, requestId }) => {
+  const service = createService(({ messages, destination, minReplicas }, identity) => {
     if (destination !== '' || minReplicas > 1) return;
-    // The request ID travels with the rumor, so the replay's packets differ without it.
-    if (requestId !== '' && mode.kind !== 'course') commandLog.omit(`the request ID of a message from ${node}`);
     if (messages.every(isPlainText))
-      for (const { payload: text } of messages) commandLog.add({ $case: 'publish', value: { node, text } }, waitStart);
+      for (const [index, { payload: text }] of messages.entries()) {
+        const request = identity && { request: { ...identity, index, count: messages.length } };
+        commandLog.add(toTimelineCommand({ do: 'publish', from: node, text, ...request }), waitStart);
+      }
     else commandLog.omit(`a message with a topic or a binary payload from ${node}`);
     waitStart = undefined;
   });

@@ -4,10 +4,12 @@ import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { LocalNodeRoute, type NodeRoute } from '../../api/node-route.js';
 import type { ServiceHandlers } from '../../api/rpc-method.js';
+import { IdempotencyCache } from '../../api/server/idempotency-cache.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
 import type {
+  AddNodesResponse,
   CreateNetworkRequest,
   GetFailureReportRequest,
   NetworkServiceDefinition,
@@ -60,6 +62,9 @@ interface ShrinkHooks extends FaultHooks {
   onReport?: (request: GetFailureReportRequest, digest: string) => void;
 }
 
+/** Number of AddNodes responses that are kept for retries. The number is small because a response lists every new node. */
+const MAX_ADD_NODES_RESPONSES = 100;
+
 type NetworkHandlers = ServiceHandlers<typeof NetworkServiceDefinition>;
 
 /** The handler of a NetworkService method, which receives the requested network as its first argument. */
@@ -108,6 +113,8 @@ export class HostedNetwork {
   /** Name of the topology, or an empty string if the user has listed the links. */
   readonly topology: string;
   readonly commands: CommandLog;
+  /** The responses of AddNodes, by request ID. */
+  readonly addedNodes = new IdempotencyCache<AddNodesResponse>(MAX_ADD_NODES_RESPONSES, 'list of nodes');
   readonly request: CreateNetworkRequest | undefined;
   /** Source of randomness for requests that select random nodes. */
   readonly random: Random;
@@ -159,7 +166,7 @@ export class HostedNetwork {
         if (change !== 'paused' && change !== 'resumed') this.stoppingNodes.delete(node);
       },
     });
-    this.nodeRoutes = new NodeRoutes(engine, this.commands, network.scenario.mode, network.evidence.failedNodes);
+    this.nodeRoutes = new NodeRoutes(engine, this.commands, network.evidence.failedNodes);
     this.lines = new OutputLineStore(engine, maxOutputLines ?? request?.maxOutputLines ?? 0);
     this.tracer = new UnicastTracer(engine, faults);
     engine.observe(this.tracer);

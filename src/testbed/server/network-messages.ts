@@ -7,6 +7,7 @@ import { toMilliseconds } from '../../api/messages/durations.js';
 import { stringToEnum } from '../../api/messages/enums.js';
 import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import { toModeOptions } from '../../core/protocol/node-mode.js';
 import type { Random } from '../../core/protocol/random.js';
 import { checkSettings } from '../../core/protocol/settings.js';
@@ -147,12 +148,31 @@ export function readTimeline(engine: Engine, entries: readonly api.TimelineEntry
   }));
 }
 
-/** Converts the entries of a replay. Unlike a timeline, a replay can have fractional times and `settle` actions. */
+/** Converts the entries of a replay, which can also have fractional times, `settle` actions and recorded requests. */
 export function readReplay(engine: Engine, entries: readonly api.TimelineEntry[], random: Random): TimedCommand[] {
   return readEach(entries, ({ at, action }) => ({
     at: at === undefined ? 0 : toMilliseconds(at, 'at'),
-    action: action?.$case === 'settle' ? 'settle' : readAction(engine, action, random),
+    action: readReplayAction(engine, action, random),
   }));
+}
+
+function readReplayAction(
+  engine: Engine,
+  command: api.TimelineEntry['action'],
+  random: Random,
+): TimedCommand['action'] {
+  if (command?.$case === 'settle') return 'settle';
+  if (command?.$case !== 'publish' || command.value.request === undefined || !engine.time.isVirtual)
+    return readAction(engine, command, random);
+  const { node, text, request } = command.value;
+  const { requestId, index, count, fingerprint } = request;
+  if (requestId === '' || requestId.length > LIMITS.requestIdLength)
+    throw invalidRequest(`the ID of a recorded request must have 1 to ${LIMITS.requestIdLength} characters`);
+  if (index < 0 || index >= count)
+    throw invalidRequest(
+      `invalid index ${index} in a recorded request: must be at least 0 and below its count, ${count}`,
+    );
+  return { do: 'publish', from: node, text, request: { requestId, index, count, fingerprint: Number(fingerprint) } };
 }
 
 function readEach<Read>(entries: readonly api.TimelineEntry[], read: (entry: api.TimelineEntry) => Read): Read[] {
@@ -173,6 +193,8 @@ function readAction(engine: Engine, command: api.TimelineEntry['action'], random
   if (command === undefined) throw invalidRequest('an action is required');
   if (command.$case === 'settle')
     throw invalidRequest('the settle action is allowed only in a replay; set defer_validation to run a replay');
+  if (command.$case === 'publish' && command.value.request !== undefined)
+    throw invalidRequest('a recorded request is allowed only in the replay of an emulated network; omit the request');
   if (command.$case === 'fault') {
     const { fault, duration } = readFault(engine, command.value, random, readDeferredPatterns);
     return duration === undefined ? { do: 'fault', fault } : { do: 'fault', fault, duration };

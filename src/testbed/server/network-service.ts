@@ -122,7 +122,7 @@ function commandMethods(networks: NetworkRegistry, find: FindNetwork) {
       return {};
     },
     addNodes: (request, call) =>
-      change(request, (hosted) => addNodes(hosted, request.nodes, programPolicyForCall(call, hosted.programs))),
+      change(request, (hosted) => addNodes(hosted, request, programPolicyForCall(call, hosted.programs))),
     removeNodes: (request) => change(request, (hosted) => applyNodeCommand(hosted, 'remove', request.nodes)),
     crashNodes: (request) => change(request, (hosted) => applyNodeCommand(hosted, 'crash', request.nodes)),
     restartNodes: (request) => change(request, (hosted) => restartNodes(hosted, request)),

@@ -6,7 +6,6 @@ import { createNodeService } from '../../api/node-service.js';
 import { ServiceContext } from '../../api/service-context.js';
 import { closedError, nodeStoppedError } from '../../api/status.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import type { NodeMode } from '../../core/protocol/node-mode.js';
 import type { NodeControl } from '../../node/control/node-control.js';
 import { VERSION } from '../../version.js';
 import type { Engine } from '../engines/engine.js';
@@ -30,7 +29,6 @@ export class NodeRoutes {
   constructor(
     private readonly engine: Engine,
     private readonly commands: CommandLog,
-    private readonly mode: NodeMode,
     /** See `RunEvidence.failedNodes`. */
     private readonly failedNodes: ReadonlyMap<number, string>,
   ) {
@@ -115,7 +113,7 @@ export class NodeRoutes {
       closing,
       (shutdownSignal) =>
         createNodeMethods(
-          recordCommands(node, this.commands, this.mode, (onPublish) => create(shutdownSignal, onPublish)),
+          recordCommands(node, this.commands, (onPublish) => create(shutdownSignal, onPublish)),
           shutdownSignal,
         ),
       () => (this.isClosed ? closedError() : nodeStoppedError(node.name)),

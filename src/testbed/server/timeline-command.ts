@@ -26,8 +26,11 @@ export function toTimelineCommand(action: TimelineAction): TimelineCommand {
     case 'link':
     case 'unlink':
       return { $case: action.do, value: { a: action.ends[0], b: action.ends[1] } };
-    case 'publish':
-      return { $case: 'publish', value: { node: action.from, text: action.text } };
+    case 'publish': {
+      const request =
+        'request' in action ? { ...action.request, fingerprint: BigInt(action.request.fingerprint) } : undefined;
+      return { $case: 'publish', value: { node: action.from, text: action.text, request } };
+    }
     case 'crash':
     case 'pause':
     case 'resume':

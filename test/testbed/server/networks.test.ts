@@ -175,6 +175,17 @@ test('AddLinks and RemoveLinks update the topology', async () => {
   ]);
 });
 
+test('AddNodes answers a retry with the first response, and refuses its request ID for other nodes', async () => {
+  const { networks } = await startTestNetwork('ring', 3);
+  const request = { nodes: [{ neighbors: ['n1'] }], requestId: 'once' };
+  const [first, retry] = await Promise.all([networks.addNodes(request), networks.addNodes(request)]);
+  expect(retry).toEqual(first);
+  expect(await callError(networks.addNodes({ ...request, nodes: [{}] }))).toMatchObject({
+    reason: 'REQUEST_ID_REUSED',
+  });
+  expect((await networks.listNodes({})).nodes).toHaveLength(4);
+});
+
 test('adding an existing link has no effect', async () => {
   const { networks } = await startTestNetwork('ring', 3);
   await networks.addLinks({ links: [{ a: 'n2', b: 'n1' }] });

@@ -36,7 +36,7 @@ timeline:
 const DELAYS = ['10-40 ms', '0', '0.3-1.7 ms'];
 
 /** Issues or schedules a random command. Many commands are invalid in the network's state and are rejected. */
-function command({ networks, node }: TestServer, random: Random, isCourseMode: boolean): Promise<unknown> {
+function command({ networks, node }: TestServer, random: Random): Promise<unknown> {
   const pick = <T>(...all: T[]): T => all[random.below(all.length)] as T;
   const [a, b] = [pick('n1', 'n2', 'n3', 'late'), pick('n4', 'n5', 'n6')];
   const nodes = pick({ names: [a] }, { names: ['n1..n4'] }, { names: ['l*'] }, { all: true, count: 2 });
@@ -63,8 +63,8 @@ function command({ networks, node }: TestServer, random: Random, isCourseMode: b
       });
   return pick<() => Promise<unknown>>(
     ...[1, 2, 3, 4].map(() => () => networks.advance({ duration: time() })),
-    () => node(a).sendMessage({ text: 'now', requestId: pick('', isCourseMode ? 'once' : '') }),
-    () => node(a).batchSendMessages({ texts: ['one', 'two', 'three'] }),
+    () => node(a).sendMessage({ text: 'now', requestId: pick('', 'once') }),
+    () => node(a).batchSendMessages({ texts: ['one', 'two', 'three'], requestId: pick('', 'batch') }),
     () => networks[pick('crashNodes', 'pauseNodes', 'resumeNodes')]({ nodes }),
     () => networks.restartNodes(restart),
     () => networks.addFaults({ faults: [fault] }),
@@ -110,19 +110,55 @@ test.each(seeds(12).flatMap((seed) => [[seed, false] as const, [seed, true] as c
       seed: BigInt(seed),
       digest: true,
     });
-    for (let count = 0; count < 50; count++) await command(server, random, course);
+    for (let count = 0; count < 50; count++) await command(server, random);
     expect((await server.networks.getReplay({})).replay?.actions.length).toBeGreaterThan(2);
     await expectReplayMatches(server.networks, (await server.networks.getNetwork({})).network?.failure);
   },
 );
 
-test('a replay includes a message with a request ID, and lists the request ID as omitted', async () => {
-  const { networks, node } = await startTestNetwork('line', 2);
-  await node('n1').sendMessage({ text: 'hello', requestId: 'once' });
-  expect(await networks.getReplay({})).toMatchObject({
-    replay: { actions: [{ action: { $case: 'publish' } }] },
-    omitted: [expect.stringContaining('the request ID of a message from n1')],
-  });
+test.each([
+  ['without storage', ''],
+  ['whose disks lose unsynced bytes', 'storage: { powerLoss: 1, bitFlips: 1 }'],
+])('a replay reproduces request IDs and retries on nodes %s', { tags: ['slow'] }, async (_name, storage) => {
+  const { networks, node } = await startTestServer();
+  const file = `nodes: 3\ntopology: line\nlinks: { delay: 10 ms }\n${storage}`;
+  await networks.createNetwork({ shape: { $case: 'networkFile', value: file }, seed: 1n, digest: true });
+  const texts = Array.from({ length: 12 }, (_, at) => `part ${at}`);
+  for (const requestId of ['a', 'a', 'b', 'c']) {
+    await node('n1').sendMessage({ text: 'hello', requestId });
+    await node('n2').batchSendMessages({ texts, requestId });
+    await networks.advance({ duration: toDuration(50) });
+    await networks.restartNodes({ nodes: { names: ['n1', 'n2'] }, memory: NodeMemory.NODE_MEMORY_LOST });
+    await networks.advance({ duration: toDuration(2_000) });
+  }
+  await expectReplayMatches(networks);
+});
+
+test('a replay fills a disk with the same records of requests as the original run', { tags: ['slow'] }, async () => {
+  const { networks, node } = await startTestServer();
+  const file = 'nodes: 2\ntopology: line\nlinks: { delay: 10 ms }\nstorage: { capacity: 4 KiB }';
+  await networks.createNetwork({ shape: { $case: 'networkFile', value: file }, seed: 1n, digest: true });
+  const isFull = async () => (await node('n1').getNode({})).node?.storage?.full;
+  for (let count = 0; count < 50 && !(await isFull()); count++) {
+    const request = { text: 'a', requestId: String(count).padEnd(128), timeout: toDuration(100) };
+    await node('n1')
+      .sendMessage(request)
+      .catch(() => {});
+  }
+  await networks.advance({ duration: toDuration(1_000) });
+  await expectReplayMatches(networks);
+  expect(await isFull()).toBe(true);
+});
+
+test('a timeline refuses a recorded request outside a replay, and a replay refuses an invalid request', async () => {
+  const { networks } = await startTestNetwork('line', 2);
+  const run = async (fields: object, deferValidation: boolean) => {
+    const value = { node: 'n1', text: 'a', request: { requestId: 'once', count: 1, ...fields } };
+    return callError(networks.runTimeline({ entries: [{ action: { $case: 'publish', value } }], deferValidation }));
+  };
+  expect(await run({}, false)).toMatchObject({ reason: 'INVALID_REQUEST' });
+  for (const fields of [{ requestId: '' }, { requestId: 'x'.repeat(1_000) }, { index: 1 }, { index: -1 }])
+    expect(await run(fields, true)).toMatchObject({ reason: 'INVALID_REQUEST' });
 });
 
 test.each([0, 0.3, 1])('a replay reproduces the wait of a restarted publisher at a loss rate of %d', async (loss) => {
@@ -312,7 +348,7 @@ test.each<[string, DeepPartial<CreateNetworkRequest>]>([
     await node('n1').sendMessage({ text: 'a', requestId: 'once' });
     await networks.advance({ duration: toDuration(1_000) });
     const { replay } = await networks.getReplay({});
-    expect(replay?.actions).toEqual([
+    expect(replay?.actions).toMatchObject([
       { at: toDuration(100), action: { $case: 'publish', value: { node: 'n1', text: 'a' } } },
     ]);
     await expectReplayMatches(networks);

@@ -1680,6 +1680,11 @@ export interface AddNodesRequest {
   network: string;
   /** Required. The nodes to add, in order. */
   nodes: NewNode[];
+  /**
+   * Optional. A unique ID of at most 128 characters that makes the call safe to retry. If one of the network's last 100
+   * successful calls with an ID was the same request, the call returns that response and adds nothing.
+   */
+  requestId: string;
 }
 
 /** Response message for NetworkService.AddNodes. */
@@ -1878,6 +1883,26 @@ export interface PublishAction {
   node: string;
   /** Required. The message payload, 1 to 8,192 bytes of UTF-8. */
   text: string;
+  /**
+   * Optional. The request that published the message, if it had a `request_id`. GetReplay sets this field. It is allowed
+   * only with `defer_validation`, in an emulated network.
+   */
+  request: RecordedRequest | undefined;
+}
+
+/**
+ * What a node has sent and stored about a SendMessage or BatchSendMessages request in order to recognize its retries. A
+ * replay needs these values to reproduce the node's packets and disk writes.
+ */
+export interface RecordedRequest {
+  /** Required. The `request_id` of the request. */
+  requestId: string;
+  /** Optional. The index of the message in the request, which must be less than `count`. */
+  index: number;
+  /** Required. The number of messages in the request. */
+  count: number;
+  /** Optional. An opaque hash of the request's messages. */
+  fingerprint: bigint;
 }
 
 /** A timeline action that heals faults. */
@@ -8709,7 +8734,7 @@ export const ListLinksResponse: MessageFns<ListLinksResponse> = {
 };
 
 function createBaseAddNodesRequest(): AddNodesRequest {
-  return { network: "", nodes: [] };
+  return { network: "", nodes: [], requestId: "" };
 }
 
 export const AddNodesRequest: MessageFns<AddNodesRequest> = {
@@ -8719,6 +8744,9 @@ export const AddNodesRequest: MessageFns<AddNodesRequest> = {
     }
     for (const v of message.nodes) {
       NewNode.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.requestId !== "") {
+      writer.uint32(26).string(message.requestId);
     }
     return writer;
   },
@@ -8752,6 +8780,14 @@ export const AddNodesRequest: MessageFns<AddNodesRequest> = {
             message.nodes.push(NewNode.decode(reader, reader.uint32()));
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -8768,6 +8804,11 @@ export const AddNodesRequest: MessageFns<AddNodesRequest> = {
     return {
       network: isSet(object.network) ? globalThis.String(object.network) : "",
       nodes: globalThis.Array.isArray(object?.nodes) ? object.nodes.map((e: any) => NewNode.fromJSON(e)) : [],
+      requestId: isSet(object.requestId)
+        ? globalThis.String(object.requestId)
+        : isSet(object.request_id)
+        ? globalThis.String(object.request_id)
+        : "",
     };
   },
 
@@ -8779,6 +8820,9 @@ export const AddNodesRequest: MessageFns<AddNodesRequest> = {
     if (message.nodes?.length) {
       obj.nodes = message.nodes.map((e) => NewNode.toJSON(e));
     }
+    if (message.requestId !== "") {
+      obj.requestId = message.requestId;
+    }
     return obj;
   },
 
@@ -8789,6 +8833,7 @@ export const AddNodesRequest: MessageFns<AddNodesRequest> = {
     const message = createBaseAddNodesRequest();
     message.network = object.network ?? "";
     message.nodes = object.nodes?.map((e) => NewNode.fromPartial(e)) || [];
+    message.requestId = object.requestId ?? "";
     return message;
   },
 };
@@ -10647,7 +10692,7 @@ export const ListFaultsResponse: MessageFns<ListFaultsResponse> = {
 };
 
 function createBasePublishAction(): PublishAction {
-  return { node: "", text: "" };
+  return { node: "", text: "", request: undefined };
 }
 
 export const PublishAction: MessageFns<PublishAction> = {
@@ -10657,6 +10702,9 @@ export const PublishAction: MessageFns<PublishAction> = {
     }
     if (message.text !== "") {
       writer.uint32(18).string(message.text);
+    }
+    if (message.request !== undefined) {
+      RecordedRequest.encode(message.request, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -10690,6 +10738,14 @@ export const PublishAction: MessageFns<PublishAction> = {
             message.text = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.request = RecordedRequest.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -10706,6 +10762,7 @@ export const PublishAction: MessageFns<PublishAction> = {
     return {
       node: isSet(object.node) ? globalThis.String(object.node) : "",
       text: isSet(object.text) ? globalThis.String(object.text) : "",
+      request: isSet(object.request) ? RecordedRequest.fromJSON(object.request) : undefined,
     };
   },
 
@@ -10717,6 +10774,9 @@ export const PublishAction: MessageFns<PublishAction> = {
     if (message.text !== "") {
       obj.text = message.text;
     }
+    if (message.request !== undefined) {
+      obj.request = RecordedRequest.toJSON(message.request);
+    }
     return obj;
   },
 
@@ -10727,6 +10787,135 @@ export const PublishAction: MessageFns<PublishAction> = {
     const message = createBasePublishAction();
     message.node = object.node ?? "";
     message.text = object.text ?? "";
+    message.request = (object.request !== undefined && object.request !== null)
+      ? RecordedRequest.fromPartial(object.request)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseRecordedRequest(): RecordedRequest {
+  return { requestId: "", index: 0, count: 0, fingerprint: 0n };
+}
+
+export const RecordedRequest: MessageFns<RecordedRequest> = {
+  encode(message: RecordedRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestId !== "") {
+      writer.uint32(10).string(message.requestId);
+    }
+    if (message.index !== 0) {
+      writer.uint32(16).int32(message.index);
+    }
+    if (message.count !== 0) {
+      writer.uint32(24).int32(message.count);
+    }
+    if (message.fingerprint !== 0n) {
+      if (BigInt.asUintN(64, message.fingerprint) !== message.fingerprint) {
+        throw new globalThis.Error("value provided for field message.fingerprint of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.fingerprint);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RecordedRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRecordedRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.index = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.count = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.fingerprint = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RecordedRequest {
+    return {
+      requestId: isSet(object.requestId)
+        ? globalThis.String(object.requestId)
+        : isSet(object.request_id)
+        ? globalThis.String(object.request_id)
+        : "",
+      index: isSet(object.index) ? globalThis.Number(object.index) : 0,
+      count: isSet(object.count) ? globalThis.Number(object.count) : 0,
+      fingerprint: isSet(object.fingerprint) ? BigInt(object.fingerprint) : 0n,
+    };
+  },
+
+  toJSON(message: RecordedRequest): unknown {
+    const obj: any = {};
+    if (message.requestId !== "") {
+      obj.requestId = message.requestId;
+    }
+    if (message.index !== 0) {
+      obj.index = Math.round(message.index);
+    }
+    if (message.count !== 0) {
+      obj.count = Math.round(message.count);
+    }
+    if (message.fingerprint !== 0n) {
+      obj.fingerprint = message.fingerprint.toString();
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<RecordedRequest>): RecordedRequest {
+    return RecordedRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RecordedRequest>): RecordedRequest {
+    const message = createBaseRecordedRequest();
+    message.requestId = object.requestId ?? "";
+    message.index = object.index ?? 0;
+    message.count = object.count ?? 0;
+    message.fingerprint = (object.fingerprint !== undefined && object.fingerprint !== null)
+      ? BigInt(object.fingerprint)
+      : 0n;
     return message;
   },
 };
@@ -21589,6 +21778,7 @@ export const NetworkServiceDefinition = {
      *
      * - INVALID_ARGUMENT (INVALID_NAME): A node name is invalid.
      * - INVALID_ARGUMENT (INVALID_SETTING): A node's settings are invalid.
+     * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The `request_id` was already used for other nodes.
      * - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
      * - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
      *   custom strategy.
@@ -22131,6 +22321,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    *
    * - INVALID_ARGUMENT (INVALID_NAME): A node name is invalid.
    * - INVALID_ARGUMENT (INVALID_SETTING): A node's settings are invalid.
+   * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The `request_id` was already used for other nodes.
    * - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
    * - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
    *   custom strategy.
@@ -22531,6 +22722,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    *
    * - INVALID_ARGUMENT (INVALID_NAME): A node name is invalid.
    * - INVALID_ARGUMENT (INVALID_SETTING): A node's settings are invalid.
+   * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The `request_id` was already used for other nodes.
    * - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
    * - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
    *   custom strategy.

@@ -11,7 +11,7 @@ import type { Want } from '../../../core/protocol/packet.js';
 import { Random } from '../../../core/protocol/random.js';
 import { summarize } from '../../../core/rumors/log-entry.js';
 import { withBackpressure } from '../../../node/control/backpressure.js';
-import type { NodeInfo } from '../../../node/control/node-control.js';
+import type { MessageRequest, NodeInfo } from '../../../node/control/node-control.js';
 import { MemorySegments } from '../../../node/storage/log/memory-segments.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
 import { type ExternalProgram, programForNode } from '../../scenario/programs/external-program.js';
@@ -345,13 +345,16 @@ export class EmulatedEngine extends LinkedSimulator implements Engine, EmulatedC
     return { nodes: nodes.names.length - nodes.count('removed'), up: nodes.count('up'), links: links.count };
   }
 
-  async publish(index: number, text: string, isScheduled = false): Promise<number> {
+  async publish(index: number, text: string, isScheduled = false, request?: MessageRequest): Promise<number> {
     const wait = <T>(begin: () => T): T => (isScheduled ? this.time.asScheduledWait(begin) : begin());
     this.nodes.check(index, ['up']);
     const external = this.externalNode(index);
     if (external !== undefined) return wait(() => external.publish(text));
     if (!this.node(index).isSettled) await wait(() => this.control(index)?.ready());
-    const publish = (): number => this.act(index, (node) => summarize(node.log.at(node.publish(text))).id);
+    const append = (node: Node): number =>
+      (request && this.control(index)?.storage?.withRequest(request, () => node.publish(text, request))) ??
+      node.publish(text, request);
+    const publish = (): number => this.act(index, (node) => summarize(node.log.at(append(node))).id);
     // Create a control only if the call must wait, because most nodes of a large network never need one.
     const { hasFullBacklog, isWaitingForDisk, isMissingEarlierEpochs } = this.node(index);
     const control = hasFullBacklog || isWaitingForDisk || isMissingEarlierEpochs ? this.control(index) : undefined;

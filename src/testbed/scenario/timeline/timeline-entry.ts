@@ -3,6 +3,7 @@
 // `ACTION_KINDS` defines every action except fault injection, whose kinds are in `FAULT_KINDS`. Actions select nodes by
 // name or by pattern. A pattern matches the nodes that exist at the time of the action.
 
+import type { MessageRequest } from '../../../node/control/node-control.js';
 import { describeFault, type LinkFault } from '../faults/fault.js';
 import type { DefinedFieldValues, FieldDefinitions, KindDefinition } from '../kinds.js';
 import { formatNames } from '../node-patterns.js';
@@ -105,6 +106,8 @@ export type TimelineAction =
    * reused its ID for another fault by then.
    */
   | { readonly do: 'heal'; readonly ids: readonly string[]; readonly endOf: LinkFault['fault'] }
+  /** Replays a message that a client has sent with a request ID, which changes the node's packets and disk writes. */
+  | { readonly do: 'publish'; readonly from: string; readonly text: string; readonly request: MessageRequest }
   | {
       readonly [K in keyof Definitions]: { readonly do: K } & DefinedFieldValues<Definitions[K]['fields']>;
     }[keyof Definitions];

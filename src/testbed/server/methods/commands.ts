@@ -3,9 +3,11 @@
 
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { apiError } from '../../../api/api-error.js';
+import { fitRequestId } from '../../../api/server/idempotency-cache.js';
+import { fingerprint } from '../../../core/hashing/fingerprint.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { checkSettings } from '../../../core/protocol/settings.js';
-import type * as api from '../../../gen/peerster/v1alpha/network.js';
+import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { validateStrategySettings } from '../../../node/option-checks.js';
 import type { Engine } from '../../engines/engine.js';
 import { readRestartMemory } from '../../engines/fault-messages.js';
@@ -22,11 +24,26 @@ import { readStrategy, toNetworkNodeMessage } from '../network-messages.js';
 import { resolveNodeIndex, sampleNodes, selectNodes } from '../select-nodes.js';
 import { toTimelineCommand } from '../timeline-command.js';
 
+/** Adds the nodes of a request, unless it is a retry. Throws REQUEST_ID_REUSED, or the errors of `addNewNodes`. */
+export function addNodes(
+  hosted: HostedNetwork,
+  { nodes, requestId }: api.AddNodesRequest,
+  policy: ProgramPolicy,
+): Promise<api.AddNodesResponse> {
+  const add = (): Promise<api.AddNodesResponse> => addNewNodes(hosted, nodes, policy);
+  if (requestId === '') return add();
+  return hosted.addedNodes.getOrRun(
+    fitRequestId(requestId),
+    fingerprint(JSON.stringify(nodes.map((node) => api.NewNode.toJSON(node)))),
+    add,
+  );
+}
+
 /**
  * Adds nodes and their links. Throws NAME_IN_USE, UNKNOWN_NODE, INVALID_NAME, INVALID_SETTING, MISSING_SCOPE or
  * MEMORY_BUDGET_EXCEEDED before adding any node.
  */
-export function addNodes(
+function addNewNodes(
   hosted: HostedNetwork,
   requests: readonly api.NewNode[],
   policy: ProgramPolicy,

@@ -2115,8 +2115,13 @@ class AddNodesRequest(google.protobuf.message.Message):
 
     NETWORK_FIELD_NUMBER: builtins.int
     NODES_FIELD_NUMBER: builtins.int
+    REQUEST_ID_FIELD_NUMBER: builtins.int
     network: builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
+    request_id: builtins.str
+    """Optional. A unique ID of at most 128 characters that makes the call safe to retry. If one of the network's last 100
+    successful calls with an ID was the same request, the call returns that response and adds nothing.
+    """
     @property
     def nodes(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NewNode]:
         """Required. The nodes to add, in order."""
@@ -2126,8 +2131,9 @@ class AddNodesRequest(google.protobuf.message.Message):
         *,
         network: builtins.str = ...,
         nodes: collections.abc.Iterable[global___NewNode] | None = ...,
+        request_id: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "nodes", b"nodes"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["network", b"network", "nodes", b"nodes", "request_id", b"request_id"]) -> None: ...
 
 global___AddNodesRequest = AddNodesRequest
 
@@ -2671,19 +2677,60 @@ class PublishAction(google.protobuf.message.Message):
 
     NODE_FIELD_NUMBER: builtins.int
     TEXT_FIELD_NUMBER: builtins.int
+    REQUEST_FIELD_NUMBER: builtins.int
     node: builtins.str
     """Required. The name of the node that publishes the message."""
     text: builtins.str
     """Required. The message payload, 1 to 8,192 bytes of UTF-8."""
+    @property
+    def request(self) -> global___RecordedRequest:
+        """Optional. The request that published the message, if it had a `request_id`. GetReplay sets this field. It is allowed
+        only with `defer_validation`, in an emulated network.
+        """
+
     def __init__(
         self,
         *,
         node: builtins.str = ...,
         text: builtins.str = ...,
+        request: global___RecordedRequest | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["node", b"node", "text", b"text"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["request", b"request"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["node", b"node", "request", b"request", "text", b"text"]) -> None: ...
 
 global___PublishAction = PublishAction
+
+@typing.final
+class RecordedRequest(google.protobuf.message.Message):
+    """What a node has sent and stored about a SendMessage or BatchSendMessages request in order to recognize its retries. A
+    replay needs these values to reproduce the node's packets and disk writes.
+    """
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    REQUEST_ID_FIELD_NUMBER: builtins.int
+    INDEX_FIELD_NUMBER: builtins.int
+    COUNT_FIELD_NUMBER: builtins.int
+    FINGERPRINT_FIELD_NUMBER: builtins.int
+    request_id: builtins.str
+    """Required. The `request_id` of the request."""
+    index: builtins.int
+    """Optional. The index of the message in the request, which must be less than `count`."""
+    count: builtins.int
+    """Required. The number of messages in the request."""
+    fingerprint: builtins.int
+    """Optional. An opaque hash of the request's messages."""
+    def __init__(
+        self,
+        *,
+        request_id: builtins.str = ...,
+        index: builtins.int = ...,
+        count: builtins.int = ...,
+        fingerprint: builtins.int = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["count", b"count", "fingerprint", b"fingerprint", "index", b"index", "request_id", b"request_id"]) -> None: ...
+
+global___RecordedRequest = RecordedRequest
 
 @typing.final
 class HealAction(google.protobuf.message.Message):

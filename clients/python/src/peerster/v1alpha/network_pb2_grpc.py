@@ -271,6 +271,7 @@ class NetworkServiceServicer(object):
 
         - INVALID_ARGUMENT (INVALID_NAME): A node name is invalid.
         - INVALID_ARGUMENT (INVALID_SETTING): A node's settings are invalid.
+        - INVALID_ARGUMENT (REQUEST_ID_REUSED): The `request_id` was already used for other nodes.
         - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
         - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
         custom strategy.

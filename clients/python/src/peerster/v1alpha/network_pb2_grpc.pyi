@@ -133,6 +133,7 @@ class NetworkServiceStub:
 
     - INVALID_ARGUMENT (INVALID_NAME): A node name is invalid.
     - INVALID_ARGUMENT (INVALID_SETTING): A node's settings are invalid.
+    - INVALID_ARGUMENT (REQUEST_ID_REUSED): The `request_id` was already used for other nodes.
     - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
     - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
       custom strategy.
@@ -577,6 +578,7 @@ class NetworkServiceAsyncStub:
 
     - INVALID_ARGUMENT (INVALID_NAME): A node name is invalid.
     - INVALID_ARGUMENT (INVALID_SETTING): A node's settings are invalid.
+    - INVALID_ARGUMENT (REQUEST_ID_REUSED): The `request_id` was already used for other nodes.
     - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
     - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
       custom strategy.
@@ -1035,6 +1037,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
 
         - INVALID_ARGUMENT (INVALID_NAME): A node name is invalid.
         - INVALID_ARGUMENT (INVALID_SETTING): A node's settings are invalid.
+        - INVALID_ARGUMENT (REQUEST_ID_REUSED): The `request_id` was already used for other nodes.
         - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
         - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
           custom strategy.
