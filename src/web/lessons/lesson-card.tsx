@@ -1,7 +1,8 @@
 // Components for lessons: the caption above the graph, the answer buttons, trial results and the link to the next lesson.
 
-import { ArrowRight, GraduationCap, RotateCcw } from 'lucide-preact';
+import { ArrowRight, GraduationCap, Pause, RotateCcw } from 'lucide-preact';
 import { useEffect, useLayoutEffect } from 'preact/hooks';
+import { ClockBadge, ReturnToPresent } from '../network/caption.js';
 import { areSidePanelsOpen, type NetworkSession } from '../network/session.js';
 import { linkTo, redirect } from '../route.js';
 import { Badge, Callout } from '../ui/components.js';
@@ -16,6 +17,9 @@ export function LessonCard({ runner, session }: { readonly runner: LessonRunner;
   const { lesson, model, step, results, isFinished, isAnswered, isDisturbed, choice, caption } = runner;
   const { answer: given, isRight, text = '' } = runner.verdict ?? {};
   const hasTools = areSidePanelsOpen.value;
+  // Without the timeline, only the lesson itself plays the past.
+  const isInPast = hasTools && !model.isLive;
+  const isPaused = isInPast && !model.playback.isPlaying.value;
   useLayoutEffect(() => runner.update(), [runner, model.now, model.version.value]);
   // Without the timeline, the user could not resume a paused playback, and the lesson would wait forever.
   useEffect(() => void (hasTools || model.playback.goLive()), [model, hasTools]);
@@ -35,6 +39,8 @@ export function LessonCard({ runner, session }: { readonly runner: LessonRunner;
           Step {lesson.steps.indexOf(step) + 1} of {lesson.steps.length - 1}
         </Badge>
       )}
+      {isInPast && <ClockBadge session={session} />}
+      {isPaused && <Badge icon={Pause}>Paused</Badge>}
       <div role="status">
         {given !== undefined ? (
           <Callout tone={isRight ? 'good' : 'warn'} title={isRight ? 'Correct.' : 'Not quite.'}>
@@ -66,9 +72,13 @@ export function LessonCard({ runner, session }: { readonly runner: LessonRunner;
       </div>
       {hasTools && !isFinished && !isDisturbed && (
         <small class="quiet">
-          {runner.isLocked
-            ? 'Tools cannot change the network until the lesson is complete.'
-            : 'While Tools is open, a click only selects. Close Tools to follow the lesson.'}
+          {isPaused ? (
+            <ReturnToPresent session={session} purpose="continue the lesson" />
+          ) : runner.isLocked ? (
+            'Tools cannot change the network until the lesson is complete.'
+          ) : (
+            'While Tools is open, a click only selects. Close Tools to follow the lesson.'
+          )}
         </small>
       )}
     </section>

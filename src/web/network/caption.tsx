@@ -62,7 +62,8 @@ function describeUsage({ model }: NetworkSession): string {
     : `Click a node to start a rumor, or click a link to cut or heal it.${drag}`;
 }
 
-function ClockBadge({ session: { model } }: SessionProps) {
+/** Marks a displayed time that does not follow a running network. */
+export function ClockBadge({ session: { model } }: SessionProps) {
   if (!model.isLive) return <Badge icon={History}>Past</Badge>;
   if (model.hasEnded) return <Badge icon={Flag}>Ended</Badge>;
   return model.info.value?.speed === 0 ? <Badge icon={Pause}>Clock stopped</Badge> : null;
@@ -139,15 +140,24 @@ function describeEnd({ recording }: Network, endTime: number, digest: string | u
 }
 
 /** Takes the place of the commands while the page shows a time at which the network cannot be changed. */
-export function ReadOnlyNote({ session: { model } }: SessionProps) {
-  if (model.hasEnded) return <p class="quiet">The run has ended, so the network cannot be changed.</p>;
+export function ReadOnlyNote({ session }: SessionProps) {
+  if (session.model.hasEnded) return <p class="quiet">The run has ended, so the network cannot be changed.</p>;
   return (
     <p class="quiet">
+      <ReturnToPresent session={session} purpose="make changes" />
+    </p>
+  );
+}
+
+/** States that the page shows the past, and offers to leave it. */
+export function ReturnToPresent({ session: { model }, purpose }: SessionProps & { readonly purpose: string }) {
+  return (
+    <>
       This is the past.{' '}
       <button type="button" class="plain" onClick={() => model.playback.goLive()}>
         Return to the present
       </button>{' '}
-      to make changes.
-    </p>
+      to {purpose}.
+    </>
   );
 }

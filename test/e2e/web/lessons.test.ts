@@ -107,6 +107,13 @@ test('while a prediction is open, neither the graph nor the tools change the net
   await page.getByText('Delivered (5 of 10)').waitFor();
   await page.getByRole('slider', { name: 'Playback position' }).press('Home');
   await page.getByText('Correct.').waitFor({ state: 'hidden' }); // The rumor has not been published yet.
+  const badges = page.locator('.lesson-card .badge');
+  await expect.poll(() => badges.allTextContents()).toEqual([expect.stringContaining('Step'), 'Past', 'Paused']);
+  await page.locator('.lesson-card').getByRole('button', { name: 'Return to the present' }).click();
+  await page.getByText('Correct.').waitFor();
+  expect(await badges.count()).toBe(1);
+  await page.getByRole('slider', { name: 'Playback position' }).press('Home');
+  await page.getByText('Correct.').waitFor({ state: 'hidden' });
   await page.getByRole('button', { name: 'Tools' }).click();
   await page.getByText('Correct. Your answer: Only the west').waitFor();
 });
